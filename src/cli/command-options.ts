@@ -207,3 +207,10 @@ export function parseKeyValuePairs(option: string, values: readonly string[]): R
   }
   return settings;
 }
+
+/** @throws UsageError */
+export function parseChoice<T>(option: string, text: string, choices: Readonly<Record<string, T>>): T {
+  const value = Object.hasOwn(choices, text) ? choices[text] : undefined;
+  if (value !== undefined) return value;
+  throw new UsageError(`invalid ${option} "${text}": expected one of ${Object.keys(choices).join(', ')}`);
+}

@@ -7,6 +7,7 @@ import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { prompt, canPrompt } from '../io/process/terminal.ts';
+import { AdvertisedListeners } from './advertised-listeners.ts';
 import {
   type ConfirmationFlags,
   type ConnectionFlags,
@@ -35,6 +36,12 @@ export interface Session {
   note(line: string): void;
   /** Reports an error without stopping the command. The process will exit with `EXIT_FAILURE`. */
   fail(error: Error): void;
+  /**
+   * To be called before requests that go to a specific broker, which would otherwise be retried until the
+   * timeout. Requests that any broker can handle use the bootstrap connection.
+   * @throws BrokerError if no broker is reachable at its advertised address
+   */
+  checkAdvertisedListeners(): Promise<void>;
 }
 
 /**
@@ -62,6 +69,7 @@ export async function withSession(
     await connect(admin, flags).catch((error: unknown) => {
       throw withConnectionHint(error, origin, security);
     });
+    const listeners = new AdvertisedListeners(bootstrapsFromControllers ? [] : admin.knownBrokers, bootstrap);
     await action({
       ports,
       bootstrap,
@@ -74,8 +82,14 @@ export async function withSession(
       note: err,
       fail(error) {
         failed = true;
-        for (const line of formatError(error)) err(line);
+        for (const line of formatError(listeners.explain(error))) err(line);
       },
+      async checkAdvertisedListeners() {
+        const error = await listeners.diagnose(admin, timeoutMs);
+        if (error !== null) throw error;
+      },
+    }).catch((error: unknown) => {
+      throw error instanceof Error ? listeners.explain(error) : error;
     });
   } finally {
     admin.close();

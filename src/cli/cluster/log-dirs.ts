@@ -46,6 +46,7 @@ async function printLogDirs(flags: LogDirsFlags): Promise<void> {
   const requestedBrokers = parseConfigResources(ResourceType.BROKER, parseListOption(flags.broker) ?? []);
   const topics = parseListOption(flags.topic);
   await withSession(flags, async (session) => {
+    await session.checkAdvertisedListeners();
     await checkBrokersExist(session, requestedBrokers);
     const brokers =
       requestedBrokers.length > 0

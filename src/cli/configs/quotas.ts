@@ -117,7 +117,10 @@ function formatEntity(entity: QuotaEntity): string {
 }
 
 /** Returns the quota's new value, or null to remove the quota. */
-function parseQuotaValue(entity: QuotaEntity, { name, operation, value }: ConfigChange): number | null {
+export function parseQuotaValue(
+  entity: QuotaEntity,
+  { name, operation, value }: ConfigChange,
+): number | null {
   const known = Object.keys('ip' in entity ? ipQuotaConfigs : clientQuotaConfigs);
   if (!known.includes(name)) {
     const nearest = nearestName(name, known);

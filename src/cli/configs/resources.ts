@@ -64,16 +64,23 @@ export function parseConfigResources(type: number, names: readonly string[]): Co
 }
 
 /**
- * Lists the resources of a type, except internal topics. For brokers, the cluster-wide default comes first.
+ * Lists the resources of a type. For brokers, the cluster-wide default comes first.
  * @throws ClientError
  * @throws UsageError if the broker cannot list resources of this type
  */
-export async function listAllResources(session: Session, type: number): Promise<ConfigResource[]> {
+export async function listAllResources(
+  session: Session,
+  type: number,
+  { includeInternal = false } = {},
+): Promise<ConfigResource[]> {
   const { admin } = session;
   const toResources = (names: readonly string[]) => names.map((name) => ({ type, name }));
   if (type === ResourceType.TOPIC)
-    return toResources(visibleTopics(await admin.describeTopics(null), false).map(({ name }) => name));
+    return toResources(
+      visibleTopics(await admin.describeTopics(null), includeInternal).map(({ name }) => name),
+    );
   if (type === ResourceType.BROKER) {
+    await session.checkAdvertisedListeners();
     const { brokers } = await admin.describeCluster();
     return toResources([
       '',
@@ -95,6 +102,7 @@ export async function checkBrokersExist(
 ): Promise<void> {
   const requested = resources.filter(({ type, name }) => BROKER_RESOURCE_TYPES.includes(type) && name !== '');
   if (requested.length === 0) return;
+  await session.checkAdvertisedListeners();
   const { brokers } = await session.admin.describeCluster();
   const ids = brokers.map(({ nodeId }) => String(nodeId));
   const missing = requested.find(({ name }) => !ids.includes(name));
@@ -104,7 +112,7 @@ export async function checkBrokersExist(
 }
 
 /** Config source of a dynamic broker logger level. */
-const LOGGER_SOURCE = 6;
+export const LOGGER_SOURCE = 6;
 
 /** Display names of the DescribeConfigs config sources. */
 const SOURCE_NAMES: Readonly<Record<number, string>> = {

@@ -18,6 +18,8 @@ export interface GroupConsumeOptions {
   /** Start position for partitions without a committed offset. Null means the earliest offset. */
   readonly start: StartPosition | null;
   readonly sessionTimeoutMs: number;
+  /** Commits the start offsets too, so that the group later receives the records that arrive after it exits. */
+  readonly commitsStartOffsets?: boolean;
 }
 
 /**
@@ -26,7 +28,7 @@ export interface GroupConsumeOptions {
  */
 export async function consumeInGroup(
   context: ConsumeContext,
-  { groupId, topics, start, sessionTimeoutMs }: GroupConsumeOptions,
+  { groupId, topics, start, sessionTimeoutMs, commitsStartOffsets = false }: GroupConsumeOptions,
 ): Promise<void> {
   const { session, consumer, printer, shouldStop } = context;
   const { ports, bootstrap, security, timeoutMs } = session;
@@ -44,6 +46,7 @@ export async function consumeInGroup(
     for (let done = false; !done && !shouldStop(); ) {
       const partitions = await member.join();
       const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });
+      if (commitsStartOffsets) await member.commit(assignments.filter(hasOffset));
       const ranges = await resolveOffsetRanges(session, assignments, context);
       assignRanges(context, ranges);
       let nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
@@ -69,6 +72,10 @@ export async function consumeInGroup(
     groups.close();
     member.close();
   }
+}
+
+function hasOffset(assignment: Assignment): assignment is Assignment & { readonly offset: number } {
+  return typeof assignment.offset === 'number';
 }
 
 interface GroupAssignment {

@@ -2,12 +2,12 @@ import { ErrorCode } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import type { RegistryFlags } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
-import { compileFormat, formatJsonLine, type RecordDecoder } from './format.ts';
-import { consumeInGroup } from './consume-in-group.ts';
+import { compileFormat, type ConsumedRecord, formatJsonLine, type RecordDecoder } from './format.ts';
+import { consumeInGroup, type GroupConsumeOptions } from './consume-in-group.ts';
 import {
   consumeInShareGroup,
   parseShareGroupOptions,
@@ -17,6 +17,7 @@ import {
   resolveStartOffsets,
   parseStartPosition,
   resolveOffsetRanges,
+  type StartPosition,
   type StartPositionFlags,
 } from './offset-ranges.ts';
 import { RecordPrinter } from './printer.ts';
@@ -35,6 +36,29 @@ export interface ConsumeFlags extends RegistryFlags, StartPositionFlags, ShareGr
   readonly decodeOnly?: 'key' | 'value';
 }
 
+export const ISOLATION_LEVELS = {
+  read_uncommitted: 'read_uncommitted',
+  read_committed: 'read_committed',
+} as const;
+
+export interface ConsumePlan {
+  readonly topics: readonly string[];
+  /** Null selects all partitions. */
+  readonly partitions: readonly number[] | null;
+  readonly group: Omit<GroupConsumeOptions, 'topics' | 'start'> | null;
+  readonly start: StartPosition | null;
+  /** Where to continue if an offset is out of range. By default, that is an error. */
+  readonly offsetReset?: 'earliest' | 'latest';
+  readonly follow: boolean;
+  /** Stop when no record has arrived for this long. */
+  readonly idleTimeoutMs?: number;
+  readonly maxMessages: number | null;
+  readonly isolationLevel: keyof typeof ISOLATION_LEVELS;
+  readonly rack: string | undefined;
+  readonly formatRecord: (consumed: ConsumedRecord) => Buffer;
+  readonly decode: RecordDecoder | null;
+}
+
 /** Implements `odradek consume`. */
 export async function consume(topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const start = parseStartPosition(flags);
@@ -43,16 +67,13 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     flags.partition?.split(',').map((text) => parseInteger('--partition', text.trim())) ?? null;
   const maxMessages =
     flags.maxMessages === undefined ? null : parseInteger('--max-messages', flags.maxMessages);
-  if (flags.isolation !== 'read_uncommitted' && flags.isolation !== 'read_committed')
-    throw new UsageError(
-      `invalid --isolation "${flags.isolation}": expected read_uncommitted or read_committed`,
-    );
   if (flags.group !== undefined && partitions !== null)
     throw new UsageError('--partition cannot be used with --group because the group assigns the partitions');
-  const isolationLevel = flags.isolation;
+  const isolationLevel = parseChoice('--isolation', flags.isolation, ISOLATION_LEVELS);
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
+    await session.checkAdvertisedListeners();
     const decode = await loadDecoder(session, flags);
     if (share !== null) {
       // With --follow, wait for a missing topic to be created.
@@ -60,36 +81,51 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord, decode });
       return;
     }
-    const { ports, bootstrap, security, timeoutMs } = session;
-    const consumer = new Consumer(ports, {
-      bootstrap,
-      security,
-      clientId: CLIENT_ID,
-      requestTimeoutMs: timeoutMs,
-      isolationLevel,
-      maxWaitMs: POLL_TIMEOUT_MS,
-      ...(flags.rack === undefined ? {} : { rack: flags.rack }),
-    });
-    const shutdown = new ShutdownSignal();
-    const printer = new RecordPrinter(shutdown.abortSignal, formatRecord, maxMessages, decode);
-    const context: ConsumeContext = {
-      session,
-      consumer,
-      printer,
-      follow: flags.follow ?? false,
-      readCommitted: isolationLevel === 'read_committed',
-      shouldStop: () => shutdown.isRequested || printer.isDone,
-    };
-    try {
-      if (flags.group !== undefined)
-        await consumeInGroup(context, { groupId: flags.group, topics, start, sessionTimeoutMs });
-      else await consumeWithoutGroup(context, await resolvePartitions(session, topics, partitions), start);
-    } finally {
-      consumer.close();
-    }
-    if (printer.count === 0 && !context.follow && !session.json && maxMessages !== 0)
-      session.note('No records found.');
+    const { follow = false, rack } = flags;
+    const group = flags.group === undefined ? null : { groupId: flags.group, sessionTimeoutMs };
+    const source = { topics, partitions, group, start, follow, isolationLevel, rack };
+    const count = await consumeRecords(session, { ...source, formatRecord, decode, maxMessages });
+    if (count === 0 && !follow && !session.json && maxMessages !== 0) session.note('No records found.');
   });
+}
+
+/** Prints records and returns their number. */
+export async function consumeRecords(session: Session, plan: ConsumePlan): Promise<number> {
+  const { ports, bootstrap, security, timeoutMs } = session;
+  const { topics, partitions, group, start, isolationLevel, rack } = plan;
+  const consumer = new Consumer(ports, {
+    bootstrap,
+    security,
+    clientId: CLIENT_ID,
+    requestTimeoutMs: timeoutMs,
+    isolationLevel,
+    maxWaitMs: POLL_TIMEOUT_MS,
+    offsetReset: plan.offsetReset ?? 'error',
+    ...(rack === undefined ? {} : { rack }),
+  });
+  const shutdown = new ShutdownSignal();
+  const printer = new RecordPrinter(shutdown.abortSignal, plan.formatRecord, plan.maxMessages, plan.decode);
+  let lastProgress = { count: 0, timeMs: ports.clock.monotonicMs() };
+  const isIdle = (): boolean => {
+    const nowMs = ports.clock.monotonicMs();
+    if (printer.count > lastProgress.count) lastProgress = { count: printer.count, timeMs: nowMs };
+    return nowMs - lastProgress.timeMs > (plan.idleTimeoutMs ?? Number.POSITIVE_INFINITY);
+  };
+  const context: ConsumeContext = {
+    session,
+    consumer,
+    printer,
+    follow: plan.follow,
+    readCommitted: isolationLevel === 'read_committed',
+    shouldStop: () => shutdown.isRequested || printer.isDone || isIdle(),
+  };
+  try {
+    if (group !== null) await consumeInGroup(context, { ...group, topics, start });
+    else await consumeWithoutGroup(context, await resolvePartitions(session, topics, partitions), start);
+  } finally {
+    consumer.close();
+  }
+  return printer.count;
 }
 
 /** Returns null unless an option requests decoding, which naming a registry does too. */

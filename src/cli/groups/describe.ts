@@ -21,7 +21,7 @@ export interface DescribeGroupsFlags extends ConnectionFlags {
   readonly offsets?: boolean;
 }
 
-interface GroupWithOffsets {
+export interface GroupWithOffsets {
   readonly group: GroupDescription;
   readonly offsets: readonly PartitionLag[];
 }
@@ -54,7 +54,10 @@ export function describeGroups(names: readonly string[], flags: DescribeGroupsFl
 }
 
 /** Describes each group. Failures are reported and the group is skipped. */
-async function describeAll(session: GroupSession, groupIds: readonly string[]): Promise<GroupWithOffsets[]> {
+export async function describeAll(
+  session: GroupSession,
+  groupIds: readonly string[],
+): Promise<GroupWithOffsets[]> {
   const descriptions: GroupWithOffsets[] = [];
   let waitMs = COORDINATOR_WAIT_MS;
   for (const groupId of groupIds) {

@@ -13,6 +13,7 @@ export function withGroupSession(
   action: (session: GroupSession) => Promise<void>,
 ): Promise<void> {
   return withSession(flags, async (session) => {
+    await session.checkAdvertisedListeners();
     const { ports, bootstrap, security, timeoutMs } = session;
     const groups = new GroupAdmin(ports, {
       bootstrap,

@@ -28,10 +28,9 @@ export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'];
  * @throws UsageError for an unknown state or type
  */
 export async function listGroups(flags: ListGroupsFlags): Promise<void> {
-  const states = parseFilterValues('--state', flags.state, STATES);
-  const types = parseFilterValues('--type', flags.type, GROUP_TYPES);
+  const filter = parseGroupFilter(flags);
   await withGroupSession(flags, async (session) => {
-    const listed = await session.groups.listGroups({ states, types });
+    const listed = await session.groups.listGroups(filter);
     if (session.json) {
       session.out(JSON.stringify(listed, null, 2));
       return;
@@ -50,6 +49,13 @@ export async function listGroups(flags: ListGroupsFlags): Promise<void> {
     for (const line of formatTable(['GROUP', 'TYPE', 'STATE', 'PROTOCOL', 'COORDINATOR'], rows))
       session.out(line);
   });
+}
+
+/** @throws UsageError */
+export function parseGroupFilter(flags: Pick<ListGroupsFlags, 'state' | 'type'>) {
+  const states = parseFilterValues('--state', flags.state, STATES);
+  const types = parseFilterValues('--type', flags.type, GROUP_TYPES);
+  return { states, types };
 }
 
 function parseFilterValues(option: string, text: string | undefined, allowed: readonly string[]): string[] {

@@ -10,6 +10,18 @@ import { rejectRepeatedOptions } from '../repeated-options.ts';
 import { EQUIVALENT_COMMANDS, type KafkaToolName } from './names.ts';
 
 const TOOLS: Partial<Record<KafkaToolName, () => Promise<Command>>> = {
+  cub: async () => (await import('./cluster.ts')).cubTool(),
+  'kafka-acls': async () => (await import('./acls.ts')).aclsTool(),
+  'kafka-broker-api-versions': async () => (await import('./cluster.ts')).brokerApiVersionsTool(),
+  'kafka-cluster': async () => (await import('./cluster.ts')).clusterTool(),
+  'kafka-configs': async () => (await import('./configs.ts')).configsTool(),
+  'kafka-console-consumer': async () => (await import('./console/consumer.ts')).consoleConsumerTool(),
+  'kafka-console-producer': async () => (await import('./console/producer.ts')).consoleProducerTool(),
+  'kafka-consumer-groups': async () => (await import('./consumer-groups.ts')).consumerGroupsTool(),
+  'kafka-get-offsets': async () => (await import('./get-offsets.ts')).getOffsetsTool(),
+  'kafka-metadata-quorum': async () => (await import('./cluster.ts')).metadataQuorumTool(),
+  'kafka-server-start': async () => (await import('./server.ts')).serverStartTool(),
+  'kafka-storage': async () => (await import('./server.ts')).storageTool(),
   'kafka-topics': async () => (await import('./topics.ts')).topicsTool(),
 };
 

@@ -8,7 +8,11 @@ import { readClientProperties } from '../profile/client-properties.ts';
 export interface ToolFlags {
   readonly bootstrapServer?: string;
   readonly bootstrapController?: string;
-  readonly commandConfig?: string;
+  /** The name of `--bootstrap-server` in some tools before Kafka 4.0. */
+  readonly brokerList?: string;
+  readonly commandConfig?: string | undefined;
+  /** In milliseconds. */
+  readonly timeout?: string;
 }
 
 /** Options are in Commander's syntax. A trailing `...` makes an option repeatable. */
@@ -81,15 +85,16 @@ function createOption(syntax: string): Option {
  * @throws BrokerError
  */
 export function toolConnection(flags: ToolFlags): ConnectionFlags {
-  const { bootstrapServer = '', bootstrapController = '', commandConfig } = flags;
+  const { bootstrapServer = flags.brokerList ?? '', bootstrapController = '', commandConfig } = flags;
   if (/^[\s,]*$/.test(bootstrapServer + bootstrapController))
     throw new UsageError('--bootstrap-server is required');
   const file = commandConfig === undefined ? null : readClientProperties('--command-config', commandConfig);
   return {
-    bootstrapServer: [bootstrapServer],
+    // Java resolves an empty host, as in `:9092`, to the loopback address.
+    bootstrapServer: [bootstrapServer.replaceAll(/(?<=^|,)(?=:\d)/g, 'localhost')],
     bootstrapController: [bootstrapController],
     ...(commandConfig === undefined ? {} : { commandConfig }),
-    timeout: `${file?.get('default.api.timeout.ms') ?? DEFAULT_TIMEOUT_MS}ms`,
+    timeout: `${flags.timeout ?? file?.get('default.api.timeout.ms') ?? DEFAULT_TIMEOUT_MS}ms`,
     waitsForBroker: true,
   };
 }

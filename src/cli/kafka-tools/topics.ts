@@ -14,7 +14,7 @@ import { fetchEligibleReplicas } from '../topics/eligible-replicas.ts';
 import { topicSummary } from '../topics/list.ts';
 import { visibleTopics } from '../topics/matching.ts';
 import { hasReplicaFilter } from '../topics/replica-filter.ts';
-import { waitForBrokers } from './live-brokers.ts';
+import { waitForBrokers } from './wait.ts';
 import { type ToolFlags, toolWithActions } from './tool.ts';
 import { compileTopicPattern } from './topic-pattern.ts';
 

@@ -11,12 +11,21 @@ import { type InputError, recordTooLargeMessage } from './input.ts';
 const MAX_REPORTED_FAILURES = 5;
 const MAX_TOPIC_NAME_LENGTH = 249;
 
+/** The state of the topic before the first record is sent. */
+export interface TargetTopic {
+  readonly name: string;
+  /** Its `max.message.bytes`, or null if the topic is missing or access is denied. */
+  readonly maxBatchBytes: number | null;
+  readonly isMissing: boolean;
+}
+
 /** Counts delivery results and prints the summary. */
 export class DeliveryTracker {
   readonly #session: Session;
   readonly #topic: string;
   /** The topic's maximum batch size, or null if unknown. */
   readonly #maxBatchBytes: number | null;
+  readonly #createsTopic: boolean;
   /** Number of records acknowledged by the broker. */
   #acknowledged = 0;
   /** Number of records in committed transactions, or null if not transactional. */
@@ -26,11 +35,12 @@ export class DeliveryTracker {
   #firstInvalidUtf8Line = 0;
 
   /** @param isTransactional if true, records are counted as written only once they are committed */
-  constructor(session: Session, topic: string, maxBatchBytes: number | null, isTransactional: boolean) {
+  constructor(session: Session, topic: TargetTopic, isTransactional: boolean) {
     if (isTransactional) this.#committed = 0;
     this.#session = session;
-    this.#topic = topic;
-    this.#maxBatchBytes = maxBatchBytes;
+    this.#topic = topic.name;
+    this.#maxBatchBytes = topic.maxBatchBytes;
+    this.#createsTopic = topic.isMissing;
   }
 
   /** Number of acknowledged records or, if transactional, committed records. */
@@ -48,6 +58,8 @@ export class DeliveryTracker {
    * @param lineNumber null if the entire input is one record
    */
   onDelivery(error: ClientError | null, lineNumber: number | null): void {
+    if (error === null && this.#acknowledged === 0 && this.#createsTopic)
+      this.#session.note(`Created topic ${this.#topic} with the broker's default settings.`);
     if (error === null) this.#acknowledged++;
     else if (++this.#failed <= MAX_REPORTED_FAILURES)
       this.#session.fail(this.withLocation(error, lineNumber));

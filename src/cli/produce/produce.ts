@@ -1,14 +1,21 @@
+import { ErrorCode } from '../../base/errors.ts';
 import { Producer } from '../../client/producer/producer.ts';
 import { exitAfterOutput } from '../../io/process/output.ts';
-import { parseDurationMs, parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
+import {
+  parseChoice,
+  parseDurationMs,
+  parseKeyValuePairs,
+  UsageError,
+  parseInteger,
+} from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from './record-reader.ts';
-import { minBatchBytes, type RecordTemplate } from './record-template.ts';
-import { DeliveryTracker } from './delivery-tracker.ts';
+import { type LineParser, minBatchBytes, type RecordTemplate } from './record-template.ts';
+import { DeliveryTracker, type TargetTopic } from './delivery-tracker.ts';
 import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
 import { parseEncoding } from './text-encoding.ts';
 
@@ -28,6 +35,8 @@ export interface ProduceFlags extends SchemaFlags {
   readonly linger: string;
   readonly transactionalId?: string;
   readonly transactionDuration?: string;
+  /** Set by `kafka-console-producer`, not by an option. */
+  readonly parseLine?: LineParser;
 }
 
 /** Values of the Produce request's `acks` field by option value. */
@@ -57,8 +66,10 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
     const template = await withEncoder(plainTemplate, flags, schemas);
-    const maxBatchBytes = await fetchMaxBatchBytes(session, topic);
-    const tracker = new DeliveryTracker(session, topic, maxBatchBytes, transactionDurationMs !== null);
+    await session.checkAdvertisedListeners();
+    const target = await describeTarget(session, topic);
+    const { maxBatchBytes } = target;
+    const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
     const { ports, bootstrap, security, timeoutMs } = session;
     const producer = new Producer(ports, {
       bootstrap,
@@ -168,11 +179,16 @@ function parseTransactionDurationMs({
   );
 }
 
-/** Returns the topic's `max.message.bytes`, or null if the topic does not exist yet or access is denied. */
-async function fetchMaxBatchBytes(session: Session, topic: string): Promise<number | null> {
+async function describeTarget(session: Session, topic: string): Promise<TargetTopic> {
   const [described] = await session.admin.describeTopicConfigs([topic]);
   const text = described?.configs.find(({ name }) => name === 'max.message.bytes')?.value;
-  return text === undefined || text === null ? null : Number(text);
+  // DescribeConfigs needs an ACL that producers often lack, so its error does not show that the topic is missing.
+  const [metadata] = described?.error ? await session.admin.describeTopics([topic]) : [];
+  return {
+    name: topic,
+    maxBatchBytes: text === undefined || text === null ? null : Number(text),
+    isMissing: metadata?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  };
 }
 
 function parseInputFormat(
@@ -214,16 +230,11 @@ function parseRecordTemplate(topic: string, flags: ProduceFlags): RecordTemplate
       })),
     ),
     emptyIsNull: flags.emptyIsNull ?? false,
+    parseLine: flags.parseLine,
   };
 }
 
 /** Expands the `\t` and `\0` escape sequences. */
 function expandEscapes(text: string): string {
   return text.replaceAll('\\t', '\t').replaceAll('\\0', '\0');
-}
-
-function parseChoice<T>(option: string, text: string, choices: Readonly<Record<string, T>>): T {
-  const value = choices[text];
-  if (value !== undefined) return value;
-  throw new UsageError(`invalid ${option} "${text}": expected one of ${Object.keys(choices).join(', ')}`);
 }

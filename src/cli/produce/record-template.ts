@@ -12,7 +12,12 @@ export interface RecordTemplate {
   readonly emptyIsNull: boolean;
   /** Present if keys or values have a schema. */
   readonly encoder?: RecordEncoder;
+  /** Replaces the options for keys, headers and null values. */
+  readonly parseLine?: LineParser | undefined;
 }
+
+/** @throws InvalidLineError */
+export type LineParser = (line: Buffer) => Pick<ProducerRecord, 'key' | 'value' | 'headers'>;
 
 /** Encodes keys and values, which are given as JSON, with their schemas. Methods throw `InvalidLineError`. */
 export interface RecordEncoder {
@@ -25,6 +30,7 @@ export interface RecordEncoder {
 /** Converts a text line to a record. A line without the key separator gets the template's key. */
 export function parseTextRecord(line: Buffer, template: RecordTemplate): ProducerRecord {
   const { topic, keySeparator, headers, partition, emptyIsNull } = template;
+  if (template.parseLine !== undefined) return { topic, ...template.parseLine(line) };
   const separatorIndex = keySeparator === null ? -1 : line.indexOf(keySeparator);
   const key = separatorIndex < 0 ? template.key : line.subarray(0, separatorIndex);
   const value = separatorIndex < 0 ? line : line.subarray(separatorIndex + (keySeparator?.length ?? 0));

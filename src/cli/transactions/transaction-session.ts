@@ -13,6 +13,7 @@ export function withTransactionSession(
   action: (session: TransactionSession) => Promise<void>,
 ): Promise<void> {
   return withSession(flags, async (session) => {
+    await session.checkAdvertisedListeners();
     const { ports, bootstrap, security, timeoutMs } = session;
     const transactions = new TransactionAdmin(ports, {
       bootstrap,

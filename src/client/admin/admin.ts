@@ -1,12 +1,21 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { ApiVersionsResponse } from '../../protocol/messages/api-versions.ts';
 import type { CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
 import type { DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import type { DescribeConfigsResponse } from '../../protocol/messages/describe-configs.ts';
-import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_CONFIGS } from '../apis.ts';
+import {
+  API_VERSIONS,
+  CLIENT_VERSION,
+  CREATE_PARTITIONS,
+  CREATE_TOPICS,
+  DELETE_TOPICS,
+  DESCRIBE_CONFIGS,
+} from '../apis.ts';
 import type { Call } from '../call.ts';
 import { responseError, ClientError, type Done, toPromise } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
+import type { ApiVersionRange } from '../connection/api-version-table.ts';
 import { deleteRecords, type DeleteRecordsResult, type RecordDeletion } from './delete-records.ts';
 import {
   type OffsetLookupResult,
@@ -229,8 +238,11 @@ export class Admin {
    * code.
    * @throws ClientError
    */
-  async describeTopics(names: readonly string[] | null): Promise<TopicInfo[]> {
-    await this.#refresh(names);
+  async describeTopics(
+    names: readonly string[] | null,
+    options: { readonly allowAutoCreate?: boolean } = {},
+  ): Promise<TopicInfo[]> {
+    await this.#refresh(names, options.allowAutoCreate);
     const { metadata } = this.#cluster;
     if (names === null) return [...metadata.topics()];
     return names.map((name) => metadata.topic(name)).filter((topic) => topic !== undefined);
@@ -273,6 +285,23 @@ export class Admin {
    */
   async probe(): Promise<void> {
     await toPromise((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
+  }
+
+  /** The brokers in the latest metadata response. */
+  get knownBrokers(): BrokerAddress[] {
+    return [...this.#cluster.metadata.brokers.values()];
+  }
+
+  /**
+   * Returns the API versions of a known broker.
+   * @throws ClientError if its advertised address does not accept a connection within `connectTimeoutMs`.
+   */
+  async apiVersions(nodeId: number, connectTimeoutMs: number): Promise<readonly ApiVersionRange[]> {
+    const request = { clientSoftwareName: 'odradek', clientSoftwareVersion: CLIENT_VERSION };
+    const response = await withRetries(this.#cluster, connectTimeoutMs, (done: Done<ApiVersionsResponse>) =>
+      this.#cluster.send(nodeId, API_VERSIONS, () => request, { readyWithinMs: connectTimeoutMs }, done),
+    );
+    return response.apiKeys;
   }
 
   /** @throws ClientError */
@@ -326,12 +355,12 @@ export class Admin {
     this.#cluster.close();
   }
 
-  async #refresh(names: readonly string[] | null): Promise<void> {
+  async #refresh(names: readonly string[] | null, allowAutoCreate = false): Promise<void> {
     // A response for all topics does not mention deleted ones, so clear the cache first.
     if (names === null)
       for (const { name } of this.#cluster.metadata.topics()) this.#cluster.metadata.evict(name);
     await this.#withRetries((done: Done<true>) =>
-      this.#cluster.refresh(names, false, (error) => done(error ?? true)),
+      this.#cluster.refresh(names, allowAutoCreate, (error) => done(error ?? true)),
     );
   }
 

@@ -37,11 +37,11 @@ export function operationName(operation: number): string {
 }
 
 /**
- * Looks up one of `OPERATION_NAMES`, ignoring case and accepting `-` for `_`. Returns null for any other
- * name.
+ * Looks up one of `OPERATION_NAMES`, ignoring case, `-` and `_`. Returns null for any other name.
  */
 export function operationByName(name: string): number | null {
-  const operation = OPERATIONS.indexOf(name.toUpperCase().replaceAll('-', '_'));
+  const withoutSeparators = (text: string): string => text.toUpperCase().replaceAll(/[-_]/g, '');
+  const operation = OPERATIONS.findIndex((known) => withoutSeparators(known) === withoutSeparators(name));
   return operation > ANY ? operation : null;
 }
 
