@@ -88,6 +88,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./random-uuid.ts')).randomUuidCommand(),
   },
   {
+    name: 'fixture',
+    summary: 'Run a temporary broker that a test controls over stdin',
+    load: async () => (await import('./fixture/command.ts')).fixtureCommand(),
+  },
+  {
     name: 'profile',
     summary: 'Manage saved connection profiles',
     load: async () => (await import('./profile/command.ts')).profileCommand(),

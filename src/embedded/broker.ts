@@ -20,7 +20,7 @@ import { Broker as Node } from '../node/broker.ts';
 import { adaptLogger } from './logger-adapter.ts';
 import { clientListener } from './client-listener.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
-import { addFault, type FaultOptions, type PendingFault } from './faults.ts';
+import { type FaultOptions, Faults, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import { gatewayUrl } from './gateway-url.ts';
@@ -31,6 +31,7 @@ import {
   toSettingStrings,
   START_OPTIONS,
   type StartOptions,
+  type TopicOptions,
 } from './start-options.ts';
 import { warnUnknownOptions } from './unknown-options.ts';
 
@@ -58,6 +59,7 @@ export class Broker {
   readonly failed: Promise<BrokerError>;
   readonly #resources: BrokerResources;
   readonly #client: EmbeddedClient;
+  readonly #faults = new Faults();
   readonly #removeExitHooks: () => void;
   #gateway: GatewayThread | null = null;
   #closing: Promise<void> | null = null;
@@ -66,6 +68,7 @@ export class Broker {
   private constructor(resources: BrokerResources) {
     const { node, ports, config, dataDirectory } = resources;
     this.#resources = resources;
+    this.#faults.attach(config.nodeId, node);
     this.dataDirectory = dataDirectory;
     this.bootstrapServers = node.addresses.map(formatAddress).join(',');
     this.port = node.addresses[0]?.port ?? 0;
@@ -74,6 +77,7 @@ export class Broker {
     this.#client = new EmbeddedClient(ports, {
       addresses: [connectAddress(host, port)],
       security,
+      isTopicVisible: (topic) => node.topicId(topic) !== undefined,
       autoCreateTopics: config.get('auto.create.topics.enable'),
     });
     this.failed = resources.storageFailure.then(async (error) => {
@@ -101,7 +105,7 @@ export class Broker {
       if (options.keepAlive ?? broker.#resources.config.listeners.broker.some(({ port }) => port !== 0))
         broker.ref();
       try {
-        if (topics.length > 0) await broker.#client.createTopics(topics);
+        if (topics.length > 0) await broker.#client.createTopics(topics, { ifNotExists: true });
         const { config, node, ports, logger } = broker.#resources;
         if (config.hasGateway)
           broker.#gateway = await startNodeGateway(
@@ -143,6 +147,17 @@ export class Broker {
   }
 
   /**
+   * Creates a topic.
+   * @throws BrokerError `TOPIC_ALREADY_EXISTS` or `CONFIG_INVALID`
+   */
+  async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
+    const topics = toNewTopics({ [name]: options });
+    await this.#resources.keepAlive.holdWhile(() =>
+      this.#client.createTopics(topics, { ifNotExists: false }),
+    );
+  }
+
+  /**
    * Produces one or more records through a regular client connection. Resolves with their partitions and
    * offsets once all are acknowledged.
    * @throws BrokerError whose `code` is the Kafka error name
@@ -171,12 +186,12 @@ export class Broker {
    * @throws BrokerError `FAULT_INVALID` if the API name or the options are invalid
    */
   failNext(api: string, options: FaultOptions): PendingFault {
-    return addFault(this.#resources.node, api, options);
+    return this.#faults.add(api, options);
   }
 
   /** Cancels all pending faults. */
   clearFaults(): void {
-    this.#resources.node.faults.clear();
+    this.#faults.clear();
   }
 
   /**

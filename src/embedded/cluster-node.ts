@@ -6,12 +6,14 @@ import { KillablePorts } from '../io/killable-ports.ts';
 import type { ProcessKeepAlive } from '../io/process/keep-alive.ts';
 import { createPorts } from '../io/node/ports.ts';
 import { Broker as Node } from '../node/broker.ts';
+import type { Faults } from './faults.ts';
 import { closePorts } from './node-ports.ts';
 
 export interface ClusterNodeOptions {
   readonly config: BrokerConfig;
   readonly logger: Logger;
   readonly keepAlive: ProcessKeepAlive;
+  readonly faults: Faults;
 }
 
 /** State of one run of the node, from `start` until it is stopped or killed. */
@@ -67,7 +69,9 @@ export class ClusterNode {
         await this.#incarnation.termination.catch(() => undefined);
       const incarnation = (this.#incarnation ??= this.#launch());
       try {
-        incarnation.started = await incarnation.node;
+        const node = await incarnation.node;
+        if (incarnation.started === null) this.#options.faults.attach(this.nodeId, node);
+        incarnation.started = node;
       } catch (error) {
         await (incarnation.termination ?? this.#trackTermination(incarnation, this.#close(incarnation)));
         throw error;
@@ -101,6 +105,15 @@ export class ClusterNode {
   /** Makes the node's broker leave the cluster, without stopping the node. Called by `Cluster.close`. */
   async leave(): Promise<void> {
     if (this.isRunning) await this.#incarnation?.started?.prepareShutdown();
+  }
+
+  /**
+   * Whether the node serves clients from metadata that does not include the topic.
+   * @internal
+   */
+  isMissingTopic(topic: string): boolean {
+    const node = this.#incarnation?.started ?? null;
+    return this.isRunning && node !== null && node.topicId(topic) === undefined;
   }
 
   #trackTermination(incarnation: Incarnation, work: Promise<void>): Promise<void> {

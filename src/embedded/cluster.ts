@@ -30,6 +30,7 @@ import { clientListener } from './client-listener.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
+import { type FaultOptions, Faults, type PendingFault } from './faults.ts';
 import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import { checkClockRuns, checkNodesAuthorized } from './start-checks.ts';
@@ -39,6 +40,7 @@ import {
   toSettingStrings,
   START_OPTIONS,
   type StartOptions,
+  type TopicOptions,
 } from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
@@ -60,6 +62,7 @@ interface ClusterResources {
   readonly configs: readonly BrokerConfig[];
   readonly logger: Logger;
   readonly nodes: readonly ClusterNode[];
+  readonly faults: Faults;
   /** The I/O interfaces of the built-in client. Each node creates its own. */
   readonly ports: Ports;
   readonly lock: DiskLock;
@@ -95,6 +98,7 @@ export class Cluster {
     this.#client = new EmbeddedClient(ports, {
       addresses: endpoints.filter(({ listenerName }) => listenerName === name).map(formatAddress),
       security,
+      isTopicVisible: (topic) => !nodes.some((node) => node.isMissingTopic(topic)),
       autoCreateTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
     });
     this.#removeExitHooks = registerExitHooks({
@@ -114,7 +118,7 @@ export class Cluster {
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {
         await Promise.all(cluster.nodes.map((node) => node.start()));
-        if (topics.length > 0) await cluster.#client.createTopics(topics);
+        if (topics.length > 0) await cluster.#client.createTopics(topics, { ifNotExists: true });
         const { sharedConfig, configs, ports, logger } = cluster.#resources;
         const nodes = configs.map((config) => ({ config }));
         if (sharedConfig.hasGateway)
@@ -144,6 +148,17 @@ export class Cluster {
   }
 
   /**
+   * Like `Broker.createTopic`. Resolves when every running node has the topic's metadata.
+   * @throws BrokerError
+   */
+  async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
+    const topics = toNewTopics({ [name]: options });
+    await this.#resources.keepAlive.holdWhile(() =>
+      this.#client.createTopics(topics, { ifNotExists: false }),
+    );
+  }
+
+  /**
    * Like `Broker.produce`. The partition leaders must be running.
    * @throws BrokerError
    */
@@ -162,6 +177,19 @@ export class Cluster {
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
     return await this.#resources.keepAlive.holdWhile(() => this.#client.records(topic, options));
+  }
+
+  /**
+   * Like `Broker.failNext`. `times` counts requests to all nodes together. Replica fetchers are not affected.
+   * @throws BrokerError `FAULT_INVALID`
+   */
+  failNext(api: string, options: FaultOptions): PendingFault {
+    return this.#resources.faults.add(api, options);
+  }
+
+  /** Cancels all pending faults. */
+  clearFaults(): void {
+    this.#resources.faults.clear();
   }
 
   /** Keeps the process alive until the cluster is closed. Returns the cluster. */
@@ -242,10 +270,23 @@ async function prepareCluster(
     const layout = { ports, directory: dataDirectory, nodes: configs, clusterId: sharedConfig.clusterId };
     const lock = await prepareLocalCluster(layout);
     const logger = adaptLogger(options.logger);
+    const faults = new Faults();
     const nodes = configs.map(
-      (config) => new ClusterNode({ config, keepAlive, logger: logger.child({ nodeId: config.nodeId }) }),
+      (config) =>
+        new ClusterNode({ config, keepAlive, faults, logger: logger.child({ nodeId: config.nodeId }) }),
     );
-    return { sharedConfig, configs, logger, nodes, ports, lock, keepAlive, dataDirectory, isTemporary };
+    return {
+      sharedConfig,
+      configs,
+      logger,
+      nodes,
+      faults,
+      ports,
+      lock,
+      keepAlive,
+      dataDirectory,
+      isTemporary,
+    };
   } catch (error) {
     await closePorts(ports);
     if (isTemporary) removeTree(ports, dataDirectory);

@@ -32,6 +32,7 @@ const TIMEOUT_MS = 4_000;
 /** Longer for a cluster, which needs time to detect a failed node and move its leadership. */
 const CLUSTER_TIMEOUT_MS = 15_000;
 const RETRY_BACKOFF_MS = 20;
+const METADATA_POLL_MS = 2;
 
 /** Offsets to read from a partition. `endOffset` is exclusive. */
 interface OffsetRange {
@@ -46,6 +47,7 @@ export class EmbeddedClient {
   readonly #ports: ClientPorts;
   readonly #options: ClientOptions;
   readonly #autoCreateTopics: boolean;
+  readonly #isTopicVisible: (topic: string) => boolean;
   readonly #timeoutMs: number;
   #admin: Admin | null = null;
   #producer: Producer | null = null;
@@ -64,10 +66,12 @@ export class EmbeddedClient {
       readonly addresses: readonly string[];
       readonly security: PeerSecurity;
       readonly autoCreateTopics: boolean;
+      readonly isTopicVisible: (topic: string) => boolean;
     },
   ) {
     this.#ports = ports;
     this.#autoCreateTopics = options.autoCreateTopics;
+    this.#isTopicVisible = options.isTopicVisible;
     this.#timeoutMs = options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS;
     this.#options = {
       bootstrap: options.addresses,
@@ -80,14 +84,18 @@ export class EmbeddedClient {
   }
 
   /**
-   * Creates the topics, ignoring any that already exist.
-   * @throws BrokerError `CONFIG_INVALID` if a topic is rejected
+   * Creates the topics and waits until every running node has their metadata.
+   * @throws BrokerError `TOPIC_ALREADY_EXISTS`, or `CONFIG_INVALID` if a topic is rejected
    */
-  async createTopics(topics: readonly NewTopic[]): Promise<void> {
+  async createTopics(topics: readonly NewTopic[], options: { readonly ifNotExists: boolean }): Promise<void> {
     const results = await asBrokerErrors(() => this.#getAdmin().createTopics(topics));
-    for (const { name, error } of results)
+    for (const { name, error } of results) {
       if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
         throw topicConfigError(name, [error.message]);
+      if (error !== null && !options.ifNotExists)
+        throw new BrokerError(errorName(error.errorCode), `topic ${name} already exists`);
+      await this.#waitUntilVisible(name);
+    }
   }
 
   /** Implements the public `produce` overloads. Returns an array only if the input is an array. */
@@ -132,6 +140,19 @@ export class EmbeddedClient {
     this.#admin?.close();
     this.#producer?.close();
     this.#consumer?.close();
+  }
+
+  async #waitUntilVisible(topic: string): Promise<void> {
+    const { clock } = this.#ports;
+    const deadlineMs = clock.monotonicMs() + this.#timeoutMs;
+    while (!this.#isTopicVisible(topic)) {
+      if (clock.monotonicMs() > deadlineMs)
+        throw new BrokerError(
+          'REQUEST_TIMED_OUT',
+          `topic ${topic} was created but has not reached every node`,
+        );
+      await new Promise<void>((done) => clock.schedule(clock.monotonicMs() + METADATA_POLL_MS, done));
+    }
   }
 
   async #read(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {

@@ -5,7 +5,7 @@ import { nearestName } from '../config/validation/nearest-name.ts';
 import type { Broker as Node } from '../node/broker.ts';
 import { API_KEYS } from '../protocol/api-keys.ts';
 import { mentionsTopic } from '../server/faults/error-response.ts';
-import type { Fault } from '../server/faults/fault-injector.ts';
+import type { PendingFault as Registration } from '../server/faults/fault-injector.ts';
 import { EMBEDDED_CLIENT_ID } from './embedded-client.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
@@ -48,22 +48,97 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
   clientId: true,
 };
 
-/**
- * Injects a fault into the next requests of an API.
- * @throws BrokerError `FAULT_INVALID`
- */
-export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
-  warnUnknownOptions('failNext', options, FAULT_OPTIONS);
-  const { faults } = node;
-  const supportedApis = API_KEYS.filter(({ key }) => faults.isSupported(key));
-  const api = supportedApis.find(({ name }) => name === apiName);
-  if (api === undefined)
-    throw unknownNameError(
-      'API',
-      apiName,
-      supportedApis.map(({ name }) => name),
-    );
+/** Replication is exempt by default, because followers would use up a fault that is meant for a consumer. */
+const REPLICA_CLIENT_ID_PREFIX = 'replica-fetcher-';
+
+type Api = (typeof API_KEYS)[number];
+
+/** One `failNext` call, with its registration on every node that has run since. */
+interface SharedFault {
+  readonly api: Api;
+  readonly options: FaultOptions;
+  readonly registrations: Map<Node, Registration>;
+}
+
+/** The faults of a broker or cluster. Each fault counts requests across all nodes and their restarts. */
+export class Faults {
+  readonly #nodes = new Map<number, Node>();
+  readonly #pending = new Set<SharedFault>();
+
+  /** Applies pending and future faults to a node that has just started. */
+  attach(nodeId: number, node: Node): void {
+    this.#nodes.set(nodeId, node);
+    for (const fault of this.#pending) register(fault, node);
+  }
+
+  /** @throws BrokerError `FAULT_INVALID` */
+  add(apiName: string, options: FaultOptions): PendingFault {
+    warnUnknownOptions('failNext', options, FAULT_OPTIONS);
+    const nodes = [...this.#nodes.values()];
+    const api = findApi(nodes, apiName);
+    checkOptions(options);
+    for (const earlier of this.#pending) if (isExhausted(earlier)) this.#remove(earlier);
+    const fault: SharedFault = { api, options: { ...options }, registrations: new Map() };
+    this.#pending.add(fault);
+    for (const node of nodes) register(fault, node);
+    return {
+      get struck() {
+        return triggerCount(fault);
+      },
+      clear: () => this.#remove(fault),
+    };
+  }
+
+  clear(): void {
+    for (const fault of this.#pending) this.#remove(fault);
+  }
+
+  #remove(fault: SharedFault): void {
+    this.#pending.delete(fault);
+    for (const [node, registration] of fault.registrations) node.faults.clear(registration);
+  }
+}
+
+function register(fault: SharedFault, node: Node): void {
+  const { api, options } = fault;
   const { error, disconnect = null, delayMs = 0, times = 1, topic, clientId } = options;
+  // Newer request versions identify topics by ID instead of by name.
+  const isTopic = (nameOrId: unknown): boolean =>
+    nameOrId === topic || nameOrId === node.topicId(topic ?? '');
+  const isClient = (id: string): boolean =>
+    id !== EMBEDDED_CLIENT_ID &&
+    (clientId === undefined ? !id.startsWith(REPLICA_CLIENT_ID_PREFIX) : id === clientId);
+  const registration = node.faults.add(api.key, {
+    errorCode: error === undefined ? ErrorCode.NONE : ErrorCode[error],
+    disconnect,
+    delayMs,
+    times,
+    matches: (context, request) =>
+      !isExhausted(fault) &&
+      isClient(context.clientId ?? '') &&
+      (topic === undefined || mentionsTopic(api.request, context.apiVersion, request, isTopic)),
+  });
+  fault.registrations.set(node, registration);
+}
+
+function triggerCount({ registrations }: SharedFault): number {
+  return [...registrations.values()].reduce((sum, registration) => sum + registration.triggerCount, 0);
+}
+
+function isExhausted(fault: SharedFault): boolean {
+  return triggerCount(fault) >= (fault.options.times ?? 1);
+}
+
+function findApi(nodes: readonly Node[], apiName: string): Api {
+  const supportedApis = API_KEYS.filter(({ key }) => nodes.every(({ faults }) => faults.isSupported(key)));
+  const api = supportedApis.find(({ name }) => name === apiName);
+  if (api !== undefined) return api;
+  const names = supportedApis.map(({ name }) => name);
+  throw unknownNameError('API', apiName, names);
+}
+
+function checkOptions(options: FaultOptions): void {
+  const { error, disconnect = null, delayMs = 0, times = 1 } = options;
   if (error !== undefined && !Object.hasOwn(ErrorCode, error))
     throw unknownNameError('error', error, Object.keys(ErrorCode));
   if (error === undefined && disconnect === null && delayMs === 0)
@@ -77,26 +152,6 @@ export function addFault(node: Node, apiName: string, options: FaultOptions): Pe
   if (!(Number.isFinite(delayMs) && delayMs >= 0))
     throw invalidFaultError(`invalid delayMs ${String(delayMs)}: expected a non-negative number`);
   if (!(times >= 1)) throw invalidFaultError(`invalid times ${String(times)}: expected 1 or more`);
-  // Newer request versions identify topics by ID instead of by name.
-  const isTopic = (nameOrId: unknown): boolean =>
-    nameOrId === topic || nameOrId === node.topicId(topic ?? '');
-  const fault: Fault = {
-    errorCode: error === undefined ? ErrorCode.NONE : ErrorCode[error],
-    disconnect,
-    delayMs,
-    times,
-    matches: (context, request) =>
-      context.clientId !== EMBEDDED_CLIENT_ID &&
-      (clientId === undefined || context.clientId === clientId) &&
-      (topic === undefined || mentionsTopic(api.request, context.apiVersion, request, isTopic)),
-  };
-  const pending = faults.add(api.key, fault);
-  return {
-    get struck() {
-      return pending.triggerCount;
-    },
-    clear: () => faults.clear(pending),
-  };
 }
 
 function unknownNameError(kind: string, name: string, known: readonly string[]): BrokerError {

@@ -9,8 +9,8 @@ export type Bytes = string | Uint8Array;
 /** A record to pass to `produce`. */
 export interface RecordToProduce {
   readonly key?: Bytes | null;
-  /** A null value produces a tombstone. */
-  readonly value: Bytes | null;
+  /** A plain object or an array is serialized as JSON. Null produces a tombstone. */
+  readonly value: Bytes | object | null;
   /** An object, or an array of key-value pairs if keys need to repeat. */
   readonly headers?:
     | Readonly<Record<string, Bytes | null>>
@@ -60,6 +60,11 @@ export function toProducerRecord(topic: string, input: Producible): ProducerReco
   if (typeof input === 'string' || isBytes(input)) return { topic, value: toBuffer('value', input) };
   if (typeof input !== 'object' || input === null) throw invalidRecordError('record', input);
   const { key = null, value, headers = [], timestamp, partition } = input;
+  if (value === undefined)
+    throw new BrokerError(
+      'RECORD_INVALID',
+      'the record has no value; to produce an object as JSON, pass { value: object }',
+    );
   const pairs = isHeaderArray(headers)
     ? headers
     : Object.entries(headers).map(([name, headerValue]) => ({ key: name, value: headerValue }));
@@ -71,7 +76,7 @@ export function toProducerRecord(topic: string, input: Producible): ProducerReco
   return {
     topic,
     key: toBuffer('key', key),
-    value: toBuffer('value', value),
+    value: toBuffer('value', isJsonContainer(value) ? toJson(value) : value),
     headers: pairs.map((header) => ({
       key: header.key,
       value: toBuffer(`header ${header.key}`, header.value),
@@ -86,13 +91,28 @@ function isBytes(input: unknown): input is Uint8Array {
   return ArrayBuffer.isView(input) && Reflect.get(input, Symbol.toStringTag) === 'Uint8Array';
 }
 
+/** Excludes a `Map`, `Promise` or `ArrayBuffer`, which would silently be serialized as `{}`. */
+function isJsonContainer(input: unknown): boolean {
+  return Array.isArray(input) || Object.prototype.toString.call(input) === '[object Object]';
+}
+
+function toJson(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch (cause) {
+    throw new BrokerError('RECORD_INVALID', `cannot serialize the value as JSON: ${String(cause)}`, {
+      cause,
+    });
+  }
+}
+
 function isHeaderArray(
   headers: NonNullable<RecordToProduce['headers']>,
 ): headers is readonly { readonly key: string; readonly value: Bytes | null }[] {
   return Array.isArray(headers);
 }
 
-function toBuffer(field: string, input: Bytes | null): Buffer | null {
+function toBuffer(field: string, input: unknown): Buffer | null {
   if (input === null) return null;
   if (typeof input === 'string') return Buffer.from(input);
   if (isBytes(input)) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
@@ -102,7 +122,6 @@ function toBuffer(field: string, input: Bytes | null): Buffer | null {
 /** Describes the rejected input by its type, because JavaScript callers can pass anything. */
 function invalidRecordError(field: string, input: unknown): BrokerError {
   const description = typeof input === 'number' ? String(input) : `of type ${typeof input}`;
-  const hint =
-    typeof input === 'object' ? '; serialize objects first, for example with JSON.stringify()' : '';
+  const hint = typeof input === 'object' ? '; convert it to a string or Uint8Array first' : '';
   return new BrokerError('RECORD_INVALID', `invalid ${field} ${description}${hint}`);
 }

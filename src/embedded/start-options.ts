@@ -14,7 +14,7 @@ export type SettingValue = string | number | boolean;
 /** Kafka configs by name. */
 export type SettingValues = Readonly<Record<string, SettingValue>>;
 
-/** Options for a topic that is created before `Broker.start` resolves. */
+/** Options for a new topic. */
 export interface TopicOptions {
   /** Number of partitions. Defaults to the broker's `num.partitions`. */
   readonly partitions?: number;

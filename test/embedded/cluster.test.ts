@@ -225,6 +225,27 @@ test('consumers read from the node in their rack', async () => {
   );
 });
 
+test('a fault counts requests to all nodes, survives a restart and spares replication', async () => {
+  await using cluster = await Broker.startCluster();
+  const fetches = cluster.failNext('Fetch', { disconnect: 'before' });
+  await cluster.createTopic('orders');
+  assert.deepEqual(await cluster.records('orders'), []);
+  await cluster.produce('orders', 'replicated');
+  assert.equal(fetches.struck, 0);
+
+  const fault = cluster.failNext('ApiVersions', { delayMs: 1, times: 2, clientId: 'kafkajs' });
+  await cluster.nodes[0]?.stop();
+  await cluster.nodes[0]?.start();
+  const counts: number[] = [];
+  for (const node of cluster.nodes) {
+    const admin = new Kafka({ brokers: [node.bootstrapServers], logLevel: logLevel.NOTHING }).admin();
+    await admin.connect();
+    await admin.disconnect();
+    counts.push(fault.struck);
+  }
+  assert.deepEqual(counts, [1, 2, 2]);
+});
+
 const INVALID_OPTIONS: readonly (readonly [ClusterOptions, RegExp])[] = [
   [{ nodes: 0 }, /Invalid value 0 for nodes: expected an integer from 1 to 20/],
   [{ nodes: 2.5 }, /Invalid value 2\.5 for nodes/],

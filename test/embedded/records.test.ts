@@ -122,8 +122,26 @@ test('compressed records from another client can be read', async () => {
   );
 });
 
+test('an object or array value is serialized as JSON', async () => {
+  await broker.createTopic('json');
+  await broker.produce('json', [{ value: { id: 1 } }, { value: ['é'] }]);
+  const values = (await broker.records('json')).map(({ value }) => String(value));
+  assert.deepEqual(values, ['{"id":1}', '["é"]']);
+});
+
+test('createTopic rejects a topic that exists', async () => {
+  await assert.rejects(broker.createTopic('orders'), { code: 'TOPIC_ALREADY_EXISTS' });
+});
+
 test('invalid records are rejected', async () => {
-  const invalid: unknown[] = [7, null, { value: { a: 1 } }, { value: 'x', timestamp: Number.NaN }, {}];
+  const invalid: unknown[] = [
+    7,
+    null,
+    { value: new Map() },
+    { value: { a: 1n } },
+    { value: 'x', timestamp: Number.NaN },
+    {},
+  ];
   for (const record of invalid)
     await assert.rejects(broker.produce('orders', record as Producible), { code: 'RECORD_INVALID' });
   const unknownPartition = broker.produce('orders', { value: 'x', partition: 9 });

@@ -31,7 +31,8 @@ export async function use(): Promise<string | undefined> {
   const records: TopicRecord[] = await broker.records('orders', { partition: 0, from: offset + struck });
   // @ts-expect-error not a Kafka error name
   broker.failNext('Produce', { error: 'NOT_LEADER' });
-  // @ts-expect-error an object is not a valid value
+  // @ts-expect-error a number is not a valid value
+  await broker.produce('orders', { value: 1 });
   await broker.produce('orders', { value: { locations } });
   return records[0]?.value?.toString();
 }

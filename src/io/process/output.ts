@@ -73,9 +73,9 @@ export function lineSink(stream: OutputStream): (line: string) => void {
   return (line) => outputOf(stream).writeLine(line);
 }
 
-/** Writes a server's log line to stdout. The server keeps running if that fails. */
-export function writeLogLine(line: string): void {
-  const output = outputOf('stdout');
+/** Writes a server's log line. The server keeps running if that fails. */
+export function writeLogLine(line: string, stream: OutputStream = 'stdout'): void {
+  const output = outputOf(stream);
   if (output.queuedBytes < MAX_QUEUED_LOG_BYTES) output.writeLine(line);
 }
 
