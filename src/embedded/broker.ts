@@ -27,6 +27,7 @@ import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import {
   gatewaySettings,
+  requestTimeoutOf,
   toNewTopics,
   toSettingStrings,
   START_OPTIONS,
@@ -65,7 +66,7 @@ export class Broker {
   #closing: Promise<void> | null = null;
 
   /** Use `Broker.start` instead. */
-  private constructor(resources: BrokerResources) {
+  private constructor(resources: BrokerResources, timeoutMs: number | undefined) {
     const { node, ports, config, dataDirectory } = resources;
     this.#resources = resources;
     this.#faults.attach(config.nodeId, node);
@@ -77,6 +78,7 @@ export class Broker {
     this.#client = new EmbeddedClient(ports, {
       addresses: [connectAddress(host, port)],
       security,
+      timeoutMs,
       isTopicVisible: (topic) => node.topicId(topic) !== undefined,
       autoCreateTopics: config.get('auto.create.topics.enable'),
     });
@@ -100,7 +102,8 @@ export class Broker {
     const keepAlive = new ProcessKeepAlive();
     return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
-      const broker = new Broker(await startNode(options, keepAlive));
+      const timeoutMs = requestTimeoutOf(options);
+      const broker = new Broker(await startNode(options, keepAlive), timeoutMs);
       // By default, only a broker on a fixed port keeps the process alive.
       if (options.keepAlive ?? broker.#resources.config.listeners.broker.some(({ port }) => port !== 0))
         broker.ref();

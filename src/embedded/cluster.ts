@@ -36,6 +36,7 @@ import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './
 import { checkClockRuns, checkNodesAuthorized } from './start-checks.ts';
 import {
   gatewaySettings,
+  requestTimeoutOf,
   toNewTopics,
   toSettingStrings,
   START_OPTIONS,
@@ -87,7 +88,7 @@ export class Cluster {
   #gateway: GatewayThread | null = null;
   #closing: Promise<void> | null = null;
 
-  private constructor(resources: ClusterResources) {
+  private constructor(resources: ClusterResources, timeoutMs: number | undefined) {
     const { configs, nodes, ports, dataDirectory } = resources;
     this.#resources = resources;
     this.nodes = nodes;
@@ -98,6 +99,7 @@ export class Cluster {
     this.#client = new EmbeddedClient(ports, {
       addresses: endpoints.filter(({ listenerName }) => listenerName === name).map(formatAddress),
       security,
+      timeoutMs,
       isTopicVisible: (topic) => !nodes.some((node) => node.isMissingTopic(topic)),
       autoCreateTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
     });
@@ -113,7 +115,8 @@ export class Cluster {
     const keepAlive = new ProcessKeepAlive();
     return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
-      const cluster = new Cluster(await prepareCluster(options, keepAlive));
+      const timeoutMs = requestTimeoutOf(options);
+      const cluster = new Cluster(await prepareCluster(options, keepAlive), timeoutMs);
       // By default, only a cluster on fixed ports keeps the process alive.
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {

@@ -65,6 +65,7 @@ export class EmbeddedClient {
     options: {
       readonly addresses: readonly string[];
       readonly security: PeerSecurity;
+      readonly timeoutMs: number | undefined;
       readonly autoCreateTopics: boolean;
       readonly isTopicVisible: (topic: string) => boolean;
     },
@@ -72,7 +73,7 @@ export class EmbeddedClient {
     this.#ports = ports;
     this.#autoCreateTopics = options.autoCreateTopics;
     this.#isTopicVisible = options.isTopicVisible;
-    this.#timeoutMs = options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS;
+    this.#timeoutMs = options.timeoutMs ?? (options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS);
     this.#options = {
       bootstrap: options.addresses,
       security: options.security,

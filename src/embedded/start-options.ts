@@ -46,6 +46,8 @@ export interface StartOptions {
    * false for an automatically chosen one. See `Broker.ref`.
    */
   readonly keepAlive?: boolean;
+  /** Timeout for creating topics, producing and reading. Defaults to 4,000, or 15,000 with several nodes. */
+  readonly requestTimeoutMs?: number;
 }
 
 export const START_OPTIONS: OptionNames<StartOptions> = {
@@ -57,8 +59,11 @@ export const START_OPTIONS: OptionNames<StartOptions> = {
   console: true,
   logger: true,
   keepAlive: true,
+  requestTimeoutMs: true,
 };
 
+/** Requests carry the timeout as an INT32. */
+const MAX_REQUEST_TIMEOUT_MS = 0x7fff_ffff;
 const TOPIC_OPTIONS: OptionNames<TopicOptions> = { partitions: true, configs: true };
 
 /**
@@ -70,6 +75,15 @@ export function toSettingStrings(settings: SettingValues): Record<string, string
   const unknown = unknownSettingMessages(settingsFrom(strings, 'given'));
   if (problems.length + unknown.length > 0) throw configError([...problems, ...unknown]);
   return strings;
+}
+
+/** @throws BrokerError `CONFIG_INVALID` */
+export function requestTimeoutOf({ requestTimeoutMs: value }: StartOptions): number | undefined {
+  if (value === undefined || (Number.isInteger(value) && value > 0 && value <= MAX_REQUEST_TIMEOUT_MS))
+    return value;
+  throw configError([
+    `Invalid value ${String(value)} for requestTimeoutMs: expected an integer from 1 to ${MAX_REQUEST_TIMEOUT_MS}`,
+  ]);
 }
 
 /** Converts the `console` and `schemaRegistry` options to settings. */

@@ -10,19 +10,22 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-/** Starts a fixture whose stderr is never read. */
-function launch(t: TestContext) {
+/** Starts a fixture whose stderr is never read, after running `prelude` in a shell. */
+function launch(t: TestContext, prelude = '') {
   const temporary = temporaryDirectory('fixture');
   const env = { ...process.env, TMPDIR: temporary.path, KAFKA_NUM_PARTITIONS: 'ignored' };
-  const child = spawn(process.execPath, [ODRADEK_PROGRAM, 'fixture'], { env });
+  const child = spawn('sh', ['-c', `${prelude} exec "$0" "$1" fixture`, process.execPath, ODRADEK_PROGRAM], {
+    env,
+  });
   const exited = once(child, 'exit');
   t.after(() => {
     child.kill('SIGKILL');
+    child.stderr.destroy();
     temporary.remove();
   });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   let lastId = 0;
-  const receive = async () => JSON.parse((await lines.next()).value);
+  const receive = async () => JSON.parse((await lines.next()).value ?? '');
   const send = (method: string, params?: unknown) =>
     child.stdin.write(`${JSON.stringify({ id: ++lastId, method, params })}\n`);
   const files = () =>
@@ -57,6 +60,7 @@ const INVALID_REQUESTS: readonly (readonly [method: string, params: unknown, err
   ['createTopic', { name: 'a b' }, /^CONFIG_INVALID/],
   ['produce', { topic: 'orders', value: 'plain text' }, /invalid value: expected padded base64/],
   ['produce', { topic: 'orders', headers: [null] }, /expected an object, got null/],
+  ['produce', { topic: 'orders', partition: 9 }, /^UNKNOWN_TOPIC_OR_PARTITION/],
   ['failNext', { api: 'Prodce', delayMs: 1 }, /^FAULT_INVALID: .*did you mean Produce/],
   ['faultStatus', { faultId: 0 }, /unknown fault 0/],
   ['killNodes', { nodeIds: [] }, /at least one node ID/],
@@ -102,9 +106,8 @@ test('a runner that disappears during startup leaves no data', async (t) => {
 });
 
 test('a full stderr pipe blocks neither requests nor the exit on SIGINT', async (t) => {
-  const { child, call, assertCleanExit } = launch(t);
-  const topics = Array.from({ length: 1000 }, (_, i) => ({ name: String(i).padEnd(240, 'x') }));
-  await call('start', { topics, settings: { 'odradek.log.level': 'debug' } });
+  const { child, call, assertCleanExit } = launch(t, 'yes >&2 &');
+  await call('start', { settings: { 'odradek.log.level': 'debug' } });
   assert.deepEqual(await call('produce', { topic: 'orders' }), { partition: 0, offset: 0 });
   assert.ok(child.stderr.readableLength >= child.stderr.readableHighWaterMark);
   child.kill('SIGINT');

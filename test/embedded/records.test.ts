@@ -157,6 +157,7 @@ test('produce and records use the bound listener, not the advertised address', a
 });
 
 const INVALID_OPTIONS: readonly (readonly [StartOptions, RegExp])[] = [
+  [{ requestTimeoutMs: 0 }, /Invalid value 0 for requestTimeoutMs/],
   [{ settings: { 'num.partition': 3 } }, /Unknown setting num\.partition; did you mean num\.partitions\?/],
   [{ settings: { 'num.partitions': 'three' } }, /num\.partitions = "three" .* allowed: an integer/],
   [{ settings: { 'num.partitions': 1.5 } }, /num\.partitions = "1\.5" .* allowed: an integer/],
