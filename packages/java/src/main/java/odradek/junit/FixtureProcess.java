@@ -1,0 +1,148 @@
+package odradek.junit;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import com.google.gson.Gson;
+import com.google.gson.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A running {@code odradek fixture}; see docs/reference/fixture-protocol.md. Threads do all pipe I/O, so that
+ * a call can always time out.
+ */
+final class FixtureProcess implements AutoCloseable {
+    private static final int EXIT_TIMEOUT_SECONDS = 10;
+    private static final int MAX_LOG_LINES = 20;
+    private static final Path SETSID = Path.of("/usr/bin/setsid");
+
+    private final Process process;
+    private final Duration timeout;
+    private final Gson gson;
+    private final AtomicLong lastId = new AtomicLong();
+    /** An empty element ends the input. */
+    private final BlockingQueue<Optional<String>> requests = new LinkedBlockingQueue<>();
+    private final Map<Long, CompletableFuture<JsonObject>> pending = new ConcurrentHashMap<>();
+    private final Queue<String> logTail = new ConcurrentLinkedQueue<>();
+    /** Fails when no further response can arrive. */
+    private final CompletableFuture<JsonObject> exited = new CompletableFuture<>();
+
+    FixtureProcess(String executable, Duration timeout) throws IOException {
+        var builder = new ProcessBuilder(executable, "fixture");
+        // The broker must survive a signal to the runner's process group in order to delete its data.
+        if (Files.isExecutable(SETSID)) {
+            builder.command().add(0, SETSID.toString());
+        }
+        // The executable contains Node.js, which would apply options meant for the user's own programs.
+        builder.environment().keySet().removeIf(name -> name.startsWith("NODE_"));
+        this.process = builder.start();
+        this.timeout = timeout;
+        // Gson's classes load while the executable starts.
+        this.gson = new Gson();
+        Thread logReader = startThread("odradek-log", this::forwardLog);
+        startThread("odradek-requests", this::writeRequests);
+        startThread("odradek-responses", () -> readResponses(logReader));
+    }
+
+    JsonObject call(String method, Map<String, ?> params) {
+        long id = lastId.incrementAndGet();
+        String request = gson.toJson(Map.of("id", id, "method", method, "params", params));
+        var future = new CompletableFuture<JsonObject>();
+        pending.put(id, future);
+        requests.add(Optional.of(request));
+        try {
+            JsonObject response = future.applyToEither(exited, it -> it).get(timeout.toMillis(), MILLISECONDS);
+            JsonObject error = response.getAsJsonObject("error");
+            if (error != null) {
+                throw new OdradekException(error.get("code").getAsString(), error.get("message").getAsString());
+            }
+            return response.getAsJsonObject("result");
+        } catch (ExecutionException e) {
+            throw new OdradekException("CLOSED", e.getCause().getMessage(), e.getCause());
+        } catch (TimeoutException e) {
+            throw new OdradekException("TIMEOUT", method + " timed out after " + timeout.toMillis() + " ms");
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new OdradekException("INTERRUPTED", method + " was interrupted", e);
+        } finally {
+            pending.remove(id);
+        }
+    }
+
+    @Override
+    public void close() {
+        requests.add(Optional.empty());
+        try {
+            if (!process.waitFor(EXIT_TIMEOUT_SECONDS, SECONDS)) {
+                process.destroyForcibly();
+                throw new OdradekException("TIMEOUT", "odradek did not exit and was killed");
+            }
+        } catch (InterruptedException e) {
+            // The process still exits, because its input ends.
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void writeRequests() {
+        try (var stdin = process.outputWriter(UTF_8)) {
+            for (var request = requests.take(); request.isPresent(); request = requests.take()) {
+                stdin.append(request.get()).append('\n').flush();
+            }
+        } catch (IOException | InterruptedException e) {
+            // Without its input the process exits, which the response reader reports.
+        }
+    }
+
+    private void readResponses(Thread logReader) {
+        try (var stdout = process.inputReader(UTF_8)) {
+            for (String line = stdout.readLine(); line != null; line = stdout.readLine()) {
+                JsonObject response = gson.fromJson(line, JsonObject.class);
+                var future = pending.get(response.get("id").getAsLong());
+                if (future != null) {
+                    future.complete(response);
+                }
+            }
+            logReader.join();
+            String message = "odradek exited with status " + process.waitFor() + "\n" + String.join("\n", logTail);
+            exited.completeExceptionally(new IOException(message.strip()));
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            exited.completeExceptionally(new IOException("invalid response from odradek", e));
+        }
+    }
+
+    private void forwardLog() {
+        try (var stderr = process.errorReader(UTF_8)) {
+            for (String line = stderr.readLine(); line != null; line = stderr.readLine()) {
+                System.err.println(line);
+                logTail.add(line);
+                if (logTail.size() > MAX_LOG_LINES) {
+                    logTail.remove();
+                }
+            }
+        } catch (IOException e) {
+            logTail.add("cannot read the log: " + e);
+        }
+    }
+
+    private static Thread startThread(String name, Runnable task) {
+        var thread = new Thread(task, name);
+        thread.setDaemon(true);
+        thread.start();
+        return thread;
+    }
+}
