@@ -1,4 +1,5 @@
 /** Registry of all benchmarks, in execution order. */
+import { fixtureRows } from './fixtures/fixtures.ts';
 import type { Row } from './harness.ts';
 import type { Report } from './report.ts';
 import { clusterRows } from './rows/cluster.ts';
@@ -58,6 +59,12 @@ export const BENCHES: readonly Bench[] = [
     measuresWallClock: true,
     comparesCommits: true,
     run: startRows,
+  },
+  {
+    name: 'fixtures',
+    title: 'Test fixture startup, compared with Apache Kafka',
+    measuresWallClock: true,
+    run: fixtureRows,
   },
   {
     name: 'small',
