@@ -81,6 +81,7 @@ test('without credentials, every route except the session and the description is
     for (const method of path === '/session' ? [] : Object.keys(operations))
       assert.equal((await api(method.toUpperCase(), path.replace(/\{\w+\}/g, '0'))).status, 401, path);
   assert.equal((await fetch(`${broker.schemaRegistryUrl}/subjects`)).status, 401);
+  assert.equal((await fetch(`${broker.consoleUrl}/api/v1/topics`)).status, 401);
   const { body } = await api('GET', '/session');
   assert.deepEqual([body.signedIn, body.signInMethods], [false, ['password', 'token', 'certificate']]);
 });

@@ -70,6 +70,16 @@ test('both servers reject requests that another site makes through a browser', a
   }
 });
 
+test('a doubled slash after the console URL reaches the API and its guards', async () => {
+  const url = `${gateway.url}/api/v1/session`;
+  assert.match((await send(url)).text, /^\{.*"signedIn"/);
+  assert.equal((await send(url, { headers: { host: 'other.example' } })).status, 403);
+  assert.equal(
+    (await send(url, { method: 'DELETE', headers: { origin: 'http://other.example' } })).status,
+    403,
+  );
+});
+
 test('a percent-encoded path does not bypass the origin check', async () => {
   const response = await send(`${gateway.url}%61pi/v1/session`, {
     headers: { origin: 'http://other.example' },

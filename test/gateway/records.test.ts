@@ -62,6 +62,23 @@ test('payloads are detected, and null, empty, big integers and repeated headers 
   await fixture.api.fails(/^404 NULL_PAYLOAD/, 'GET /topics/formats/records/0/0/raw');
 });
 
+test('an object or array is produced as JSON with exact numbers, unless it names an encoding', async () => {
+  await fixture.createTopic('nested', 1);
+  const value = '{"id":9223372036854775807,"1":1.0,"data":"x"}';
+  await fetch(`${fixture.gateway.url}api/v1/topics/nested/records`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: `{"records":[{"value":"text"},{"key":[1, 2],"value":${value}}]}`,
+  });
+  const stored = (await broker.records('nested')).map((record) => [String(record.key), String(record.value)]);
+  assert.deepEqual(stored, [
+    ['null', 'text'],
+    ['[1,2]', value],
+  ]);
+  const misspelled = { records: [{ value: { encoding: 'base46', data: 'AA==' } }] };
+  await fixture.api.fails(/^400 INVALID_REQUEST/, 'POST /topics/nested/records', misspelled);
+});
+
 test('LogAppendTime replaces the timestamp in results and records', async () => {
   await fixture.createTopic('appended', 1, { 'message.timestamp.type': 'LogAppendTime' });
   const { results } = await produce('appended', [{ value: 'v', timestamp: '5' }]);

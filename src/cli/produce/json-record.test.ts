@@ -82,9 +82,9 @@ test('rejects invalid records with a descriptive error', () => {
     ['{"value":"v","headers":[{"key":"a","value":"\\\\","value":null}]}', /^has a duplicate field "value"$/],
     ['{"value":"v","valueBase64":"dg=="}', /both value and valueBase64/],
     ['{"value":7}', /a value that is a number; expected a string or null, or use valueBase64$/],
-    ['{"value":{"a":1}}', /a value that is an object/],
+    [`{"value":${'['.repeat(5000)}${']'.repeat(5000)}}`, /^is not a JSON record/],
     ['{"value":true}', /a value that is true/],
-    ['{"value":"v","key":["k"]}', /a key that is an array/],
+    ['{"value":"v","key":1}', /a key that is a number/],
     ['{"value":"\\ud800"}', /an unpaired surrogate.*valueBase64/],
     ['{"value":"v","headers":[{"key":"\\udc00"}]}', /a header key with an unpaired surrogate/],
     ['{"valueBase64":"/w=!"}', /not valid base64/],
@@ -122,4 +122,9 @@ test('parses a string with a million escaped characters', () => {
   const value = '\\"'.repeat(500_000);
   const line = `{"value":${JSON.stringify(value)},"key":"k"}`;
   assert.equal(read(line).value?.length, 1_000_000);
+});
+
+test('an object or array is sent as JSON with its exact numbers and key order', () => {
+  const { key, value } = read('{"key": [1.0], "value": {"id": 9223372036854775807, "1": null}}');
+  assert.deepEqual([String(key), String(value)], ['[1.0]', '{"id":9223372036854775807,"1":null}']);
 });

@@ -6,6 +6,8 @@ import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer/producer.ts';
 import { nearestName } from '../../config/validation/nearest-name.ts';
 import { printable } from '../../base/printable.ts';
+import { SchemaError } from '../../schema/format.ts';
+import { type JsonObject, parseJson, printJson } from '../../schema/json-tree.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import type { RecordTemplate } from './record-template.ts';
 import { findDuplicateKey } from './duplicate-key.ts';
@@ -86,7 +88,24 @@ function parseObject(line: Buffer): Fields {
     throw new InvalidLineError(`is ${describeJsonType(parsed)}, not a JSON object; ${FORMAT_HINT}`);
   const duplicate = findDuplicateKey(text);
   if (duplicate !== null) throw new InvalidLineError(`has a duplicate field ${quote(duplicate)}`);
-  return parsed;
+  return flattenPayloads(parsed, text);
+}
+
+/** Replaces a nested key or value with its JSON text, read from the line because `JSON.parse` rounds numbers. */
+function flattenPayloads(fields: Fields, line: string): Fields {
+  const nested = ['key', 'value'].filter((name) => typeof fields[name] === 'object' && fields[name] !== null);
+  if (nested.length === 0) return fields;
+  try {
+    const exact = parseJson(line, 'VALUE_INVALID') as JsonObject;
+    return {
+      ...fields,
+      ...Object.fromEntries(nested.map((name) => [name, printJson(exact.get(name) ?? null)])),
+    };
+  } catch (error) {
+    throw error instanceof SchemaError
+      ? new InvalidLineError(`is not a JSON record: ${error.message}`)
+      : error;
+  }
 }
 
 /** Converts a `JSON.parse` error message into a short description with the position in the line. */

@@ -1,5 +1,6 @@
 /** The server on the console's port: the HTTP API and the browser application. */
 import { Hono } from 'hono';
+import { getPath } from 'hono/utils/url';
 import type { Logger } from '../../base/logger.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import type { AccessControl } from '../auth/access-control.ts';
@@ -28,7 +29,13 @@ export interface ConsoleAppOptions {
 export function createConsoleApp(options: ConsoleAppOptions): (request: Request) => Promise<Response> {
   const { config, guard, secrets, logger } = options;
   const prefix = config.pathPrefix;
-  const app = new Hono();
+  // The console's URL ends with a slash, so appending `/api` doubles it. The guards see the corrected path too.
+  const app = new Hono({
+    getPath(request) {
+      const path = getPath(request);
+      return path.startsWith(`${prefix}//`) ? prefix + path.slice(prefix.length + 1) : path;
+    },
+  });
   app.use(async ({ req }, next) => {
     guard.checkHost(req.raw);
     await next();

@@ -33,9 +33,7 @@ export function createRouteHandler(route: Route, options: DispatchOptions): Rout
       const context: RouteContext = {
         params: route.params && validate('path', route.params, params),
         query: route.query && validate('query', route.query, query),
-        body:
-          route.body &&
-          validate('body', route.body, await bodies.readJson(request, route.maxBodyBytes ?? MAX_BODY_BYTES)),
+        ...(await readBody(route, request, bodies)),
         headers: request.headers,
         caller: identity.caller,
         registry: registryFor(identity),
@@ -63,6 +61,16 @@ export function createRouteHandler(route: Route, options: DispatchOptions): Rout
       throw error;
     }
   };
+}
+
+async function readBody(
+  route: Route,
+  request: Request,
+  bodies: BodyReader,
+): Promise<Pick<RouteContext, 'body' | 'bodyText'>> {
+  if (route.body === undefined) return { body: undefined, bodyText: '' };
+  const { text, json } = await bodies.readJson(request, route.maxBodyBytes ?? MAX_BODY_BYTES);
+  return { body: validate('body', route.body, json), bodyText: text };
 }
 
 /** The lifetime of a request. Unlike `AbortSignal.any`, it detaches from long-lived signals when it ends. */

@@ -35,12 +35,16 @@ export class BodyReader {
   }
 
   /** @throws ApiError */
-  async readJson(request: Request, maxBytes: number): Promise<unknown> {
+  async readJson(
+    request: Request,
+    maxBytes: number,
+  ): Promise<{ readonly text: string; readonly json: unknown }> {
     if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? ''))
       throw new ApiError(415, 'UNSUPPORTED_MEDIA_TYPE', 'The Content-Type must be application/json');
     const bytes = await this.read(request, maxBytes);
     try {
-      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+      const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+      return { text, json: JSON.parse(text) };
     } catch {
       // The parser's message would quote the body, which may contain a password.
       throw invalidRequest('The request body is not valid JSON in UTF-8');

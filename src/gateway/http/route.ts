@@ -8,6 +8,8 @@ export interface RouteContext<Params = unknown, Query = unknown, Body = unknown>
   readonly params: Params;
   readonly query: Query;
   readonly body: Body;
+  /** The body as it was sent, or empty if the route has none. */
+  readonly bodyText: string;
   readonly headers: Headers;
   readonly caller: Caller;
   /** The schema registry with the caller's permissions, or null if the gateway has none. */

@@ -60,7 +60,7 @@ export function sessionRoutes({ access, config, bodies, hasSchemaRegistry }: Ses
       const credentials = validate(
         'body',
         Credentials,
-        await bodies.readJson(request, MAX_CREDENTIALS_BYTES),
+        (await bodies.readJson(request, MAX_CREDENTIALS_BYTES)).json,
       );
       const { token, user } = await access.signIn(credentials);
       access.signOut(sessionToken(request) ?? '');

@@ -283,9 +283,15 @@ export const PayloadInput = z
   .describe('A string is UTF-8 text');
 export type PayloadInput = z.infer<typeof PayloadInput>;
 
+const NestedJson = z
+  .union([z.looseObject({ encoding: z.never().optional() }), z.array(z.unknown())])
+  .describe('An array, or an object without an `encoding` property, is sent as compact JSON');
+
 export const ProduceRecord = z.strictObject({
-  key: PayloadInput.optional(),
-  value: PayloadInput.describe('A string is UTF-8 text, and null is a tombstone'),
+  key: PayloadInput.or(NestedJson).optional(),
+  value: PayloadInput.or(NestedJson).describe(
+    'A string is UTF-8 text, an array or an object without `encoding` is JSON, and null is a tombstone',
+  ),
   headers: z
     .array(z.strictObject({ key: z.string(), value: z.union([z.string(), PlainInput]).nullable() }))
     .max(MAX_PRODUCE_HEADERS)

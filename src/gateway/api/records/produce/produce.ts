@@ -7,11 +7,12 @@ import type { Producer, ProducerRecord } from '../../../../client/producer/produ
 import type { CompressionCodec } from '../../../../io/compute.ts';
 import type { RouteContext } from '../../../http/route.ts';
 import { PAGE_RETRY_MS, serdeOf, sharedCluster } from '../clients.ts';
-import type { ProduceRecord, ProduceRequest, ProduceResponse, ProduceResult } from '../model.ts';
+import type { ProduceRequest, ProduceResponse, ProduceResult } from '../model.ts';
 import { Pacer } from '../pacer.ts';
 import { problemOf } from '../problem.ts';
 import { describeTopic } from '../read/topic-reader.ts';
 import { COMPRESSION_NAMES } from '../render.ts';
+import { type FlatRecord, flattenRecords } from './nested-json.ts';
 import { encodePlain, invalidRecord, PayloadEncoder } from './payload-encoder.ts';
 import { BATCH_BYTES, createProducerPool } from './producer-pool.ts';
 
@@ -25,12 +26,12 @@ interface EncodedRecord extends ProducerRecord {
 export async function produce(
   context: RouteContext<{ readonly topic: string }, unknown, ProduceRequest>,
 ): Promise<ProduceResponse> {
-  const { caller, params, body } = context;
+  const { caller, params, body, bodyText } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
   const encoder = new PayloadEncoder(serdeOf(context));
   const pacer = new Pacer(caller.ports.clock);
   const encoded: EncodedRecord[] = [];
-  for (const [i, record] of body.records.entries()) {
+  for (const [i, record] of flattenRecords(body.records, bodyText).entries()) {
     encoded.push(await encodeRecord(encoder, topic, record, `records[${i}]`));
     if (pacer.isDue) await pacer.pause();
   }
@@ -53,7 +54,7 @@ export async function produce(
 async function encodeRecord(
   encoder: PayloadEncoder,
   topic: TopicInfo,
-  record: ProduceRecord,
+  record: FlatRecord,
   path: string,
 ): Promise<EncodedRecord> {
   const { partition, timestamp } = record;
@@ -62,7 +63,7 @@ async function encodeRecord(
     throw invalidRecord(`${path}.partition`, `topic ${topic.name} has partitions 0 to ${count - 1}`);
   if (timestamp !== undefined && !Number.isSafeInteger(Number(timestamp)))
     throw invalidRecord(`${path}.timestamp`, `expected at most ${Number.MAX_SAFE_INTEGER}`);
-  const key = await encoder.encode(record.key ?? null, `${path}.key`, `${topic.name}-key`);
+  const key = await encoder.encode(record.key, `${path}.key`, `${topic.name}-key`);
   const value = await encoder.encode(record.value, `${path}.value`, `${topic.name}-value`);
   let sizeBytes = (key?.length ?? 0) + (value?.length ?? 0);
   const headers = (record.headers ?? []).map((header, i) => {
