@@ -28,3 +28,9 @@ test('command lines without a command, and arguments that look like an alias, ar
   ])
     assert.equal(normalize(line), line);
 });
+
+test('help is short for --help, also before a command', () => {
+  assert.equal(normalize('help'), '--help');
+  assert.equal(normalize('help topic create'), 'topics create --help');
+  assert.equal(normalize('consume help'), 'consume help');
+});

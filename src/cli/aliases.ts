@@ -34,6 +34,7 @@ export function canonicalCommandName(name: string): string {
 
 /** Resolves an alias of the command name, and moves leading connection options behind the arguments. */
 export function normalizeArguments(args: readonly string[]): string[] {
+  if (args[0] === 'help') return normalizeArguments([...args.slice(1), '--help']);
   const rest = [...args];
   const leading: string[] = [];
   for (;;) {

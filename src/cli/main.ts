@@ -15,6 +15,7 @@ import { configureOutput } from './output/command-output.ts';
 import { formatError } from './output/format-error.ts';
 import { addAliases, normalizeArguments } from './aliases.ts';
 import { COMMANDS } from './commands.ts';
+import { rewriteSpellings } from './option-spellings.ts';
 import { rejectRepeatedOptions } from './repeated-options.ts';
 import { startCommand } from './start/command.ts';
 
@@ -73,7 +74,8 @@ async function main(): Promise<void> {
     .addCommand(start, { isDefault: true, hidden: true })
     .addHelpText('after', () => `\n${formatCommandList()}\n\n${formatStartOptions(start)}\n${EXAMPLES}`);
   const lazyCommand = COMMANDS.find(({ name }) => name === commandName);
-  if (lazyCommand !== undefined) program.addCommand(await lazyCommand.load());
+  const loaded = await lazyCommand?.load();
+  if (loaded !== undefined) program.addCommand(loaded);
   else if (commandName !== '' && !commandName.startsWith('-') && commandName !== 'start') {
     const nearest = nearestName(commandName.slice(0, 100), ['start', ...COMMANDS.map(({ name }) => name)]);
     const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
@@ -92,7 +94,8 @@ async function main(): Promise<void> {
   unquoteDefaults(program);
   rejectRepeatedOptions(program);
   try {
-    await program.parseAsync(args, { from: 'user' });
+    const rewritten = loaded === undefined ? args : [commandName, ...rewriteSpellings(loaded, args.slice(1))];
+    await program.parseAsync(rewritten, { from: 'user' });
     if (lazyCommand !== undefined) await exitAfterOutput(0);
   } catch (error) {
     // Commander has already printed its message. It also throws, with code 0, for --help and --version.

@@ -39,10 +39,9 @@ export async function completeLine(
   if (namedCommand === null && name !== undefined && !name.startsWith('-')) return [];
   const parser = new PartialCommandParser(namedCommand ?? start);
   for (const word of namedCommand === null ? words : words.slice(1)) parser.consume(word);
-  const candidates = await parser.complete(prefix, values);
-  if (candidates === null) return null;
-  const commandNames = name === undefined && !prefix.startsWith('-') ? commands : [];
-  return [...commandNames, ...candidates].filter(({ word }) => word.startsWith(prefix));
+  const isCommandName = name === undefined && !prefix.startsWith('-');
+  const candidates = isCommandName ? commands : await parser.complete(prefix, values);
+  return candidates?.filter(({ word }) => word.startsWith(prefix)) ?? null;
 }
 
 /**

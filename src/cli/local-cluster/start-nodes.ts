@@ -33,6 +33,7 @@ import { UsageError, parseInteger } from '../command-options.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { resolveConfig, readNodeSettings } from '../start/node-config.ts';
+import { withHost } from '../start/bind-host.ts';
 import { gatewayHints } from '../start/gateway-hints.ts';
 import { openListenerWarnings } from '../start/open-listeners.ts';
 import { createProcessLogger } from '../start/process-logger.ts';
@@ -81,6 +82,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
     onTerminationSignal,
     exit,
     uptimeMs,
+    initialize: () => createTopics(ports, plan, flags),
     onReady() {
       const instructions = secureMode?.prepareClients(listeners, logger);
       logger.info('The cluster is ready', {
@@ -113,6 +115,22 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       command: `odradek start --config ${settingsFile(directory, nodeId)}`,
     })),
   );
+}
+
+/** Prints the error and returns false if a topic cannot be created. */
+async function createTopics(
+  ports: Ports,
+  { shared, nodes }: ClusterPlan,
+  { topics }: StartFlags,
+): Promise<boolean> {
+  if (topics === undefined) return true;
+  try {
+    await (await import('../start/initial-topics.ts')).createInitialTopics(ports, shared, nodes, topics);
+    return true;
+  } catch (error) {
+    for (const line of formatError(error)) lineSink('stderr')(line);
+    return false;
+  }
 }
 
 /** Awaits `promise`. If it rejects, prints the error and exits with `code`. */
@@ -167,7 +185,7 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
     );
   const baseSettings = developmentClusterSettings(readNodeSettings(undefined, flags), nodeCount);
   const secureMode = await loadSecureMode(flags, baseSettings, 'certificates');
-  const settings = secureMode?.settings ?? baseSettings;
+  const settings = withHost(secureMode?.settings ?? baseSettings, flags.host);
   const shared = await resolveConfig(settings);
   if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
   const tcpPorts = await freePorts(freePortCount(shared, nodeCount));

@@ -32,7 +32,9 @@ export interface SupervisorSystem {
   readonly exit: (code: number) => void;
   /** Time since this process started. */
   readonly uptimeMs: () => number;
-  /** Called once, when all nodes are ready to serve clients. */
+  /** Called once, when all nodes are ready to serve clients. If it returns false, the nodes are stopped. */
+  readonly initialize: () => Promise<boolean>;
+  /** Called after `initialize` has succeeded. */
   readonly onReady: () => void;
 }
 
@@ -87,8 +89,15 @@ export class NodeSupervisor {
     if (message !== IpcMessage.READY || child.state !== 'starting') return;
     child.state = 'ready';
     if (this.#exitCode !== null || this.#children.some(({ state }) => state !== 'ready')) return;
-    this.#isReady = true;
-    this.#system.onReady();
+    void this.#initialize();
+  }
+
+  async #initialize(): Promise<void> {
+    const succeeded = await this.#system.initialize();
+    if (this.#exitCode !== null) return;
+    this.#isReady = succeeded;
+    if (succeeded) this.#system.onReady();
+    else await this.#stop(EXIT_FAILURE);
   }
 
   #handleExit(child: SupervisedNode, { code, signal }: ExitStatus): void {

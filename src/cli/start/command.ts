@@ -3,6 +3,7 @@ import { printable } from '../../base/printable.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { UsageError } from '../command-options.ts';
 import type { StartFlags } from './flags.ts';
+import { collectTopics } from './topics-option.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -20,11 +21,17 @@ export function startCommand(): Command {
   const collect = (value: string, previous: string[] | undefined) => [...(previous ?? []), value];
   const command = new Command('start')
     .description('Start a broker (the default command).')
+    .argument('[file]', 'same as --config')
     .helpOption('-h, --help', 'display help for command')
     .option(
       '-c, --config <file>',
       'Kafka server properties file to use instead of the development defaults',
       keepLastConfigFile,
+    )
+    .option(
+      '--host <address>',
+      'address to listen on and advertise, also for HTTP; 0.0.0.0 listens on all addresses and advertises ' +
+        'the host name (default: 127.0.0.1)',
     )
     .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
     .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
@@ -32,6 +39,11 @@ export function startCommand(): Command {
       '-s, --set <name=value>',
       'override a broker config, e.g. log.retention.hours=24 (repeatable)',
       collect,
+    )
+    .option(
+      '--topics <topics>',
+      'create these topics if missing, as name[:partitions[:replication-factor]], e.g. orders:3,payments',
+      collectTopics,
     )
     .option('--admin-port <port>', 'serve /metrics and the health probes over HTTP on this port')
     .option('--console', 'serve the web console and the HTTP API')
@@ -62,18 +74,23 @@ export function startCommand(): Command {
     // Internal: marks a child process of `--nodes`.
     .addOption(new Option('--member').hideHelp())
     .allowExcessArguments(false)
-    .action(async (flags: StartFlags) => {
-      if (flags.racks !== undefined && flags.nodes === undefined)
-        throw new UsageError('--racks requires --nodes; for a single node, use --set broker.rack=NAME');
-      if (flags.secure === true && flags.config !== undefined)
-        throw new UsageError(
-          '--secure cannot be combined with --config; configure TLS in the file instead, and use ' +
-            '"odradek certificates" to generate certificates',
-        );
-      if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
-      else await (await import('../local-cluster/start-nodes.ts')).startNodes(flags, flags.nodes);
-    });
+    .action(runStart);
   return withExamples(command, EXAMPLES);
+}
+
+async function runStart(file: string | undefined, options: StartFlags): Promise<void> {
+  if (file !== undefined && options.config !== undefined)
+    throw new UsageError(`unexpected argument "${file}"; --config already names a properties file`);
+  const flags = file === undefined ? options : { ...options, config: file };
+  if (flags.racks !== undefined && flags.nodes === undefined)
+    throw new UsageError('--racks requires --nodes; for a single node, use --set broker.rack=NAME');
+  if (flags.secure === true && flags.config !== undefined)
+    throw new UsageError(
+      '--secure cannot be combined with --config; configure TLS in the file instead, and use ' +
+        '"odradek certificates" to generate certificates',
+    );
+  if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
+  else await (await import('../local-cluster/start-nodes.ts')).startNodes(flags, flags.nodes);
 }
 
 /** If `--config` is repeated, uses the last file and prints a warning. */

@@ -1,9 +1,14 @@
+import type { NewTopic } from '../../client/admin/admin.ts';
 import type { ConfigFlags } from '../../config/sources/load-settings.ts';
 
-/** Unparsed options of `odradek start`. */
+/** Options of `odradek start`. */
 export interface StartFlags extends ConfigFlags {
   /** Path of a properties file. */
   readonly config?: string;
+  /** Address to bind to. */
+  readonly host?: string;
+  /** Topics to create before readiness is announced. */
+  readonly topics?: readonly NewTopic[];
   /** Validate and print the config, then exit. */
   readonly check?: boolean;
   /** Number of nodes in the local cluster. */

@@ -24,6 +24,7 @@ import {
 import { notifyReady } from '../../io/process/service-manager.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
+import { withHost } from './bind-host.ts';
 import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
 import { ChildNode } from '../local-cluster/child-node.ts';
 import { openListenerWarnings } from './open-listeners.ts';
@@ -44,7 +45,7 @@ export async function start(flags: StartFlags): Promise<void> {
   try {
     const settings = readNodeSettings(flags.config, flags);
     secureMode = await loadSecureMode(flags, settings, '');
-    config = await resolveStartupConfig(secureMode?.settings ?? settings);
+    config = await resolveStartupConfig(withHost(secureMode?.settings ?? settings, flags.host));
     secureMode?.checkListeners(config);
     warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost });
   } catch (error) {
@@ -73,7 +74,7 @@ export async function start(flags: StartFlags): Promise<void> {
       rejectLocalCluster(ports.disk, config);
       secureMode.ensureCertificates([config], ports.clock.wallMs());
     }
-    return await startWithPorts(ports, { config, logger, signal });
+    return await startWithPorts(ports, { config, logger, signal }, flags.topics);
   };
   const system = { out, err, onTerminationSignal, onUncaught, exit, uptimeMs, notifyReady };
   const { isHumanReadable } = output;
@@ -85,6 +86,7 @@ export async function start(flags: StartFlags): Promise<void> {
 async function startWithPorts(
   ports: Ports,
   { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,
+  topics: StartFlags['topics'],
 ): Promise<RunningBroker> {
   if (ports.reason !== null)
     logger.warn('Native addon is unavailable; falling back to slower Node.js I/O', {
@@ -96,7 +98,7 @@ async function startWithPorts(
   const storageFailure = Promise.withResolvers<Error>();
   const onStorageLost = storageFailure.resolve;
   const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
-  const gateway = config.hasGateway ? await startGateway(broker, ports, { config, logger }) : null;
+  const gateway = await completeStartup(broker, ports, { config, logger }, topics);
   killOnHungExit(() => broker.hasHungDiskCalls);
   trimMemoryWhenIdle();
   saveCodeCache(tuneV8);
@@ -116,15 +118,20 @@ async function startWithPorts(
   };
 }
 
-/** Shuts the broker down cleanly if the gateway fails to start. */
-async function startGateway(
+/** Creates the topics and starts the gateway, if any. Shuts the broker down cleanly if either fails. */
+async function completeStartup(
   broker: Broker,
-  { clock }: Ports,
+  ports: Ports,
   { config, logger }: Pick<BrokerOptions, 'config' | 'logger'>,
-): Promise<GatewayThread> {
+  topics: StartFlags['topics'],
+): Promise<GatewayThread | null> {
+  const nodes = [{ config, addresses: broker.addresses }];
   try {
+    if (topics !== undefined)
+      await (await import('./initial-topics.ts')).createInitialTopics(ports, config, nodes, topics);
+    if (!config.hasGateway) return null;
     const { startNodeGateway } = await import('../../gateway/host/node-gateway.ts');
-    return await startNodeGateway(config, [{ config, addresses: broker.addresses }], clock, logger);
+    return await startNodeGateway(config, nodes, ports.clock, logger);
   } catch (error) {
     await broker.close();
     throw error;

@@ -81,7 +81,11 @@ function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): Cluster
 }
 
 /** Describes a listener as the node itself would connect to it. */
-function clusterListener(config: BrokerConfig, nodes: readonly HostNode[], name: string): ClusterListener {
+export function clusterListener(
+  config: BrokerConfig,
+  nodes: readonly HostNode[],
+  name: string,
+): ClusterListener {
   const protocol = config.listeners.broker.find(isNamed(name))?.securityProtocol ?? 'PLAINTEXT';
   // The advertised address may not be reachable from here, as with a container's published port. With TLS it
   // is still needed, because the certificate is issued for it.

@@ -45,7 +45,7 @@ const STEPS: readonly Step[] = [
     'h:1,i:N\tk=v=w\nN\tN=N\n',
   ],
   [
-    `console-consumer @ --include a. --from-beginning --max-messages 2 ${each('--formatter-property', 'print.key=true print.headers=true print.offset=true print.timestamp=true')}`,
+    `console-consumer @ --include a. --group f --from-beginning --max-messages 2 ${each('--formatter-property', 'print.key=true print.headers=true print.offset=true print.timestamp=true')}`,
     /^CreateTime:\d+\tOffset:0\th:1,i:null\tk\tv=w\nCreateTime:\d+\tOffset:1\tNO_HEADERS\tnull\tnull\n$/,
   ],
   ['get-offsets @ --topic-partitions ab,abc:1-', 'ab:0:2\nabc:1:0\nabc:2:0\n'],
@@ -57,6 +57,7 @@ const STEPS: readonly Step[] = [
     'consumer-groups @ --describe --group g',
     /^\nGROUP +TOPIC +PARTITION +CURRENT-OFFSET +LOG-END-OFFSET +LAG +CONSUMER-ID +HOST +CLIENT-ID *\ng +ab +0 +1 +2 +1 +- +- +-\s*$/,
   ],
+  ['consumer-groups @ --delete --group f', /^Delet.*\bf\b/],
   ['consumer-groups @ --list', 'g\n'],
   [
     'configs @ --alter --topic ab --add-config cleanup.policy=[compact,delete] --delete-config retention.ms',
