@@ -1,5 +1,5 @@
 // Checks command-line.md against the CLI. The examples must print the documented output, and the
-// commands and options in the comparison table must exist.
+// commands and options that it mentions must exist.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,11 +35,10 @@ test('the examples print the documented output', async (t) => {
   }
 });
 
-test('the commands and options in the comparison table exist', async () => {
-  const rows = PAGE.split('\n').filter((line) => /^\| [^|]+ \| `/.test(line));
-  const commandLines = rows
-    .map((row) => /^\| [^|]+ \| `([^`]+)`/.exec(row)?.[1] ?? '')
-    .filter((text) => !text.startsWith('-') && text !== 'odradek');
+test('the commands and options that the page mentions exist', async () => {
+  const commandLines = Array.from(PAGE.matchAll(/`odradek (?!help|start|kafka-)([^`]+)`/g), ([, line = '']) =>
+    line.replaceAll(/\s+/g, ' '),
+  );
   assert.ok(commandLines.length >= 25);
   for (const line of commandLines) {
     const [name = '', ...words] = splitCommandLine(line).filter((word) => word !== '');
@@ -48,7 +47,7 @@ test('the commands and options in the comparison table exist', async () => {
     const subcommand = command.commands.find((candidate) => candidate.name() === words[0]);
     // A command that has subcommands can run without one only if it takes options itself.
     const needsSubcommand = command.commands.length > 0 && command.options.length === 0;
-    assert.ok(subcommand !== undefined || !needsSubcommand, line);
+    assert.ok(subcommand !== undefined || !needsSubcommand || words.length === 0, line);
     command = subcommand ?? command;
     for (const word of words.filter((candidate) => candidate.startsWith('-')))
       assert.ok(

@@ -22,6 +22,26 @@ const EXAMPLES: readonly Example[] = [
   ['Print Avro, Protobuf or JSON Schema records as JSON', 'odradek consume orders --decode'],
 ];
 
+const SHARE_GROUP_HELP = `
+Share groups:
+  A new share group starts at the end of each partition, unless you reset its
+  offsets or set its share.auto.offset.reset. The isolation level is the group
+  config share.isolation.level.
+
+  On exit, records that were acquired but not printed are released, which uses
+  up a delivery attempt. With --max-messages, no more records are acquired than
+  printed. A released record is delivered again, also to this command, until it
+  is archived at the group's delivery limit. If the broker does not confirm an
+  acknowledgement, a warning is printed and the records may be delivered again.`;
+
+const DECODING_HELP = `
+Decoding:
+  --schema-registry-url implies --decode. Data without a schema ID is printed
+  unmodified, and %S and %K remain the stored sizes. If an ID is unknown or the
+  data does not match it, the data is printed unmodified, the ID is reported
+  once and the exit code is 1. Any other registry error stops the command before
+  it commits or acknowledges the record.`;
+
 export function consumeCommand(): Command {
   const command = withConnectionOptions(
     new Command('consume'),
@@ -70,7 +90,7 @@ export function consumeCommand(): Command {
     .addOption(
       new Option('--decode-only <part>', 'like --decode, for only one part').choices(['key', 'value']),
     )
-    .addHelpText('after', `${FORMAT_HELP}\n${JSON_HELP}`)
+    .addHelpText('after', [FORMAT_HELP, JSON_HELP, SHARE_GROUP_HELP, DECODING_HELP].join('\n'))
     .action(consume);
   return withExamples(withRegistryOptions(command), EXAMPLES);
 }

@@ -24,7 +24,18 @@ Transactions:
   With --transactional-id, records are written in a series of transactions. Each
   one is committed after --transaction-duration or at the end of the input. An
   error or a signal aborts the open transaction and stops the command. Starting
-  another producer with the same ID fences this one.`;
+  another producer with the same ID fences this one.
+
+  A transaction begins with its first record. The time limit makes the records
+  of an endless pipe visible; increase it to write a large file atomically. The
+  duration plus --timeout must not exceed the broker's
+  transaction.max.timeout.ms (15 minutes by default).`;
+
+const SCHEMA_HELP = `
+Schemas:
+  With a value schema, blank lines are skipped unless --empty-is-null makes them
+  tombstones. With --json and a schema option, the corresponding keySchemaId or
+  valueSchemaId of a line is ignored.`;
 
 export function produceCommand(): Command {
   const command = withConnectionOptions(
@@ -64,6 +75,7 @@ export function produceCommand(): Command {
       'how long each transaction stays open before it is committed (default: 10s)',
     )
     .addHelpText('after', TRANSACTION_HELP)
+    .addHelpText('after', SCHEMA_HELP)
     .addHelpText('after', JSON_HELP)
     .action(produce);
   return withExamples(withSchemaOptions(command), EXAMPLES);

@@ -9,6 +9,14 @@ import { withRegistryOptions } from './registry-options.ts';
 
 const DELETED_HELP = 'include soft-deleted versions';
 
+const FILE_HELP = `
+Schema files:
+  Without a file, the schema is read from standard input. It may be UTF-8 or
+  UTF-16, with any line endings. Unless --type is set, .avsc means Avro and
+  .proto means Protobuf. Otherwise the content decides, and an ambiguous .json
+  file is a JSON Schema. If the schema is incompatible, the reasons are printed
+  and the exit code is 1.`;
+
 const EXAMPLES: readonly Example[] = [
   ['Register a schema for the values of a topic', 'odradek schemas register orders-value order.avsc'],
   [
@@ -92,5 +100,6 @@ function withSchemaOptions(command: Command): Command {
       'resolve a type name, import path or $ref to a registered schema (repeatable)',
       collectValues,
     )
-    .option('--normalize', 'normalize the schema first');
+    .option('--normalize', 'normalize the schema first')
+    .addHelpText('after', FILE_HELP);
 }
