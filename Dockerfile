@@ -1,5 +1,6 @@
-# Single-node broker: docker build -t odradek . && docker run -p 9092:9092 -v odradek:/var/lib/odradek odradek
-# Configure it with Kafka's environment variables, e.g. -e KAFKA_NUM_PARTITIONS=3. See docs/guides/operations.md.
+# docker build -t odradek . && docker run -p 9092:9092 -v odradek:/var/lib/odradek odradek
+# See docs/getting-started/containers.md. "npm run release" builds the image from deploy/image/ too, and takes
+# its configuration from the last stage of this file.
 FROM node:24-bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
 WORKDIR /build
@@ -7,16 +8,21 @@ COPY . .
 RUN npm ci && npm pack --ignore-scripts --pack-destination /tmp
 
 FROM node:24-bookworm-slim
-# Optional; the addon uses them to validate LZ4 and Snappy batches.
-RUN apt-get update && apt-get install -y --no-install-recommends liblz4-1 libsnappy1v5 && rm -rf /var/lib/apt/lists/*
-COPY --from=build /tmp/odradek-*.tgz /tmp/odradek.tgz
-RUN npm install --global --ignore-scripts /tmp/odradek.tgz && rm /tmp/odradek.tgz
-RUN mkdir --parents /var/lib/odradek && chown node:node /var/lib/odradek
-USER node
+COPY deploy/image /tmp/build/deploy/image
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends $(sed 's/#.*//' /tmp/build/deploy/image/packages.txt) \
+  && rm -rf /var/lib/apt/lists/*
+COPY src/cli/kafka-tools/names.ts /tmp/build/src/cli/kafka-tools/names.ts
+COPY --from=build /tmp/odradek-*.tgz /tmp/build/odradek.tgz
+RUN node /tmp/build/deploy/image/install.ts / /tmp/build/odradek.tgz \
+  && rm -rf /tmp/build /tmp/node-compile-cache /root/.npm
+USER 1000
 WORKDIR /var/lib/odradek
-# Selects the defaults in src/config/sources/container-profile.ts. ENV KAFKA_... lines would override a mounted configuration file.
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# Selects the defaults in src/config/sources/container/. ENV KAFKA_... would override a mounted file.
 ENV ODRADEK_PROFILE=container
 EXPOSE 9092
+# Do not add /var/lib/kafka/data: its anonymous volume would hide a volume mounted on /var/lib/kafka.
 VOLUME /var/lib/odradek
-HEALTHCHECK --start-period=60s CMD ["node", "-e", "fetch('http://127.0.0.1:9644/healthz').then((a) => process.exit(a.ok ? 0 : 1), () => process.exit(1))"]
-ENTRYPOINT ["odradek"]
+HEALTHCHECK --interval=10s --start-period=60s CMD ["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:9644/healthz"]
+ENTRYPOINT ["/usr/local/libexec/odradek/entrypoint"]

@@ -5,6 +5,7 @@
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
+import { parseInstructions } from '../../../tools/release/image/dockerfile.ts';
 import { run } from '../run.ts';
 
 const BUILD_TIMEOUT_MS = 600_000;
@@ -46,27 +47,13 @@ async function runInNamespace(script: string): Promise<void> {
   await run('unshare', ['--mount', 'bash', '-c', script], { timeoutMs: BUILD_TIMEOUT_MS });
 }
 
-/** Splits a Dockerfile into instructions, dropping comments and joining continuation lines. */
-function parseInstructions(text: string): { readonly keyword: string; readonly operands: string }[] {
-  const lines = text
-    .replaceAll(/^#.*\n/gm, '')
-    .replaceAll('\\\n', ' ')
-    .split('\n');
-  return lines
-    .filter((line) => line.trim() !== '')
-    .map((line) => {
-      const [keyword = ''] = line.split(' ', 1);
-      return { keyword, operands: line.slice(keyword.length + 1).trim() };
-    });
-}
-
 function copyCommand(operands: string, stages: readonly Stage[], context: string, stage: Stage): string {
   const words = operands.split(' ');
   const from = words[0]?.startsWith('--from=') ? words.shift()?.slice('--from='.length) : undefined;
   const source = from === undefined ? context : stages.find(({ name }) => name === from)?.upper;
   if (source === undefined) throw new Error(`unknown stage ${from}`);
   const target = join('.', words.pop()?.replace(/^\.$/, stage.directory) ?? '');
-  return `cp -r ${words.map((word) => `${source}/${word}`).join(' ')} .${join('/', target)}`;
+  return `mkdir -p ${dirname(target)}; cp -r ${words.map((word) => `${source}/${word}`).join(' ')} .${join('/', target)}`;
 }
 
 /**
