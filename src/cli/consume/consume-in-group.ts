@@ -18,7 +18,7 @@ export interface GroupConsumeOptions {
   /** Start position for partitions without a committed offset. Null means the earliest offset. */
   readonly start: StartPosition | null;
   readonly sessionTimeoutMs: number;
-  /** Commits the start offsets too, so that the group later receives the records that arrive after it exits. */
+  /** Commits the start offsets too, so that the next run receives the records written in between. */
   readonly commitsStartOffsets?: boolean;
 }
 

@@ -43,7 +43,7 @@ export const EQUIVALENT_COMMANDS = {
 
 export type KafkaToolName = keyof typeof EQUIVALENT_COMMANDS;
 
-/** Each name is a hidden subcommand, with or without `.sh`. Those that are not implemented say what to use. */
+/** Each name is a hidden subcommand, with or without `.sh`. Unsupported ones say what to use. */
 export const KAFKA_TOOL_NAMES = Object.keys(EQUIVALENT_COMMANDS) as readonly KafkaToolName[];
 
 export function findKafkaTool(commandName: string): KafkaToolName | undefined {

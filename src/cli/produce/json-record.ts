@@ -91,7 +91,7 @@ function parseObject(line: Buffer): Fields {
   return flattenPayloads(parsed, text);
 }
 
-/** Replaces a nested key or value with its JSON text, read from the line because `JSON.parse` rounds numbers. */
+/** Replaces a nested key or value with its text from the line, because `JSON.parse` rounds numbers. */
 function flattenPayloads(fields: Fields, line: string): Fields {
   const nested = ['key', 'value'].filter((name) => typeof fields[name] === 'object' && fields[name] !== null);
   if (nested.length === 0) return fields;

@@ -182,7 +182,7 @@ function parseTransactionDurationMs({
 async function describeTarget(session: Session, topic: string): Promise<TargetTopic> {
   const [described] = await session.admin.describeTopicConfigs([topic]);
   const text = described?.configs.find(({ name }) => name === 'max.message.bytes')?.value;
-  // DescribeConfigs needs an ACL that producers often lack, so its error does not show that the topic is missing.
+  // DescribeConfigs needs an ACL that producers often lack, so only Metadata shows whether the topic exists.
   const [metadata] = described?.error ? await session.admin.describeTopics([topic]) : [];
   return {
     name: topic,

@@ -29,7 +29,7 @@ export interface ConsoleAppOptions {
 export function createConsoleApp(options: ConsoleAppOptions): (request: Request) => Promise<Response> {
   const { config, guard, secrets, logger } = options;
   const prefix = config.pathPrefix;
-  // The console's URL ends with a slash, so appending `/api` doubles it. The guards see the corrected path too.
+  // The console's URL ends with a slash, so appending `/api` doubles it. Guards match the same path.
   const app = new Hono({
     getPath(request) {
       const path = getPath(request);

@@ -10,7 +10,7 @@ export type ScriptRunner = (
   options: RunOptions,
 ) => Promise<RunResult>;
 
-/** `@` stands for the connection options. The result is the standard output, or the exit code of a failure. */
+/** `@` stands for the connection options. The result is the standard output or a failure's code. */
 type Step = readonly [commandLine: string, result: string | RegExp | 1, input?: string];
 
 const each = (option: string, values: string): string => values.replaceAll(/\S+/g, `${option} $&`);

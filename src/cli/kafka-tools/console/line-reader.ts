@@ -6,7 +6,7 @@ import { isEnabled, type Properties } from './properties.ts';
 const DEFAULT_SEPARATORS = { 'key.separator': '\t', 'headers.delimiter': '\t', 'headers.key.separator': ':' };
 
 /**
- * Returns a parser for the input of Kafka's `LineMessageReader`: optional headers, an optional key, the value.
+ * Returns a parser for the input of Kafka's `LineMessageReader`: optional headers and key, then a value.
  * @throws UsageError
  */
 export function createLineParser(properties: Properties): LineParser {
