@@ -17,7 +17,7 @@ export interface Resource<Spec = unknown> {
 }
 
 interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
+  readonly httpGet: { readonly path: string };
 }
 
 export interface PodContainer {
@@ -26,7 +26,10 @@ export interface PodContainer {
   readonly args?: readonly string[];
   readonly env: readonly { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   readonly volumeMounts: readonly { name: string; mountPath: string; readOnly?: boolean }[];
-  readonly securityContext: { readonly readOnlyRootFilesystem: boolean };
+  readonly securityContext: {
+    readonly readOnlyRootFilesystem: boolean;
+    readonly allowPrivilegeEscalation: boolean;
+  };
 }
 
 export interface BrokerContainer extends PodContainer {
@@ -36,6 +39,7 @@ export interface BrokerContainer extends PodContainer {
 }
 
 export interface VolumeSource {
+  readonly emptyDir?: object;
   readonly persistentVolumeClaim?: { readonly claimName: string };
   readonly secret?: { readonly secretName: string };
   readonly configMap?: { readonly name: string };
