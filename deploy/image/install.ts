@@ -1,4 +1,4 @@
-// `node install.ts ROOT TARBALL [ARCH]`: installs Odradek, with the users, directories and scripts of Apache's,
+// `node install.ts ROOT TARBALL [ARCH]`: installs Odradek, with the users, paths and scripts of Apache's,
 // Confluent's and Bitnami's images, into a Debian file system that has packages.txt. It must run as root or
 // under fakeroot, and executes nothing from ROOT, which may be for another architecture.
 import { execFileSync } from 'node:child_process';
@@ -39,7 +39,9 @@ const WRITABLE_DIRECTORIES = [
   '/var/log/kafka',
 ];
 
-/** Sources by destination. Testcontainers and Compose commands edit these files, so each is a writable copy. */
+/**
+ * Sources by destination. Testcontainers and Compose commands edit these files, so each is a writable copy.
+ */
 const WRITABLE_FILES = {
   '/etc/confluent/docker/bash-config': 'scripts/bash-config',
   '/etc/confluent/docker/configure': 'scripts/hook',

@@ -164,6 +164,7 @@ export type LogEvent =
   | 'metrics.lag_lookup_denied'
   | 'metrics.render_failed'
   | 'node.cluster_id_ignored'
+  | 'node.container_ready'
   | 'node.drain_timed_out'
   | 'node.forced_stop'
   | 'node.native_addon_unavailable'

@@ -34,6 +34,11 @@ export function settingsFrom(values: Readonly<Record<string, string>>, origin: s
   return new Map(Object.entries(values).map(([name, text]) => [name, { text, origin }]));
 }
 
+/** Returns the items of a comma-separated setting, or none if it is not set. */
+export function listOf(settings: Settings, name: string): string[] {
+  return (settings.get(name)?.text ?? '').split(',').flatMap((item) => item.trim() || []);
+}
+
 /** Maximum length of a value quoted in a message. */
 const MAX_SHOWN_LENGTH = 200;
 

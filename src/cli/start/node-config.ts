@@ -1,7 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { configureForHost } from '../../config/advertised-host.ts';
 import { BrokerConfig } from '../../config/broker-config.ts';
-import { mountedConfigFile } from '../../config/sources/container-profile.ts';
+import { mountedConfigFile } from '../../config/sources/container/image.ts';
 import { withoutSingleNodeDefaults } from '../../config/sources/development-profile.ts';
 import { jaasFileOf } from '../../config/sources/jaas-file.ts';
 import { isClusterMember } from '../../config/validation/quorum-rules.ts';

@@ -25,6 +25,7 @@ import { notifyReady } from '../../io/process/service-manager.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { withHost } from './bind-host.ts';
+import { announceContainerReady, prepareContainer } from './container.ts';
 import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
 import { ChildNode } from '../local-cluster/child-node.ts';
 import { openListenerWarnings } from './open-listeners.ts';
@@ -47,6 +48,7 @@ export async function start(flags: StartFlags): Promise<void> {
     secureMode = await loadSecureMode(flags, settings, '');
     config = await resolveStartupConfig(withHost(secureMode?.settings ?? settings, flags.host));
     secureMode?.checkListeners(config);
+    if (flags.check !== true) await prepareContainer(config, settings);
     warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost });
   } catch (error) {
     for (const line of formatError(error)) err(line);
@@ -74,7 +76,9 @@ export async function start(flags: StartFlags): Promise<void> {
       rejectLocalCluster(ports.disk, config);
       secureMode.ensureCertificates([config], ports.clock.wallMs());
     }
-    return await startWithPorts(ports, { config, logger, signal }, flags.topics);
+    const broker = await startWithPorts(ports, { config, logger, signal }, flags.topics);
+    announceContainerReady(config, logger);
+    return broker;
   };
   const system = { out, err, onTerminationSignal, onUncaught, exit, uptimeMs, notifyReady };
   const { isHumanReadable } = output;

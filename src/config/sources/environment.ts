@@ -1,5 +1,7 @@
 /** Reads settings from environment variables, using the naming scheme of Kafka's container images. */
-import { SECRET_VARIABLES } from './container-secrets.ts';
+import { BITNAMI_VARIABLE } from './container/bitnami-variables.ts';
+import { isImage } from './container/image.ts';
+import { SECRET_VARIABLES } from './container/secrets.ts';
 import { addSetting, type Setting, type Settings } from '../settings.ts';
 
 const PREFIX = 'KAFKA_';
@@ -68,6 +70,7 @@ export function environmentSettings(variables: Readonly<Record<string, string | 
     ...prefixed.filter(([name]) => !isBitnami(name)),
   ]) {
     if (text === undefined || isIgnored(variable, text)) continue;
+    if (isImage(variables) && BITNAMI_VARIABLE.test(variable)) continue;
     const name = isBitnami(variable)
       ? // Bitnami's names use only single underscores, so restore the one in `sasl_ssl` and `sasl_plaintext`.
         settingName(variable.slice(BITNAMI_PREFIX.length)).replace(/sasl\.(ssl|plaintext)/g, 'sasl_$1')

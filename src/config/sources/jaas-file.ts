@@ -1,4 +1,5 @@
 /** The JAAS file named by `-Djava.security.auth.login.config` in `KAFKA_OPTS`. */
+import { bitnamiFile } from './container/image.ts';
 import { type JaasEntry, parseJaasFile } from './jaas-parser.ts';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
@@ -16,8 +17,9 @@ export interface JaasFile {
   section(...names: readonly string[]): readonly JaasEntry[];
 }
 
-/** Returns the JAAS file named in the environment, or null if there is none. */
-export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile | null {
+/** Returns the JAAS file named in the environment or mounted at Bitnami's path, or else null. */
+export function jaasFileOf(sources: ProviderSources): JaasFile | null {
+  const { environment, readFile } = sources;
   const properties = new Map<string, string>();
   for (const [, name = '', value = ''] of (environment['KAFKA_OPTS'] ?? '').matchAll(
     /(?:^|[\s"'])-D([^\s=]+)=(\S*)/g,
@@ -25,7 +27,9 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
     properties.set(name, value.replace(/^["']|["']$/g, ''));
   // The value may be a `file:` URL. It may also start with a second equals sign, which tells Java to read no
   // other JAAS file.
-  const path = properties.get(JAAS_FILE_PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
+  const path =
+    properties.get(JAAS_FILE_PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '') ??
+    bitnamiFile(sources, 'kafka_jaas.conf');
   if (!path) return null;
   // As in Java, `${name}` in an option value refers to a system property.
   const expand = (value: string): string =>

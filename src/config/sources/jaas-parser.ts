@@ -70,6 +70,11 @@ export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
   return sections;
 }
 
+/** Returns a quoted string that the parser reads back as `text`. */
+export function quoteJaas(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`;
+}
+
 /** Consumes one entry, including its semicolon, from the front of `tokens`. */
 function consumeEntry(tokens: Token[]): JaasEntry {
   const next = (): Token => tokens.shift() ?? { text: null, punctuation: '' };

@@ -1,11 +1,11 @@
 /**
  * Merges the configuration sources. From lowest to highest precedence: development profile, container image,
- * file, environment, flags. `existingVolumeSettings` is the one exception.
+ * file, environment, flags. `dataDirectorySettings` is the one exception.
  */
-import { containerSettings, existingVolumeSettings } from './container-profile.ts';
+import { withContainerDefaults } from './container/profile.ts';
 import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development-profile.ts';
-import { secretSettings } from './container-secrets.ts';
+import { secretSettings } from './container/secrets.ts';
 import { formatEndpoint, parseEndpoint } from '../endpoints.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
@@ -19,7 +19,7 @@ export interface ConfigSources {
   readonly flags: ConfigFlags;
   /**
    * Environment and file access for `config.providers` and for the container image's secrets and volume. If
-   * omitted, variables stay unresolved and those files are not read.
+   * omitted, variables stay unresolved and the image's defaults do not apply.
    */
   readonly providers?: ProviderSources;
 }
@@ -59,9 +59,10 @@ export function loadSettings(sources: ConfigSources): Settings {
   );
   const settings = providers === undefined ? userSettings : resolveVariables(userSettings, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
-  // The only layer that overrides the user's settings: it keeps an already formatted container volume in use.
-  const volume = providers === undefined ? new Map() : existingVolumeSettings(providers, settings);
-  const merged = overlay(profile, containerSettings(environment, settings), settings, volume);
+  const merged = overlay(
+    profile,
+    providers === undefined ? settings : withContainerDefaults(providers, settings, file?.name),
+  );
   return flags.port === undefined ? merged : withPort(merged, flags.port);
 }
 

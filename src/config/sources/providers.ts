@@ -16,6 +16,8 @@ export interface ProviderSources {
   /** @throws the underlying system error */
   readonly readFile: (path: string) => Buffer;
   readonly kindOf: (path: string) => 'file' | 'directory' | 'other' | 'missing';
+  /** If omitted, every path counts as writable. */
+  readonly isWritable?: (path: string) => boolean;
 }
 
 /**

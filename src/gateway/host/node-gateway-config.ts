@@ -1,5 +1,6 @@
 /** Derives the gateway's configuration from the settings of the nodes that it runs next to. */
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { quoteJaas } from '../../config/sources/jaas-parser.ts';
 import { formatAddress, isWildcard, type ListenerEndpoint } from '../../config/endpoints.ts';
 import { type BrokerConfigName, brokerConfigNames } from '../../config/tables/broker.ts';
 import { acceptsClientCertificates } from '../../config/validation/unauthenticated-listeners.ts';
@@ -128,10 +129,6 @@ function clientProperties(config: BrokerConfig, listenerName: string): Map<strin
   if (login === null) return properties;
   const options = [...login.options].map(([name, value]) => `${quoteJaas(name)}=${quoteJaas(value)}`);
   return properties.set('sasl.jaas.config', `${login.module} required ${options.join(' ')};`);
-}
-
-function quoteJaas(text: string): string {
-  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`;
 }
 
 function keyStoreOf(config: BrokerConfig): TlsKeyStore | null {

@@ -1,4 +1,4 @@
-/** Small per-user files, readable only by their owner. */
+/** Small per-user files, by default readable only by their owner. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
@@ -21,11 +21,11 @@ export function readUserFile(path: string): Buffer | null {
 }
 
 /** Writes a file atomically, creating missing directories. Throws the system error on failure. */
-export function writeUserFile(path: string, content: string): void {
+export function writeUserFile(path: string, content: string, mode: number = OWNER_ONLY.file): void {
   mkdirSync(dirname(path), { recursive: true, mode: OWNER_ONLY.directory });
   const tempPath = `${path}.${process.pid}.tmp`;
   try {
-    writeFileSync(tempPath, content, { mode: OWNER_ONLY.file, flag: 'wx' });
+    writeFileSync(tempPath, content, { mode, flag: 'wx' });
     renameSync(tempPath, path);
   } catch (error) {
     rmSync(tempPath, { force: true });

@@ -43,6 +43,9 @@ export interface ContainerSpec {
   readonly healthCheck?: readonly string[] | undefined;
 }
 
+/** Whether this process runs one `isolatedTest`, and so must not define the file's other tests. */
+export const isIsolated = TITLE_VARIABLE in process.env;
+
 let unpacked: Promise<UnpackedImage> | undefined;
 
 /**

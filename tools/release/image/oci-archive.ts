@@ -1,4 +1,7 @@
-/** Writes an archive in the OCI image layout. Like `docker save`, it adds the manifest.json of Docker's format. */
+/**
+ * Writes an archive in the OCI image layout. Like `docker save`, it adds the manifest.json of Docker's
+ * format.
+ */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

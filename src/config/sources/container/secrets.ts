@@ -3,9 +3,9 @@
  * files.
  */
 import { posix } from 'node:path';
-import { decodePropertiesFile } from './properties.ts';
-import type { ProviderSources } from './providers.ts';
-import { configError, type Setting, type Settings } from '../settings.ts';
+import { decodePropertiesFile } from '../properties.ts';
+import type { ProviderSources } from '../providers.ts';
+import { configError, type Setting, type Settings } from '../../settings.ts';
 
 const SECRETS_DIRECTORY = '/etc/kafka/secrets';
 const PROTOCOL_SETTINGS = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'];

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { BrokerConfig } from '../broker-config.ts';
-import { mountedConfigFile } from './container-profile.ts';
-import { formatEndpoint } from '../endpoints.ts';
-import { loadSettings } from './load-settings.ts';
+import { BrokerConfig } from '../../broker-config.ts';
+import { mountedConfigFile } from './image.ts';
+import { formatEndpoint } from '../../endpoints.ts';
+import { loadSettings } from '../load-settings.ts';
 
-const DOCKERFILE = readFileSync(new URL('../../../Dockerfile', import.meta.url), 'utf8');
+const DOCKERFILE = readFileSync(new URL('../../../../Dockerfile', import.meta.url), 'utf8');
 const IMAGE_ENVIRONMENT = Object.fromEntries(
   [...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].map(([, k, v]) => [k, v]),
 );
@@ -59,6 +59,15 @@ test('a mounted file overrides every default of the image', () => {
 
 test('listeners and advertised.listeners each default to match the other', () => {
   for (const [variables, expected] of [
+    [{ KAFKA_ADVERTISED_LISTENERS: '' }, 'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:9092'],
+    [
+      { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://a:29092,PLAINTEXT_HOST://b:1' },
+      'PLAINTEXT://0.0.0.0:29092,PLAINTEXT_HOST://0.0.0.0:9092 as PLAINTEXT://a:29092,PLAINTEXT_HOST://b:1',
+    ],
+    [
+      { KAFKA_CFG_LISTENERS: 'PLAINTEXT://:9092', KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: '1@kafka:9093' },
+      'PLAINTEXT://:9092 as PLAINTEXT://container-1:9092',
+    ],
     [
       { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://localhost:29092' },
       'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:29092',
@@ -85,7 +94,7 @@ test('a dedicated controller gets no broker listener from the image', () => {
   assert.deepEqual([config.listeners.broker, config.listeners.advertised], [[], []]);
 });
 
-test('with a mounted file, the image formats storage only if a cluster id is set', () => {
+test('with --config, the image formats storage only if a cluster id is set', () => {
   assert.equal(imageConfig({}, NODE_PROPERTIES).get('odradek.auto.format'), false);
   assert.equal(imageConfig({ CLUSTER_ID: 'c' }, NODE_PROPERTIES).get('odradek.auto.format'), true);
 });

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseJaasEntry } from '../jaas-parser.ts';
+import { bitnamiScramUsers } from './bitnami.ts';
+import { imageSettings } from './testing/image-settings.ts';
+
+const SASL = { KAFKA_CFG_LISTENERS: 'SASL_PLAINTEXT://:9092' };
+const USERS = { ...SASL, KAFKA_CLIENT_USERS: 'app', KAFKA_CLIENT_PASSWORDS: 'secret' };
+const PLAIN = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
+const KEYSTORE = '/bitnami/kafka/config/certs/kafka.keystore.jks';
+const STORES = { [KEYSTORE]: '', '/bitnami/kafka/config/certs/kafka.truststore.jks': '' };
+
+test('a SASL listener gains no accounts without a credential variable, or with a JAAS file', () => {
+  const { settings, providers } = imageSettings(SASL);
+  assert.equal(settings.get(PLAIN), undefined);
+  assert.deepEqual(bitnamiScramUsers(providers, settings), []);
+  const files = { '/bitnami/kafka/config/kafka_jaas.conf': '' };
+  assert.equal(imageSettings(USERS, files).settings.get(PLAIN), undefined);
+});
+
+test('passwords can come from a file and contain quotes, and must match the users in number', () => {
+  const env = { ...SASL, KAFKA_CLIENT_USERS: 'a@x;b', KAFKA_CLIENT_PASSWORDS_FILE: '/secret' };
+  const { settings } = imageSettings(env, { '/secret': 'p"1,p\\2\n' });
+  const { options } = parseJaasEntry(settings.get(PLAIN)?.text ?? '');
+  assert.deepEqual(Object.fromEntries(options), { 'user_a@x': 'p"1', user_b: 'p\\2' });
+  assert.throws(() => imageSettings(env, { '/secret': 'one' }), /same number of entries/);
+  assert.throws(() => imageSettings(env), /Cannot read \/secret \(KAFKA_CLIENT_PASSWORDS_FILE\)/);
+});
+
+test('the default inter-broker password is reported', () => {
+  const { settings } = imageSettings({
+    ...USERS,
+    KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT',
+    KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL: 'PLAIN',
+  });
+  assert.match(settings.get(PLAIN)?.warning ?? '', /"user" .* default password/);
+});
+
+test('mounted keystores require client certificates by default, and need a truststore', () => {
+  const env = {
+    KAFKA_CFG_LISTENERS: 'SSL://:9092',
+    KAFKA_CERTIFICATE_PASSWORD: 'secret',
+    KAFKA_TLS_SSL_CLIENT_AUTH: 'none',
+  };
+  assert.partialDeepStrictEqual(Object.fromEntries(imageSettings(env, STORES).settings), {
+    'ssl.keystore.location': { text: KEYSTORE },
+    'ssl.truststore.password': { text: 'secret' },
+    'ssl.client.auth': { text: 'required' },
+    'listener.name.ssl.ssl.client.auth': { text: 'none' },
+  });
+  assert.throws(() => imageSettings(env, { [KEYSTORE]: '' }), /needs kafka\.truststore\.jks/);
+});

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Settings } from '../../settings.ts';
+import { imageSettings } from './testing/image-settings.ts';
+
+const OWN = '/var/lib/odradek';
+const CONFLUENT = '/var/lib/kafka/data';
+const BITNAMI = '/bitnami/kafka/data';
+
+interface Setup {
+  readonly named?: string[];
+  readonly bind?: string[];
+  readonly formatted?: string[];
+  readonly unwritable?: string[];
+  readonly env?: Record<string, string>;
+}
+
+function load({ named = [], bind = [], formatted = [], unwritable, env = {} }: Setup): Settings {
+  const mounts = [
+    '/ /',
+    `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data ${OWN}`,
+    ...named.map((path) => `/var/lib/docker/volumes/app_data/_data ${path}`),
+    ...bind.map((path) => `/srv/app ${path.replace(' ', '\\040')}`),
+  ];
+  const files = {
+    '/proc/self/mountinfo': mounts.map((mount) => `2 1 8:1 ${mount} rw - ext4 /dev/sda1 rw\n`).join(''),
+    ...Object.fromEntries([...named, ...bind].map((path) => [path, null])),
+    ...Object.fromEntries(formatted.map((path) => [`${path}/meta.properties`, ''])),
+  };
+  return imageSettings(env, files, unwritable).settings;
+}
+
+const CASES: readonly (readonly [Setup, directory: string, warning?: RegExp])[] = [
+  [{}, OWN],
+  [{ named: [CONFLUENT] }, CONFLUENT],
+  [{ bind: ['/var/lib/kafka'] }, CONFLUENT],
+  [{ named: ['/bitnami'] }, BITNAMI],
+  [{ bind: ['/bitnami/kafka'] }, BITNAMI],
+  [{ bind: ['/bitnami/kafka/config'] }, OWN],
+  [{ named: ['/tmp/kraft-combined-logs'] }, '/tmp/kraft-combined-logs'],
+  [{ named: ['/tmp'] }, '/tmp/kafka-logs'],
+  [{ bind: [OWN, '/tmp'] }, OWN],
+  [{ named: [CONFLUENT, '/bitnami'], formatted: [BITNAMI] }, BITNAMI],
+  [{ named: [CONFLUENT], formatted: [CONFLUENT], env: { KAFKA_LOG_DIRS: `${CONFLUENT}/` } }, `${CONFLUENT}/`],
+  [{ named: [CONFLUENT], formatted: [OWN] }, OWN, /will be lost.*mounted: \/var\/lib\/kafka\/data$/],
+  [{ named: [OWN, CONFLUENT], formatted: [OWN, CONFLUENT] }, OWN, /kafka\/data contains data that/],
+  [{ bind: ['/my data'] }, OWN, /will be lost.*mounted: \/my data$/],
+  [{ bind: ['/bitnami'], unwritable: ['/bitnami'] }, OWN, /\/bitnami \(not writable/],
+  [{ named: [CONFLUENT], env: { KAFKA_LOG_DIRS: '/tmp/logs' } }, '/tmp/logs', /\/tmp\/logs will be lost/],
+  [{ named: [CONFLUENT], env: { KAFKA_METADATA_LOG_DIR: '/tmp/m' } }, CONFLUENT, /\/tmp\/m will be lost/],
+];
+
+test('the data directory follows existing data, then the volumes, and bypassing either is reported', () => {
+  for (const [setup, directory, warning = /^$/] of CASES) {
+    const setting = load(setup).get('log.dirs');
+    assert.equal(setting?.text, directory, JSON.stringify(setup));
+    assert.match(setting.warning ?? '', warning, JSON.stringify(setup));
+  }
+});
+
+test("data in two of Kafka's directories prevents startup", () => {
+  assert.throws(() => load({ formatted: [CONFLUENT, BITNAMI] }), /set KAFKA_LOG_DIRS to choose/);
+});
+
+test("Apache's default cluster ID applies only to an unformatted node with roles", () => {
+  const env = { KAFKA_PROCESS_ROLES: 'broker' };
+  const setups = [{ env }, { env, formatted: [CONFLUENT] }, {}, { env: { ...env, CLUSTER_ID: 'mine' } }];
+  assert.deepEqual(
+    setups.map((setup) => load(setup).get('odradek.cluster.id')?.text),
+    ['5L6g3nShT-eMCtK--X86sw', undefined, undefined, 'mine'],
+  );
+});

@@ -1,0 +1,129 @@
+/**
+ * Chooses the image's data directory, and warns if records would bypass a volume or existing data is unused.
+ */
+import { posix } from 'node:path';
+import { configError, listOf, type Setting, type Settings } from '../../settings.ts';
+import type { ProviderSources } from '../providers.ts';
+import { IMAGE_ORIGIN } from './image.ts';
+import { isPersistent, type Mount, mountOf, readMounts } from './mounts.ts';
+
+/** The image's VOLUME and working directory. */
+const OWN_DIRECTORY = '/var/lib/odradek';
+/** The defaults of cp-kafka, Bitnami, Apache with variables, and confluent-local or Apache without them. */
+const KAFKA_DIRECTORIES = [
+  '/var/lib/kafka/data',
+  '/bitnami/kafka/data',
+  '/tmp/kafka-logs',
+  '/tmp/kraft-combined-logs',
+];
+const NON_DATA_MOUNT = /^\/(dev|etc|proc|run|sys|usr)(\/|$)|\/(certs|config|secrets)(\/|$)|initdb\.d$/;
+
+/**
+ * Returns `log.dirs` or `log.dir`, to take precedence over `userSettings`.
+ * @throws BrokerError `CONFIG_INVALID` if it is unclear which directory has the node's data
+ */
+export function dataDirectorySettings(sources: ProviderSources, userSettings: Settings): Settings {
+  const mounts = readMounts(sources);
+  const formatted = [OWN_DIRECTORY, ...KAFKA_DIRECTORIES].filter((path) => isFormatted(sources, path));
+  const [name, setting] = configuredDirectories(sources, userSettings) ?? [
+    'log.dirs',
+    { text: defaultDirectory(sources, mounts, formatted), origin: IMAGE_ORIGIN },
+  ];
+  const used = directoriesOf(new Map([...userSettings, [name, setting]]));
+  const warnings = [
+    ...(setting.warning === undefined ? [] : [setting.warning]),
+    ...formatted
+      .filter((path) => !used.includes(path))
+      .map((path) => `${path} contains data that this node does not use; set KAFKA_LOG_DIRS to open it`),
+    ...bypassWarnings(sources, mounts, used),
+  ];
+  return new Map([[name, warnings.length === 0 ? setting : { ...setting, warning: warnings.join('. ') }]]);
+}
+
+export function hasFormattedDirectory(sources: ProviderSources, settings: Settings): boolean {
+  return directoriesOf(settings).some((path) => isFormatted(sources, path));
+}
+
+/**
+ * Older images stored data in `OWN_DIRECTORY` unless `KAFKA_LOG_DIRS` or a flag named other directories. If
+ * it is formatted and the directories named by a file or another variable are not, keep using it: formatting
+ * the new directories would hide the existing data.
+ */
+function configuredDirectories(sources: ProviderSources, userSettings: Settings): [string, Setting] | null {
+  const name = userSettings.has('log.dirs') ? 'log.dirs' : 'log.dir';
+  const setting = userSettings.get(name);
+  if (setting === undefined) return null;
+  const { origin } = setting;
+  const isExplicit = name === 'log.dirs' && (origin === 'KAFKA_LOG_DIRS' || origin.startsWith('--'));
+  const hasData = (path: string): boolean => isFormatted(sources, path);
+  if (isExplicit || !hasData(OWN_DIRECTORY) || listOf(userSettings, name).some(hasData))
+    return [name, setting];
+  const warning =
+    `${name} (${origin}) is ignored: ${OWN_DIRECTORY} contains data and the configured directories are ` +
+    'not formatted. Set KAFKA_LOG_DIRS to use them anyway';
+  return ['log.dirs', { text: OWN_DIRECTORY, origin: IMAGE_ORIGIN, warning }];
+}
+
+function defaultDirectory(
+  sources: ProviderSources,
+  mounts: readonly Mount[],
+  formatted: readonly string[],
+): string {
+  if (formatted.length > 1 && formatted[0] !== OWN_DIRECTORY)
+    throw configError([`${formatted.join(' and ')} each contain data; set KAFKA_LOG_DIRS to choose`]);
+  const hasOwnVolume = isPersistent(mountOf(mounts, OWN_DIRECTORY));
+  const candidates = KAFKA_DIRECTORIES.filter((path) => {
+    const mount = mountOf(mounts, path);
+    if (mount.kind === 'root' || (hasOwnVolume && !isPersistent(mount))) return false;
+    // Any other mount on /tmp is scratch space, or is shared with the host.
+    if (mount.path === '/tmp' && (hasOwnVolume || mount.kind !== 'named')) return false;
+    return canWrite(sources, path);
+  });
+  const persistent = candidates.find((path) => isPersistent(mountOf(mounts, path)));
+  return formatted[0] ?? persistent ?? candidates[0] ?? OWN_DIRECTORY;
+}
+
+function bypassWarnings(
+  sources: ProviderSources,
+  mounts: readonly Mount[],
+  used: readonly string[],
+): string[] {
+  const ephemeral = used.filter((path) => ['root', 'anonymous'].includes(mountOf(mounts, path).kind));
+  if (ephemeral.length === 0) return [];
+  const volumes = mounts
+    .filter((mount) => isPersistent(mount) && !NON_DATA_MOUNT.test(mount.path))
+    .filter(({ path }) => kindOf(sources, path) === 'directory')
+    .map(({ path }) => (canWrite(sources, path) ? path : `${path} (not writable by this user)`));
+  if (volumes.length === 0) return [];
+  return [
+    `Data in ${ephemeral.join(', ')} will be lost when the container is removed. To keep it, set ` +
+      `KAFKA_LOG_DIRS to a writable directory on a volume; mounted: ${volumes.join(', ')}`,
+  ];
+}
+
+function directoriesOf(settings: Settings): string[] {
+  return [settings.has('log.dirs') ? 'log.dirs' : 'log.dir', 'metadata.log.dir']
+    .flatMap((name) => listOf(settings, name))
+    .map((path) => posix.resolve(OWN_DIRECTORY, path));
+}
+
+function isFormatted(sources: ProviderSources, path: string): boolean {
+  return kindOf(sources, `${path}/meta.properties`) === 'file';
+}
+
+/** Whether the directory is writable or can be created. */
+function canWrite(sources: ProviderSources, path: string): boolean {
+  if (path !== '/' && kindOf(sources, path) === 'missing') return canWrite(sources, posix.dirname(path));
+  return sources.isWritable?.(path) ?? true;
+}
+
+/**
+ * A path in another user's private directory counts as missing. The directory is reported as not writable.
+ */
+function kindOf(sources: ProviderSources, path: string): string {
+  try {
+    return sources.kindOf(path);
+  } catch {
+    return 'missing';
+  }
+}

@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import manifest from '../../../package.json' with { type: 'json' };
+import { toolOrSkip } from '../../harness/environment.ts';
+import { run } from '../../harness/run.ts';
+import { kcat } from './compose-project.ts';
+import { createContainers, isIsolated, isolatedTest, namedVolume, volume } from './containers.ts';
+import { SEQUENCES } from './testcontainers.ts';
+import { imageArchive } from './unpacked-image.ts';
+
+const hostName = 'kafka';
+const CONSUME = ['-C', '-e', '-q'];
+
+if (!isIsolated)
+  test("the archive is also in Docker's format, tagged with the version", async (t) => {
+    if (toolOrSkip(t, 'skopeo') === null) return;
+    const reference = `docker-archive:${await imageArchive()}:odradek:${manifest.version}`;
+    const { stdout } = await run('skopeo', ['inspect', '--config', reference], { timeoutMs: 30_000 });
+    assert.partialDeepStrictEqual(JSON.parse(stdout), { os: 'linux', config: { User: '1000' } });
+  });
+
+isolatedTest("Testcontainers' startup sequences work", ['kcat'], async (t) => {
+  const node = createContainers(t, [{ hostName }])[0] ?? assert.fail();
+  node.publish(t, 32_001, 9093);
+  const advertise =
+    'export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:32001,BROKER://$(hostname -i):9092';
+  const wait = ['sh', '-c', 'until [ -f /start.sh ]; do sleep 0.1; done; bash -e /start.sh'];
+  for (const [name, { replacesEntrypoint, env, script, readyLine }] of Object.entries(SEQUENCES))
+    await t.test(name, async (subtest) => {
+      node.start({ hostName, env, [replacesEntrypoint ? 'command' : 'args']: wait });
+      subtest.after(() => node.stop('SIGKILL'));
+      await node.copyScript('/start.sh', [advertise, ...script].join('\n'));
+      if (readyLine === undefined) await node.waitUntilReady();
+      else await node.waitUntil('logs its readiness', () => readyLine.test(node.output));
+      await kcat('localhost:32001', ['-P'], `${name}\n`);
+      assert.equal(await kcat('kafka:9092', CONSUME), `${name}\n`);
+    });
+});
+
+isolatedTest('arguments for odradek and its own volume work', ['kcat'], async (t) => {
+  const node = createContainers(t, [{ hostName }])[0] ?? assert.fail();
+  node.publish(t, 9092, 9092);
+  const own = { '/var/lib/odradek': namedVolume('own', '/var/lib/odradek') };
+  const healthCheck = [
+    'node',
+    '-e',
+    "fetch('http://127.0.0.1:9644/healthz').then((r) => process.exit(+!r.ok))",
+  ];
+  node.start({
+    hostName,
+    mounts: own,
+    args: ['--set', 'num.partitions=2'],
+    user: '1000:1000',
+    readOnlyRoot: true,
+    healthCheck,
+  });
+  await node.waitUntilReady();
+  await kcat('localhost:9092', ['-P', '-p', '1', '-z', 'lz4'], 'kept\n');
+  assert.doesNotMatch(node.output, /native_addon_unavailable|config\.warning/);
+  assert.equal(await node.stop(), 0);
+  assert.ok(!readdirSync(own['/var/lib/odradek']).includes('opt'));
+
+  node.start({
+    hostName,
+    mounts: { ...own, '/var/lib/kafka/data': volume('other') },
+    args: ['start'],
+    user: 'root',
+  });
+  await node.waitUntilReady();
+  assert.equal(await kcat('localhost:9092', CONSUME), 'kept\n');
+  await node.stop();
+
+  node.start({ hostName, args: ['groups', '--help'] });
+  assert.equal(await node.exited, 0);
+  assert.match(node.output, /odradek groups/);
+});
+
+isolatedTest("mounted files and Kafka's own startup commands work", [], async (t) => {
+  const node = createContainers(t, [{ hostName }])[0] ?? assert.fail();
+  const file = '/opt/kafka/config/server.properties';
+  const format = `kafka-storage.sh format --standalone -t "$(kafka-storage.sh random-uuid)" -c ${file}`;
+  node.start({ hostName, args: ['sh', '-c', `${format} && kafka-server-start.sh ${file}`] });
+  await node.waitUntilReady();
+  await node.stop('SIGKILL');
+
+  const properties = 'process.roles=broker,controller\nnode.id=5\ncontroller.listener.names=CONTROLLER\n';
+  writeFileSync(join(volume('config'), 'server.properties'), properties);
+  writeFileSync(join(volume('init'), 'greet.sh'), 'echo initialized\n');
+  const mounts = { '/bitnami/kafka/config': volume('config'), '/docker-entrypoint-initdb.d': volume('init') };
+  node.start({ hostName, mounts, command: ['/opt/bitnami/scripts/kafka/entrypoint.sh', '/run.sh'] });
+  await node.waitUntil('is ready', () => node.output.includes('node.ready'));
+  assert.match(node.output, /^initialized$.*"nodeId":5/ms);
+  assert.doesNotMatch(node.output, /odradek\/opt|config\.warning/);
+});
