@@ -102,7 +102,10 @@ export class ClusterNode {
     );
   }
 
-  /** Makes the node's broker leave the cluster, without stopping the node. Called by `Cluster.close`. */
+  /**
+   * Makes the node's broker leave the cluster, without stopping the node. Called by `Cluster.close`.
+   * @internal
+   */
   async leave(): Promise<void> {
     if (this.isRunning) await this.#incarnation?.started?.prepareShutdown();
   }

@@ -56,7 +56,8 @@ final class Executable {
         // user.home is "?" in a container whose user has no passwd entry.
         String home = System.getenv().getOrDefault("HOME", System.getProperty("user.home"));
         Path configured = Path.of(System.getenv().getOrDefault("XDG_CACHE_HOME", ""));
-        return (configured.isAbsolute() ? configured : Path.of(home, ".cache")).resolve("odradek/executables");
+        Path cache = configured.isAbsolute() ? configured : Path.of(home, ".cache");
+        return cache.resolve("odradek/executables");
     }
 
     /** Renames the executable into place, so that concurrent processes never run an incomplete file. */

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,7 +32,6 @@ final class FixtureProcess implements AutoCloseable {
 
     private final Process process;
     private final Duration timeout;
-    private final Gson gson;
     private final AtomicLong lastId = new AtomicLong();
     /** An empty element ends the input. */
     private final BlockingQueue<Optional<String>> requests = new LinkedBlockingQueue<>();
@@ -52,8 +50,6 @@ final class FixtureProcess implements AutoCloseable {
         builder.environment().keySet().removeIf(name -> name.startsWith("NODE_"));
         this.process = builder.start();
         this.timeout = timeout;
-        // Gson's classes load while the executable starts.
-        this.gson = new Gson();
         Thread logReader = startThread("odradek-log", this::forwardLog);
         startThread("odradek-requests", this::writeRequests);
         startThread("odradek-responses", () -> readResponses(logReader));
@@ -61,15 +57,16 @@ final class FixtureProcess implements AutoCloseable {
 
     JsonObject call(String method, Map<String, ?> params) {
         long id = lastId.incrementAndGet();
-        String request = gson.toJson(Map.of("id", id, "method", method, "params", params));
+        String request = Json.format(Map.of("id", id, "method", method, "params", params));
         var future = new CompletableFuture<JsonObject>();
         pending.put(id, future);
         requests.add(Optional.of(request));
         try {
-            JsonObject response = future.applyToEither(exited, it -> it).get(timeout.toMillis(), MILLISECONDS);
+            var response = future.applyToEither(exited, it -> it).get(timeout.toMillis(), MILLISECONDS);
             JsonObject error = response.getAsJsonObject("error");
             if (error != null) {
-                throw new OdradekException(error.get("code").getAsString(), error.get("message").getAsString());
+                String code = error.get("code").getAsString();
+                throw new OdradekException(code, error.get("message").getAsString());
             }
             return response.getAsJsonObject("result");
         } catch (ExecutionException e) {
@@ -111,14 +108,15 @@ final class FixtureProcess implements AutoCloseable {
     private void readResponses(Thread logReader) {
         try (var stdout = process.inputReader(UTF_8)) {
             for (String line = stdout.readLine(); line != null; line = stdout.readLine()) {
-                JsonObject response = gson.fromJson(line, JsonObject.class);
+                JsonObject response = Json.parse(line);
                 var future = pending.get(response.get("id").getAsLong());
                 if (future != null) {
                     future.complete(response);
                 }
             }
             logReader.join();
-            String message = "odradek exited with status " + process.waitFor() + "\n" + String.join("\n", logTail);
+            String message = "odradek exited with status " + process.waitFor() + "\n"
+                    + String.join("\n", logTail);
             exited.completeExceptionally(new IOException(message.strip()));
         } catch (IOException | InterruptedException | RuntimeException e) {
             exited.completeExceptionally(new IOException("invalid response from odradek", e));

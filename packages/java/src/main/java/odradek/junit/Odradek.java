@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -157,17 +158,17 @@ public final class Odradek
 
     /** Shuts nodes down gracefully. Requires {@link #withNodes}. */
     public void stopNodes(int... nodeIds) {
-        call("stopNodes", Map.of("nodeIds", nodeIds));
+        call("stopNodes", nodeParams(nodeIds));
     }
 
     /** Crashes nodes: drops their connections and flushes nothing. Requires {@link #withNodes}. */
     public void killNodes(int... nodeIds) {
-        call("killNodes", Map.of("nodeIds", nodeIds));
+        call("killNodes", nodeParams(nodeIds));
     }
 
     /** Restarts nodes with their ports and data, and waits until they serve clients. */
     public void startNodes(int... nodeIds) {
-        call("startNodes", Map.of("nodeIds", nodeIds));
+        call("startNodes", nodeParams(nodeIds));
     }
 
     /** Stops the broker, if it is running, and deletes its data. */
@@ -229,7 +230,8 @@ public final class Odradek
     private Running running() {
         Running current = running;
         if (current == null) {
-            throw new OdradekException("CLOSED", "the broker is not running; use @RegisterExtension or start()");
+            throw new OdradekException(
+                    "CLOSED", "the broker is not running; use @RegisterExtension or start()");
         }
         return current;
     }
@@ -240,6 +242,10 @@ public final class Odradek
             throw new OdradekException("NOT_ENABLED", "call " + option + " before startup to use this URL");
         }
         return url.getAsString();
+    }
+
+    private static Map<String, ?> nodeParams(int[] nodeIds) {
+        return Map.of("nodeIds", Arrays.stream(nodeIds).boxed().toList());
     }
 
     private static Map<String, ?> topicParams(String name, int partitions, Map<String, String> configs) {

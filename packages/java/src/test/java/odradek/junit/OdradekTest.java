@@ -53,7 +53,8 @@ class OdradekTest {
     void concurrentCallsGetTheirOwnResponses() {
         kafka.createTopic("large", 1, Map.of());
         var values = IntStream.range(0, 20).mapToObj(i -> i + "x".repeat(100_000)).toList();
-        var offsets = values.parallelStream().map(value -> (int) kafka.produce("large", value).offset()).toList();
+        var offsets =
+                values.parallelStream().map(value -> (int) kafka.produce("large", value).offset()).toList();
         List<TopicRecord> records = kafka.records("large");
         assertEquals(values, offsets.stream().map(records::get).map(TopicRecord::valueAsString).toList());
     }
