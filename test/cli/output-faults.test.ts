@@ -16,6 +16,7 @@ import { prepareGatewayBroker } from '../released/gateway-broker.ts';
 const LINES = `--help
   start --check
   random-uuid
+  fixture <<<'{"id":1,"method":"close"}'
   ! remap-producers .
   completion bash
   certificates node
