@@ -110,7 +110,7 @@ export function versionViolations(pages: readonly Page[]): string[] {
   return violations;
 }
 
-/** Reports references such as `formats.md §9, §29` to sections that do not exist in formats.md. */
+/** Reports references such as `formats.md §9, §12` to sections that do not exist in formats.md. */
 export function formatsViolations(code: readonly Page[], pages: readonly Page[]): string[] {
   const text = pages.find(({ path }) => path === FORMATS_PAGE)?.text ?? '';
   const sections = new Set([...text.matchAll(/^## (\d+)\. /gm)].map(([, number]) => number));

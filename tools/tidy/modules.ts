@@ -126,6 +126,7 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'node',
     'schema',
     'gateway',
+    'embedded',
   ],
 };
 
