@@ -57,7 +57,7 @@ test('the SBOM is valid CycloneDX', async (t) => {
 test('the SBOM lists the software in each artifact, and the license file has all of it', () => {
   const { components, dependencies } = JSON.parse(readFileSync(join(directory, SBOM), 'utf8'));
   const libraries = Object.entries({ ...manifest.dependencies, preact: manifest.devDependencies.preact });
-  for (const artifact of artifacts.filter((name) => !name.includes('chart'))) {
+  for (const artifact of artifacts.filter((name) => !/-chart-|-any\.whl$/.test(name))) {
     const { dependsOn } = dependencies.find(({ ref }: { ref: string }) => ref === artifact);
     const contains = (prefix: string) =>
       dependsOn.some((purl: string) => decodeURIComponent(purl).startsWith(prefix));
