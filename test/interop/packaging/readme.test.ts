@@ -35,23 +35,22 @@ function parseCodeBlocks(page: string): Block[] {
 /** Simulates a user who follows the README in a terminal. */
 class ReadmeRunner {
   readonly #t: TestContext;
-  readonly #checkout: string;
-  readonly #requiredNode: string;
+  /** The pinned Node is not on a user's PATH. */
+  readonly #path = (process.env['PATH'] ?? '').split(':').filter((entry) => !entry.includes('node_modules'));
   #directory: string;
   #broker: BrokerProcess | null = null;
 
-  constructor(t: TestContext, checkout: string, requiredNode: string) {
+  constructor(t: TestContext, directory: string) {
     this.#t = t;
-    this.#checkout = checkout;
-    this.#directory = checkout;
-    this.#requiredNode = requiredNode;
+    this.#directory = directory;
   }
 
-  /** The pinned Node is not on a user's PATH. Outside the checkout, the one that the README requires is. */
   get #environment(): Record<string, string | undefined> {
-    const path = (process.env['PATH'] ?? '').split(':').filter((entry) => !entry.includes('node_modules'));
-    if (this.#directory !== this.#checkout) path.unshift(this.#requiredNode);
-    return userEnvironment({ PATH: path.join(':') });
+    return userEnvironment({ PATH: this.#path.join(':') });
+  }
+
+  prependToPath(directory: string): void {
+    this.#path.unshift(directory);
   }
 
   async runBlock({ language, text }: Block): Promise<void> {
@@ -124,9 +123,9 @@ class ReadmeRunner {
   }
 }
 
-/** Installs the oldest Node that the README allows for embedding, and returns the directory of the binary. */
+/** Installs the oldest Node that the README's examples allow, and returns the directory of the binary. */
 async function installRequiredNode(readme: string): Promise<string> {
-  const version = /^### A broker in a Node\.js test\n[^`]*Node\.js (\d+\.\d+) or later/m.exec(readme)?.[1];
+  const version = /^## Examples\n[^`]*Node\.js (\d+\.\d+) or later/m.exec(readme)?.[1];
   assert.equal(`>=${version}`, manifest.engines.node);
   const project = createProject('node');
   await runIn(project, 'npm', [
@@ -147,9 +146,11 @@ test('the README examples work when run in order', async (t) => {
   for (const path of globSync(['dist', '.build/{dist,odradek-linux-}*'], { cwd: ROOT_DIRECTORY }))
     cpSync(join(ROOT_DIRECTORY, path), join(checkout, path), { recursive: true });
   const readme = readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8');
-  const blocks = parseCodeBlocks(readme);
-  assert.ok(blocks.length >= 7, 'expected at least 7 code blocks in the README');
-  const runner = new ReadmeRunner(t, checkout, await installRequiredNode(readme));
-  for (const block of blocks) await runner.runBlock(block);
+  const [quickStart = [], examples = []] = readme.split(/^## Examples$/m).map(parseCodeBlocks);
+  assert.ok(quickStart.length >= 2 && examples.length >= 5, 'too few code blocks in the README');
+  const runner = new ReadmeRunner(t, checkout);
+  for (const block of quickStart) await runner.runBlock(block);
+  runner.prependToPath(await installRequiredNode(readme));
+  for (const block of examples) await runner.runBlock(block);
   await runner.stopBroker();
 });
