@@ -68,6 +68,16 @@ test("sends records in order in batches and reports each record's offset", () =>
   assert.equal(producer.availableBytes, 64 * 1024 * 1024);
 });
 
+test('the first record does not wait for the retry backoff', () => {
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { retryBackoffMs: 10_000 });
+  const startedMs = fixture.clock.monotonicMs();
+  produceNumbers(producer, 1);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  assert.deepEqual(valuesIn(fixture), ['0']);
+  assert.ok(fixture.clock.monotonicMs() - startedMs < 10_000);
+});
+
 test('partitions by key and preserves headers and timestamps', () => {
   const fixture = createClientFixture();
   fixture.broker.createTopic('t', 10);

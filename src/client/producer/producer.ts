@@ -107,8 +107,9 @@ export class Producer {
   readonly #awaitingMetadata = new Map<string, PendingRecord[]>();
   readonly #staleTopics = new Set<string>();
   #refreshing = false;
-  /** End of the backoff for metadata and producer ID requests, on the monotonic clock. */
-  #backoffUntilMs = 0;
+  /** Earliest times of the next Metadata and InitProducerId requests, on the monotonic clock. */
+  #nextRefreshMs = 0;
+  #nextIdRequestMs = 0;
   #bufferedBytes = 0;
   #outstandingCount = 0;
   #flushWaiters: (() => void)[] = [];
@@ -441,14 +442,14 @@ export class Producer {
 
   #refreshIfNeeded(nowMs: number): void {
     for (const topic of this.#awaitingMetadata.keys()) this.#staleTopics.add(topic);
-    if (this.#staleTopics.size === 0 || this.#refreshing || nowMs < this.#backoffUntilMs) return;
+    if (this.#staleTopics.size === 0 || this.#refreshing || nowMs < this.#nextRefreshMs) return;
     const topics = [...this.#staleTopics];
     this.#staleTopics.clear();
     this.#refreshing = true;
     this.#cluster.refresh(topics, this.#allowAutoCreateTopics, (error) => {
       this.#refreshing = false;
       if (this.#closed) return;
-      this.#backOff();
+      this.#nextRefreshMs = this.#backoffEndMs();
       for (const topic of topics) {
         if (error === null) this.#onTopicMetadata(topic);
         else if (error.retriable) this.#staleTopics.add(topic);
@@ -477,12 +478,12 @@ export class Producer {
   #maybeRequestProducerId(nowMs: number): void {
     // A transactional producer gets its ID from the transaction manager.
     if (this.#transactions !== null) return;
-    if (this.#identity.usable || this.#sender.inFlightRequestCount > 0 || nowMs < this.#backoffUntilMs)
+    if (this.#identity.usable || this.#sender.inFlightRequestCount > 0 || nowMs < this.#nextIdRequestMs)
       return;
     const wasInvalidated = this.#identity.invalidated;
     this.#identity.acquire((error) => {
       if (this.#closed) return;
-      if (error !== null) this.#backOff();
+      if (error !== null) this.#nextIdRequestMs = this.#backoffEndMs();
       if (error !== null && !error.retriable) this.#failAllBatches(error);
       if (error === null && wasInvalidated) this.#onProducerIdReset();
       this.#scheduleRun();
@@ -513,8 +514,8 @@ export class Producer {
     }
   }
 
-  #backOff(): void {
-    this.#backoffUntilMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
+  #backoffEndMs(): number {
+    return this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
   }
 
   /** Schedules `#run` for the earliest deadline. */
@@ -532,9 +533,9 @@ export class Producer {
       nextMs = Math.min(nextMs, (records[0]?.createdMs ?? nowMs) + this.#deliveryTimeoutMs);
     }
     // Topics that were marked stale during this run are refreshed in a run after the backoff.
-    if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#backoffUntilMs);
-    if (!this.#identity.usable && this.#backoffUntilMs > nowMs)
-      nextMs = Math.min(nextMs, this.#backoffUntilMs);
+    if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#nextRefreshMs);
+    if (!this.#identity.usable && this.#nextIdRequestMs > nowMs)
+      nextMs = Math.min(nextMs, this.#nextIdRequestMs);
     if (nextMs === this.#timerDeadlineMs && this.#timer !== null) return;
     if (this.#timer !== null) this.#cluster.ports.clock.cancel(this.#timer);
     this.#timer = null;
