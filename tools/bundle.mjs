@@ -183,7 +183,12 @@ export async function bundleStandalone({ root, outfile, assetDirectory }) {
   const { build } = await import('esbuild');
   const options = { ...programOptions(root, { ODRADEK_EXECUTABLE: 'true' }), external: nativePackages };
   const built = await Promise.all([
-    build({ ...options, outfile }),
+    build({
+      ...options,
+      outfile,
+      banner: { js: '(function (require, __filename, __dirname) {' },
+      footer: { js: '})' },
+    }),
     ...bundleGateway(build, options, assetDirectory),
   ]);
   return bundledComponents(root, built);

@@ -1,4 +1,6 @@
 /** Builds single executables from the Node binary, the bundled CLI and the native modules. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   copyFileSync,
@@ -12,6 +14,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
+import { createInterface } from 'node:readline';
 import { ROOT } from '../tidy/source.ts';
 import { runTool } from './command.ts';
 import { licenseTexts, npmComponent } from './components.ts';
@@ -22,6 +25,13 @@ import { writeTarball } from './tarball.ts';
 /** The marker in Node's binary that postject flips to activate the embedded script. */
 const SEA_FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CODECS = ['snappy', 'lz4-napi'];
+const PROGRAM = 'program.js';
+const CODE_CACHE = 'program.cache';
+/** Fixture requests that run the code of a typical startup. */
+const WARM_UP = [
+  { id: 1, method: 'start', params: { topics: [{ name: 'warm-up' }] } },
+  { id: 2, method: 'produce', params: { topic: 'warm-up' } },
+];
 const BLOB = 'odradek.blob';
 
 interface Bundler {
@@ -65,23 +75,40 @@ async function writeBlob(arch: string, directory: string): Promise<Component[]> 
   const main = 'odradek.sea.js';
   const bundled = await bundler.bundleStandalone({
     root: ROOT,
-    outfile: join(directory, main),
+    outfile: join(directory, PROGRAM),
     assetDirectory: directory,
   });
+  copyFileSync(join(ROOT, 'tools/package/executable-main.cjs'), join(directory, main));
   const config = {
     main,
     output: BLOB,
     assets: {
       ...(await nativeAssets(arch)),
-      ...Object.fromEntries(bundler.gatewayFiles.map((name) => [name, name])),
+      ...Object.fromEntries([PROGRAM, CODE_CACHE, ...bundler.gatewayFiles].map((name) => [name, name])),
     },
-    // V8 accepts a code cache only on the architecture that created it.
-    useCodeCache: arch === process.arch,
     disableExperimentalSEAWarning: true,
   };
   writeFileSync(join(directory, 'config.json'), JSON.stringify(config));
+  // V8 accepts a code cache only on the architecture that created it.
+  if (arch === process.arch) await recordCodeCache(directory);
+  else writeFileSync(join(directory, CODE_CACHE), '');
   await runTool(process.execPath, ['--experimental-sea-config', 'config.json'], directory);
   return [...bundled, ...CODECS.map((codec) => npmComponent(join(ROOT, 'node_modules', codec)))];
+}
+
+async function recordCodeCache(cwd: string): Promise<void> {
+  const args = [join(import.meta.dirname, 'record-code-cache.ts'), 'fixture'];
+  // V8 rejects a cache that was recorded with other flags.
+  const env = { ...process.env, NODE_OPTIONS: undefined };
+  const child = spawn(process.execPath, args, { cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
+  child.stdin.write(WARM_UP.map((request) => `${JSON.stringify(request)}\n`).join(''));
+  const responses: string[] = [];
+  for await (const line of createInterface(child.stdout))
+    if (responses.push(line) === WARM_UP.length) child.stdin.end();
+  const [code] = await exited;
+  if (code !== 0 || responses.some((line) => 'error' in JSON.parse(line)))
+    throw new Error(`cannot record the code cache: exit code ${code}, responses ${responses.join()}`);
 }
 
 /** Returns the paths of the native modules, by asset name. tools/preflight.mjs builds the addon. */
