@@ -170,7 +170,7 @@ suite('npm package', () => {
     });
   }
 
-  for (const npm of npmVersions('11')) {
+  for (const npm of IS_FULL ? NPM_VERSIONS : []) {
     test(`works when npm ${npm} installs it globally from git`, async () => {
       const prefix = join(workDirectory.path, `global-${npm}`);
       const args = [npmScript(npm), 'install', '--global', '--prefix', prefix, repository];
