@@ -4,7 +4,7 @@
 // file its own process. Failed tests are never retried.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
@@ -53,6 +53,8 @@ Object.assign(process.env, {
   NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/compile'),
   ...suite.env,
   ...process.env,
+  // .ci/install puts the programs from conda-forge there.
+  PATH: [process.env['PATH'], join(ROOT, '.build/tools/bin')].join(delimiter),
   ...(values.sanitized === true ? sanitizerEnvironment('address') : {}),
   ...(values.tsan === true ? sanitizerEnvironment('thread') : {}),
 });
