@@ -6,7 +6,7 @@
  *     // … connect any Kafka client to broker.bootstrapServers …
  */
 export { BrokerError } from './base/broker-error.ts';
-export type { Logger } from './base/logger.ts';
+export type { LogFields, Logger } from './base/logger.ts';
 export type { LoggerLike } from './embedded/logger-adapter.ts';
 export { Broker } from './embedded/broker.ts';
 export type { Cluster, ClusterOptions } from './embedded/cluster.ts';
@@ -21,3 +21,4 @@ export type {
   TopicRecord,
 } from './embedded/records.ts';
 export type { SettingValue, SettingValues, StartOptions, TopicOptions } from './embedded/start-options.ts';
+export type { RecordHeader } from './records/reader.ts';

@@ -86,8 +86,11 @@ Odradek uses the setting names of Apache Kafka 4.4. It reads these sources, from
 | option | setting |
 | --- | --- |
 | \`--port\` | the port of the first non-controller listener in \`listeners\`, and its advertised port if the two were equal |
+| \`--host\` | the address of the non-controller listeners and of the HTTP servers |
 | \`--data-dir\` | \`log.dirs\` |
 | \`--admin-port\` | \`odradek.admin.port\` |
+| \`--console\`, \`--console-port\` | \`odradek.console.enable=true\`, \`odradek.console.port\` |
+| \`--schema-registry\`, \`--schema-registry-port\` | \`odradek.schema.registry.enable=true\`, \`odradek.schema.registry.port\` |
 | \`--cluster-id\` | \`odradek.cluster.id\` |
 | \`--format\` | \`odradek.auto.format=true\` |
 | \`--log-format\`, \`--log-level\` | \`odradek.log.format\`, \`odradek.log.level\` |
@@ -138,6 +141,8 @@ Environment variables override the file and use the naming scheme of Kafka's con
 | \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\` | \`ssl.keystore.location\` and \`ssl.truststore.location\`, as file names in \`/etc/kafka/secrets\` |
 | \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | the key, keystore and truststore passwords, each read from the named file in \`/etc/kafka/secrets\` |
 | \`KAFKA_OPTS\` | only \`-Djava.security.auth.login.config\`, which names a [JAAS file](../guides/sasl.md#jaas-files) |
+
+The [container image](../getting-started/containers.md) also reads Bitnami's user, password and TLS variables.
 
 Other \`KAFKA_\` variables are ignored with a warning, which suggests the correct name for a likely typo. Variables that belong to Kafka's
 scripts, JVM and images or to Kubernetes are ignored silently: ${SILENTLY_IGNORED.map(code).join(', ')}.

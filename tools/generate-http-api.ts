@@ -8,6 +8,7 @@ import { MAX_BODY_BYTES } from '../src/gateway/http/route.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 import { typeScriptBlock, wrap } from './reference/markdown.ts';
 import { type Schema, SchemaNotation } from './reference/schema-notation.ts';
+import { anchorOf } from './tidy/docs.ts';
 import { listFiles } from './tidy/source.ts';
 
 interface Body {
@@ -88,21 +89,39 @@ function describeRoute(route: string, operation: Operation, notation: SchemaNota
   );
 }
 
+function linkTo(heading: string): string {
+  return `[${heading}](#${anchorOf(heading)})`;
+}
+
+function routeIndex(members: readonly { route: string; summary: string }[]): string {
+  const rows = members.map(({ route, summary }) => `| ${linkTo(`\`${route}\``)} | ${summary} |`);
+  return ['| Route | Purpose |', '| --- | --- |', ...rows].join('\n');
+}
+
 await titleSchemas();
 const json = JSON.stringify(openApiDocument(ROUTES, '/api/v1'));
 const { paths } = JSON.parse(json) as { paths: Record<string, Record<string, Operation>> };
 const notation = new SchemaNotation((title) => json.split(`"title":"${title}"`).length > 2);
 const routes = Object.entries(paths).flatMap(([path, methods]) =>
-  Object.entries(methods).map(([method, operation]) => ({
-    tag: operation.tags[0],
-    text: describeRoute(`${method.toUpperCase()} ${path}`, operation, notation),
-  })),
+  Object.entries(methods).map(([method, operation]) => {
+    const route = `${method.toUpperCase()} ${path}`;
+    return {
+      route,
+      summary: operation.summary,
+      tag: operation.tags[0],
+      text: describeRoute(route, operation, notation),
+    };
+  }),
 );
 const sections = Map.groupBy(routes, ({ tag }) => tag);
 const definitions = [...notation.definitions].map(([name, type]) => `type ${name} = ${type}`).sort();
 const paragraphs = [
-  wrap([...sections.keys()].map((tag) => `[${tag}](#${tag.toLowerCase().replaceAll(' ', '-')})`).join(' · ')),
-  ...[...sections].flatMap(([tag, members]) => [`## ${tag}`, ...members.map(({ text }) => text)]),
+  wrap([...sections.keys()].map(linkTo).join(' · ')),
+  ...[...sections].flatMap(([tag, members]) => [
+    `## ${tag}`,
+    routeIndex(members),
+    ...members.map(({ text }) => text),
+  ]),
   '## Shared types',
   typeScriptBlock(definitions.join('\n\n')),
 ];

@@ -36,6 +36,7 @@ export class SchemaNotation {
   #expand(schema: Schema): string {
     if (schema.$ref !== undefined || schema.allOf !== undefined)
       throw new Error(`Unsupported JSON Schema: ${JSON.stringify(schema)}`);
+    if (schema.not !== undefined) return 'never';
     const alternatives = schema.anyOf ?? schema.oneOf;
     if (alternatives !== undefined) return alternatives.map((each) => this.#alternative(each)).join(' | ');
     const values = schema.const === undefined ? schema.enum : [schema.const];

@@ -143,12 +143,7 @@ export function folderTableViolations(pages: readonly Page[]): string[] {
 function anchorsOf(page: Page): string[] {
   return proseOf(page)
     .flatMap(({ text }) => /^#+ (.+)/.exec(text)?.[1] ?? [])
-    .map((heading) =>
-      heading
-        .toLowerCase()
-        .replaceAll(/[^\w -]/g, '')
-        .replaceAll(' ', '-'),
-    );
+    .map(anchorOf);
 }
 
 /** Returns the lines outside tables, code blocks and generated benchmark sections. */
@@ -163,4 +158,12 @@ function proseOf(page: Page): { readonly line: number; readonly text: string }[]
     else if (!isCode && !isGenerated && !text.startsWith('|')) prose.push({ line: i + 1, text });
   }
   return prose;
+}
+
+/** Returns the URL fragment that links to a heading. */
+export function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replaceAll(/[^\w -]/g, '')
+    .replaceAll(' ', '-');
 }

@@ -137,7 +137,7 @@ export const securityConfigs = {
   'sasl.login.retry.backoff.max.ms': long({
     default: 10_000,
     importance: 'LOW',
-    doc: 'Maximum backoff between login attempts to the identity provider.',
+    doc: 'Total time for which a failed token request to the identity provider is retried.',
   }),
   'sasl.login.retry.backoff.ms': long({
     default: 100,
@@ -238,12 +238,12 @@ export const securityConfigs = {
   'sasl.oauthbearer.expected.audience': list({
     default: '',
     importance: 'HIGH',
-    doc: 'Accepted audiences; a token must name at least one of them.',
+    doc: 'Accepted audiences; a token must name at least one of them. If empty, tokens with an audience are rejected by default.',
   }),
   'sasl.oauthbearer.expected.issuer': string({
     default: null,
     importance: 'HIGH',
-    doc: 'Issuer that a token must name.',
+    doc: 'Issuer that a token must name. If unset, any issuer is accepted.',
   }),
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long({
     default: 3_600_000,
@@ -253,7 +253,7 @@ export const securityConfigs = {
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': long({
     default: 10_000,
     importance: 'LOW',
-    doc: 'Maximum backoff between attempts to fetch the JWKS.',
+    doc: 'Total time for which a failed JWKS request is retried.',
   }),
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': long({
     default: 100,
@@ -427,7 +427,7 @@ export const securityConfigs = {
     default: null,
     importance: 'MEDIUM',
     updateMode: 'per-broker',
-    doc: 'Path of the truststore.',
+    doc: 'Path of the truststore. Without one, the public CAs that Node.js includes are trusted.',
   }),
   'ssl.truststore.password': password({
     importance: 'MEDIUM',

@@ -36,7 +36,7 @@ export type AclOperation = z.infer<typeof AclOperation>;
 
 export const Acl = z.strictObject({
   principal: Name.describe('For example User:alice, or User:* for all users'),
-  host: Name.describe('An IP address, or * for all hosts'),
+  host: Name.describe('An IP address, a CIDR block, or * for all hosts'),
   permission: z.enum(['ALLOW', 'DENY']),
   operation: AclOperation,
   resourceType: AclResourceType,

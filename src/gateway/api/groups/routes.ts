@@ -63,7 +63,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     path: '/group/offsets/preview',
     tag: 'Groups',
     summary: 'Compute the offsets of a reset without committing them',
-    description: 'To apply the reset, pass the returned offsets to commitGroupOffsets.',
+    description: 'To apply the reset, pass the returned offsets to `POST /group/offsets`.',
     isReadOnly: true,
     query: GroupQuery,
     body: ResetRequest,

@@ -43,7 +43,7 @@ const isDeleted = z.boolean().describe('Whether it is soft-deleted');
 
 // Subjects
 
-export const SubjectListQuery = z.object({ deleted: Flag.describe('Includes soft-deleted subjects') });
+export const SubjectListQuery = z.object({ deleted: Flag.describe('`true` includes soft-deleted subjects') });
 export const SubjectQuery = z.object({ subject: Subject });
 
 export const SubjectSummary = z.object({
@@ -120,7 +120,9 @@ export const CompatibilityCheck = z.object({
 export type CompatibilityCheck = z.infer<typeof CompatibilityCheck>;
 
 export const DeleteSubjectQuery = SubjectQuery.extend({
-  permanent: Flag.describe('Also deletes the schemas, so that records written with them cannot be decoded'),
+  permanent: Flag.describe(
+    '`true` also deletes the schemas, so that records written with them cannot be decoded',
+  ),
 });
 export const DeleteVersionQuery = DeleteSubjectQuery.extend({ version: VersionParameter });
 
