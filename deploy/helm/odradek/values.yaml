@@ -38,10 +38,11 @@ sasl:
   # A secret with one key per PLAIN user, whose value is the password. Pods read it when they are created.
   usersSecretName: ''
   # A secret with the passwords of the super users, in the keys `admin` and `node`. By default the chart
-  # generates NAME-system-users once, and keeps it after an uninstall. Set this if you deploy with
-  # `helm template`, as Argo CD does, because every rendering would generate new passwords.
+  # generates the immutable secret NAME-system-users, and keeps it after an uninstall. Set this to change a
+  # password, or if you deploy with `helm template`, as Argo CD does, which generates new ones every time.
   systemSecretName: ''
-  # Denies other users whatever no ACL allows. `super.users` in `config` adds to the chart's super users.
+  # Denies other users whatever no ACL allows. Without it, every user has full access.
+  # `super.users` in `config` adds to the chart's super users.
   acls: false
 
 racks:

@@ -66,6 +66,11 @@ restart the others.
 {{- toJson $config -}}
 {{- end -}}
 
+{{/* Empty if `config` replaces or removes the static quorum that `controllers` defines. */}}
+{{- define "odradek.setsVoters" -}}
+{{ if not (hasKey (.Values.config | default dict) "controller.quorum.voters") }}true{{ end }}
+{{- end -}}
+
 {{- define "odradek.protocol" -}}
 {{ if (.Values.sasl).enabled }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end -}}

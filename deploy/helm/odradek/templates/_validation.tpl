@@ -62,29 +62,27 @@
 {{- end -}}
 
 {{/*
-Rejects a change after which an updated pod could not connect to the others. It inspects the pods, which
-outlive the StatefulSet while volumes are resized. A rollout stops one pod at a time, so two are enough.
+Rejects a change after which an updated pod could not connect to the others. It looks up only kinds of resources
+that the chart creates, so it needs no additional permissions.
 */}}
 {{- define "odradek.validateUpgrade" -}}
 {{- $name := include "odradek.name" . -}}
 {{- $namespace := .Release.Namespace -}}
 {{- $new := include "odradek.config" . | fromJson -}}
 {{- $steps := printf "Stop the cluster with `kubectl --namespace %s delete statefulset %s --cascade=foreground`, which keeps the volumes, and upgrade again" $namespace $name -}}
-{{- range $id := until (ternary 2 0 .Release.IsUpgrade) -}}
-{{- with (lookup "v1" "Pod" $namespace (printf "%s-%d" $name $id)).spec -}}
+{{- with lookup "apps/v1" "StatefulSet" $namespace $name -}}
   {{- $old := dict -}}
-  {{- range .containers -}}
+  {{- range .spec.template.spec.containers -}}
     {{- range ternary .args list (eq .name "odradek") -}}
       {{- $parts := splitn "=" 3 . -}}
       {{- $_ := set $old $parts._1 $parts._2 -}}
     {{- end -}}
   {{- end -}}
   {{- $oldVoters := regexFindAll "@" (get $old "controller.quorum.voters") -1 | len -}}
-  {{- $newVoters := regexFindAll "@" (get $new "controller.quorum.voters" | toString) -1 | len -}}
-  {{- if and $oldVoters $newVoters (ne $oldVoters $newVoters) -}}
+  {{- if and (include "odradek.setsVoters" $) $oldVoters (ne $oldVoters (int $.Values.controllers)) -}}
     {{- fail (printf "controllers cannot change after the installation; set it to %d" $oldVoters) -}}
   {{- end -}}
-  {{- if gt (int $.Values.replicas) 1 -}}
+  {{- if and .status.replicas (gt (int $.Values.replicas) 1) -}}
     {{- range list "CONTROLLER:\\w+" "INTERNAL:\\w+" -}}
       {{- $from := get $old "listener.security.protocol.map" | regexFind . -}}
       {{- $to := get $new "listener.security.protocol.map" | toString | regexFind . -}}
@@ -92,7 +90,7 @@ outlive the StatefulSet while volumes are resized. A rollout stops one pod at a 
         {{- fail (printf "a rolling update from %s to %s would break the quorum. %s" $from $to $steps) -}}
       {{- end -}}
     {{- end -}}
-    {{- range .volumes -}}
+    {{- range .spec.template.spec.volumes -}}
       {{- if and (eq .name "system-users") ($.Values.sasl).enabled -}}
         {{- $from := lookup "v1" "Secret" $namespace .secret.secretName | dig "data" "node" "" -}}
         {{- $to := lookup "v1" "Secret" $namespace (include "odradek.systemSecretName" $) | dig "data" "node" "" -}}
@@ -102,6 +100,5 @@ outlive the StatefulSet while volumes are resized. A rollout stops one pod at a 
       {{- end -}}
     {{- end -}}
   {{- end -}}
-{{- end -}}
 {{- end -}}
 {{- end -}}

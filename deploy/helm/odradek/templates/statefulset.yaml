@@ -69,6 +69,14 @@ spec:
             - sh
             - -c
             - |
+              {{- if include "odradek.setsVoters" . }}
+              # Other voters could elect a leader that lacks committed metadata.
+              voters=$(grep -so voterId /var/lib/odradek/data/__cluster_metadata-0/quorum-state | wc -l)
+              if [ "$voters" -ne 0 ] && [ "$voters" -ne {{ int .Values.controllers }} ]; then
+                echo "This volume belongs to a cluster with controllers=$voters; reinstall with that value" >&2
+                exit 1
+              fi
+              {{- end }}
               id=${POD_NAME##*-}
               host=$POD_NAME.{{ include "odradek.podDomain" . }}
               export KAFKA_NODE_ID="$id"

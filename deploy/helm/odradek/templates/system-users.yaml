@@ -9,6 +9,8 @@ metadata:
   annotations:
     # Like the volumes, the passwords survive an uninstall.
     helm.sh/resource-policy: keep
+# `helm template` generates new passwords every time, and a pod that restarted with them could not rejoin.
+immutable: true
 data:
   {{- range list "admin" "node" }}
   {{ . }}: {{ dig "data" . (randAlphaNum 32 | b64enc) $existing | quote }}

@@ -52,9 +52,9 @@ export class PodRunner {
   }
 
   /** Waits until Kubernetes deletes the pod, and then stops it. */
-  async terminate(): Promise<void> {
+  async terminate(expectedExitCode = 0): Promise<void> {
     await this.#waitUntil('is terminating', ({ metadata }) => metadata.deletionTimestamp !== undefined);
-    assert.equal(await this.container.stop(), 0, this.container.output);
+    assert.equal(await this.container.stop(), expectedExitCode, this.container.output);
     await this.#api.request('DELETE', `${this.#path}?gracePeriodSeconds=0`);
   }
 

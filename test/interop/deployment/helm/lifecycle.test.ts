@@ -7,7 +7,7 @@ import { run } from '../../../harness/run.ts';
 import { certificateFor, testCa } from '../../../harness/security/tls.ts';
 import { retryUntilPasses } from '../../../harness/wait.ts';
 import { isolatedTest, volume } from '../containers.ts';
-import { NAME, NAMESPACE, POD_DOMAIN, releasedChart } from './charts.ts';
+import { CHART, NAME, NAMESPACE, POD_DOMAIN, RELEASE, releasedChart } from './charts.ts';
 import { Cluster, nodeOf, POD_COUNT, ZONE_LABEL } from './cluster.ts';
 import { CONTROL_PLANE_TOOLS } from './control-plane.ts';
 import type { Strings } from './resources.ts';
@@ -26,6 +26,7 @@ const LIST = ['-L', '-m', '2'];
 isolatedTest('a cluster from the 0.3.0 chart gains every feature and keeps its records', TOOLS, async (t) => {
   const cluster = await Cluster.start(t);
   await cluster.deploy({ replicas: POD_COUNT }, releasedChart(volume('charts')));
+  await checkUpgradePermissions(cluster);
   await cluster.startPods();
   for (const pod of cluster.pods) assert.equal((await nodeOf(pod)).zone, 'a');
   await upgradeUnderLoad(t, cluster);
@@ -53,7 +54,16 @@ isolatedTest('a new pod starts only with a zone, an external address and valid s
   await checkInitFailures(cluster);
   await discoverLoadBalancer(cluster);
   await useCertificatesAlone(cluster, await requireCertificatesOnFixedPorts(cluster));
+  await reinstall(cluster);
 });
+
+/** The role suffices for the released chart. */
+async function checkUpgradePermissions({ api }: Cluster): Promise<void> {
+  const script = `kubectl create role deployer --verb='*' --resource=secrets,services,statefulsets,pdb
+    kubectl create rolebinding deployer --role=deployer --user=deployer
+    helm upgrade ${RELEASE} "$0" --reuse-values --kube-as-user=deployer --dry-run=server`;
+  await api.run('sh', ['-ec', script, CHART]);
+}
 
 async function upgradeUnderLoad(t: TestContext, cluster: Cluster): Promise<void> {
   const bootstrap = cluster.pods.map(({ container }) => `${container.spec.hostName}:9092`).join();
@@ -133,6 +143,9 @@ async function checkNodePasswordIsStable(cluster: Cluster): Promise<void> {
     (await cluster.api.request('GET', `secrets/${NAME}-system-users`)).data;
   const before = await passwords();
   await cluster.deploy({});
+  const gitOps = `helm template ${RELEASE} "$0" --set sasl.enabled=true -s templates/system-users.yaml |
+    kubectl apply -f -`;
+  await assert.rejects(cluster.api.run('sh', ['-c', gitOps, CHART]), /field is immutable/);
   assert.deepEqual(await passwords(), before);
   const pod = JSON.stringify(await cluster.firstPod.pod());
   for (const encoded of Object.values(before)) assert.ok(!pod.includes(atob(encoded)));
@@ -254,6 +267,17 @@ async function useCertificatesAlone(cluster: Cluster, { trust, identity }: TlsSe
       assert.rejects(kcat(`${FIRST_HOST}:${port}`, ssl, LIST), /certificate required/),
     ),
   );
+}
+
+async function reinstall(cluster: Cluster): Promise<void> {
+  const { api, firstPod } = cluster;
+  await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate()]);
+  await cluster.deploy({});
+  await assert.rejects(firstPod.start(), /volume belongs to a cluster with controllers=1/);
+  await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate(1)]);
+  await cluster.deploy({ replicas: 1, controllers: 1 });
+  await firstPod.start();
+  assert.equal(await kcat(`${FIRST_HOST}:9092`, {}, CONSUME), 'first\n');
 }
 
 /** librdkafka properties. */
