@@ -22,14 +22,16 @@ jobs:
     container:
       image: node:24-bookworm
       options: --privileged --init
+      # The image tests mount overlays, whose upper layer cannot be on the container's own overlay.
+      volumes: [/tmp]
     steps:
       - uses: actions/checkout@v5
         with:
           # The upgrade tests build earlier releases.
           fetch-depth: 0
           persist-credentials: false
-      - name: Trust the checkout, which belongs to the runner's user
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Take ownership of the checkout, because Git rejects another user's repository
+        run: chown -R root:root .
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
