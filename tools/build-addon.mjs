@@ -33,12 +33,14 @@ function sourcesOf(root) {
 /** 32-bit architectures, which must opt in to 64-bit file offsets. */
 const archs32Bit = new Set(['arm', 'ia32', 'mips', 'mipsel']);
 
-function flagsFor(arch) {
-  return archs32Bit.has(arch) ? [...flags, '-D_FILE_OFFSET_BITS=64'] : flags;
+function flagsFor(root, arch) {
+  const offsets = archs32Bit.has(arch) ? ['-D_FILE_OFFSET_BITS=64'] : [];
+  // Keeps the checkout's location out of the binary.
+  return [...flags, ...offsets, `-ffile-prefix-map=${root}=.`];
 }
 
 function hashOf(files, arch) {
-  const hash = createHash('sha256').update([...flagsFor(arch), ...linkFlags].join(' '));
+  const hash = createHash('sha256').update([...flagsFor('.', arch), ...linkFlags].join(' '));
   for (const file of files) hash.update(file.slice(file.lastIndexOf('/'))).update(readFileSync(file));
   return hash.digest('hex');
 }
@@ -47,13 +49,18 @@ function hashOf(files, arch) {
  * Tries each compiler until one succeeds. Returns null on success, otherwise the error of the last installed
  * compiler, or a message that none was found.
  */
-function compile({ headers, sources, output, arch }) {
+function compile({ root, headers, sources, output, arch }) {
   const local = process.env.CC ? [process.env.CC] : compilers;
   const candidates = arch === process.arch ? local : [crossCompilers[arch]];
   let problem = `${candidates.join(', ')}: not found`;
   for (const compiler of candidates) {
-    const args = [...flagsFor(arch), '-I', headers, ...sources, '-o', output, ...linkFlags];
-    const run = spawnSync(compiler, args, { encoding: 'utf8', timeout: 120_000 });
+    const args = [...flagsFor(root, arch), '-I', headers, ...sources, '-o', output, ...linkFlags];
+    const run = spawnSync(compiler, args, {
+      cwd: root,
+      env: { ...process.env, PWD: root },
+      encoding: 'utf8',
+      timeout: 120_000,
+    });
     if (run.status === 0) return null;
     if (run.error?.code !== 'ENOENT')
       problem = `${compiler} failed:\n${run.stderr || run.error?.message || ''}`;
@@ -83,6 +90,7 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
     // Build to a temporary name: a process may have the old binary mapped, and builds may run concurrently.
     const temporaryPath = `${path}.${process.pid}`;
     const problem = compile({
+      root,
       headers,
       sources: sources.filter((file) => file.endsWith('.c')),
       output: temporaryPath,

@@ -15,14 +15,14 @@ export type BrokerError = odradek.BrokerError;
 `;
 
 /** Skips type checking, which would double the time of the build; `npm run check` enforces it. */
-export function writeDeclarations({ root, log }) {
+export function writeDeclarations({ root }) {
   const folder = join(root, 'dist/types');
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   const run = spawnSync(process.execPath, [tsc, '-p', join(root, 'tsconfig.types.json')], {
     encoding: 'utf8',
     cwd: root,
   });
-  if (run.status !== 0) log(`type declarations may be wrong:\n${run.stdout || run.error}`);
+  if (run.status !== 0) throw new Error(`cannot write the type declarations:\n${run.stdout || run.error}`);
   const reachable = rewriteReachable(join(folder, 'index.d.ts'));
   for (const name of readdirSync(folder, { recursive: true })) {
     const path = join(folder, name);

@@ -6,6 +6,7 @@ import process from 'node:process';
 import manifest from '../../package.json' with { type: 'json' };
 import { ROOT } from '../tidy/source.ts';
 import { type BuilderName, BUILDERS } from './builders.ts';
+import { checkAddons, checkLockedVersions, checkOutput, checkVersion } from './checks.ts';
 import { runTool } from './command.ts';
 import { buildExecutable } from './executable.ts';
 import { releasedFiles, writeInventory } from './inventory.ts';
@@ -20,33 +21,25 @@ export interface ReleaseOptions {
   readonly compressionLevel: number;
 }
 
-/** Replaces the release in the output directory, and leaves other files there alone. */
+/** Replaces an earlier build of this version in the output directory, and leaves other files there alone. */
 export async function buildRelease(options: ReleaseOptions): Promise<void> {
   const { output } = options;
-  checkAddons(options.archs);
+  checkVersion(manifest.version);
+  checkOutput(output);
+  checkAddons(options.builders.every((name) => name === 'chart') ? [] : options.archs);
+  const previous = releasedFiles(output);
   mkdirSync(output, { recursive: true });
   const workDirectory = mkdtempSync(join(tmpdir(), 'odradek-release-'));
   try {
     const release = createRelease(options, workDirectory, await sourceDate());
     mkdirSync(release.directory);
-    writeInventory(release, await runBuilders(release, options.builders));
-    const previous = releasedFiles(output);
+    const artifacts = await runBuilders(release, options.builders);
+    checkLockedVersions(artifacts.flatMap(({ components }) => components));
+    writeInventory(release, artifacts);
     for (const file of readdirSync(output)) if (previous.includes(file)) rmSync(join(output, file));
     cpSync(release.directory, output, { recursive: true });
   } finally {
     rmSync(workDirectory, { recursive: true, force: true, maxRetries: 3 });
-  }
-}
-
-/** A development build can fall back to the portable I/O, but a release must not. */
-function checkAddons(archs: readonly Arch[]): void {
-  if (process.platform !== 'linux')
-    throw new Error('releases are built on Linux; elsewhere, use "npm pack" or "npm run build:executable"');
-  for (const arch of archs) {
-    if (existsSync(join(ROOT, `dist/odradek-linux-${arch}.node`))) continue;
-    const remedy =
-      arch === process.arch ? 'a C compiler' : `a cross compiler, or pass --arch ${process.arch}`;
-    throw new Error(`the addon for ${arch} was not built: install ${remedy}`);
   }
 }
 

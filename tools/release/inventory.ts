@@ -8,22 +8,37 @@ import type { Artifact, Release } from './release.ts';
 
 const CHECKSUMS = 'SHA256SUMS';
 const LICENSES = 'THIRD-PARTY-LICENSES.txt';
+const SBOM = `odradek-${manifest.version}.cdx.json`;
 
 export function writeInventory(release: Release, artifacts: readonly Artifact[]): void {
   const write = (file: string, text: string): void => writeFileSync(join(release.directory, file), text);
-  const sbom = `odradek-${release.version}.cdx.json`;
-  write(sbom, `${JSON.stringify(cycloneDx(release, artifacts), null, 2)}\n`);
+  write(SBOM, `${JSON.stringify(cycloneDx(release, artifacts), null, 2)}\n`);
   write(LICENSES, licenseTexts(artifacts.flatMap(({ components }) => components)));
-  const files = [...artifacts.map(({ file }) => file), sbom, LICENSES].sort();
+  const files = [...artifacts.map(({ file }) => file), SBOM, LICENSES].sort();
   write(CHECKSUMS, files.map((file) => `${sha256(release, file)}  ${file}\n`).join(''));
 }
 
-/** Returns the names of the files that belong to the release in `directory`, if there is one. */
+/**
+ * Returns the names of the files that a build of this version wrote to `directory`. They come from the SBOM,
+ * because users add their own files to the checksums.
+ * @throws Error if the directory has the checksums or licenses of something else, such as another version
+ */
 export function releasedFiles(directory: string): string[] {
-  const path = join(directory, CHECKSUMS);
-  if (!existsSync(path)) return [];
-  const names = readFileSync(path, 'utf8').match(/(?<=^\w{64} {2}).+$/gm) ?? [];
-  return names.some((name) => /^odradek-.*\.cdx\.json$/.test(name)) ? [...names, CHECKSUMS] : [];
+  if (!existsSync(join(directory, SBOM))) {
+    for (const path of [join(directory, CHECKSUMS), join(directory, LICENSES)])
+      if (existsSync(path))
+        throw new Error(`${path} does not belong to release ${manifest.version}; move it or change --out`);
+    return [];
+  }
+  const { components } = JSON.parse(readFileSync(join(directory, SBOM), 'utf8')) as {
+    components: Record<'type' | 'name', string>[];
+  };
+  return [
+    ...components.flatMap(({ type, name }) => (type === 'file' ? name : [])),
+    SBOM,
+    LICENSES,
+    CHECKSUMS,
+  ];
 }
 
 /** The release depends on its files, and each file on the third-party software in it. */

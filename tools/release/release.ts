@@ -6,12 +6,14 @@ export type Arch = (typeof ARCHS)[number];
 /** Third-party software that an artifact contains or installs. */
 export interface Component {
   readonly name: string;
-  readonly version: string;
+  readonly version: string | undefined;
   /** The package URL, which identifies the component in the SBOM. */
   readonly purl: string;
   /** An SPDX expression, if the package declares one. */
   readonly license?: string;
   readonly licenseText: string;
+  /** Statically linked libraries that `licenseText` does not cover. */
+  readonly linked?: readonly Component[];
 }
 
 export interface Artifact {

@@ -1,7 +1,7 @@
 // Checks the directory that `npm run release` writes. Other tests install and run each artifact.
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { after, test } from 'node:test';
 import manifest from '../../../package.json' with { type: 'json' };
@@ -42,16 +42,10 @@ test('the SBOM is valid CycloneDX', async (t) => {
   if (toolOrSkip(t, 'python3') === null) return;
   const { path } = workDirectory;
   const validator = 'cyclonedx-python-lib[json-validation]==11.14.0';
-  await runIn(path, 'python3', [
-    '-m',
-    'pip',
-    'install',
-    '--quiet',
-    '--no-compile',
-    '--target=python',
-    validator,
-  ]);
-  await runIn(path, 'python3', ['-c', VALIDATE_SBOM, join(directory, SBOM)], { PYTHONPATH: 'python' });
+  const python = join(path, 'venv/bin/python');
+  await runIn(path, 'python3', ['-m', 'venv', 'venv']);
+  await runIn(path, python, ['-m', 'pip', 'install', '--quiet', '--no-compile', validator]);
+  await runIn(path, python, ['-c', VALIDATE_SBOM, join(directory, SBOM)]);
 });
 
 test('the SBOM lists the software in each artifact, and the license file has all of it', () => {
@@ -63,29 +57,39 @@ test('the SBOM lists the software in each artifact, and the license file has all
       dependsOn.some((purl: string) => decodeURIComponent(purl).startsWith(prefix));
     for (const [name, version] of libraries)
       assert.ok(contains(`pkg:npm/${name}@${version}`), `${name} in ${artifact}`);
+    for (const crate of ['snap', 'lz4_flex']) assert.ok(contains(`pkg:cargo/${crate}@`), artifact);
     assert.equal(contains('pkg:generic/node@'), !artifact.endsWith('.tgz'), artifact);
     assert.equal(contains('pkg:deb/debian/libc6@'), artifact.includes('image'), artifact);
   }
   const licenses = `\n${readFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), 'utf8')}`;
   for (const { type, name, version } of components)
-    if (type === 'library') assert.match(licenses.split(`\n${name} ${version}\n\n`)[1] ?? '', /^\S/, name);
+    if (type === 'library')
+      assert.match(licenses.split(`\n${[name, version].join(' ').trim()}\n\n`)[1] ?? '', /^\S/, name);
 });
 
-test('a build replaces only the previous release, and only if it succeeds', async () => {
+test('the npm package and its addons do not contain the path of the checkout', async () => {
+  const search = 'tar -xzOf "$0" | grep -aoE "$1/(native|node_modules|src)/|\\./native/" | sort -u';
+  const args = ['-c', search, `odradek-${manifest.version}.tgz`, resolve(ROOT_DIRECTORY)];
+  assert.equal((await runIn(directory, 'sh', args)).stdout, './native/\n');
+});
+
+test('a build replaces only its own files, and only if it succeeds', async () => {
   const out = join(workDirectory.path, 'out');
-  const previous = ['odradek-0.0.1.cdx.json', 'odradek-0.0.1.tgz'];
+  const args = ['tools/release/main.ts', '--arch', process.arch, '--out', out, '--only'];
+  const build = (name: string, env = {}) => runIn(ROOT_DIRECTORY, process.execPath, [...args, name], env);
+  const assertHolds = (artifact: string) =>
+    assert.deepEqual(new Set(readdirSync(out)), new Set([...INVENTORY, 'notes.txt', artifact]));
   mkdirSync(out);
-  for (const name of [...previous, 'notes.txt']) writeFileSync(join(out, name), name);
-  writeFileSync(join(out, 'SHA256SUMS'), (await runIn(out, 'sha256sum', previous)).stdout);
-  const args = ['tools/release/main.ts', '--only', 'npm', '--arch', process.arch, '--out', out];
+  writeFileSync(join(out, 'SHA256SUMS'), '');
+  await assert.rejects(build('chart'), /SHA256SUMS does not belong to release/);
+  renameSync(join(out, 'SHA256SUMS'), join(out, 'notes.txt'));
+  await build('chart');
+  await runIn(out, 'sh', ['-c', 'sha256sum notes.txt >>SHA256SUMS']);
   await assert.rejects(
-    runIn(ROOT_DIRECTORY, process.execPath, args, { PATH: '/nowhere', SOURCE_DATE_EPOCH: '1' }),
+    build('npm', { PATH: '/nowhere', SOURCE_DATE_EPOCH: '1' }),
     /cannot build npm: npm is not installed/,
   );
-  assert.deepEqual(readdirSync(out).sort(), ['SHA256SUMS', 'notes.txt', ...previous]);
-  await runIn(ROOT_DIRECTORY, process.execPath, args);
-  assert.deepEqual(
-    new Set(readdirSync(out)),
-    new Set([...INVENTORY, 'notes.txt', `odradek-${manifest.version}.tgz`]),
-  );
+  assertHolds(`odradek-chart-${manifest.version}.tgz`);
+  await build('npm');
+  assertHolds(`odradek-${manifest.version}.tgz`);
 });
