@@ -22,7 +22,8 @@ const FORMATS_PAGE = 'docs/internals/formats.md';
 const ARCHITECTURE_PAGE = 'ARCHITECTURE.md';
 export const CHANGELOG_PAGE = 'CHANGELOG.md';
 /** The name of an artifact, an image or a Maven dependency. Captures the version. */
-export const VERSIONED_NAME: RegExp = /\bodradek[a-z-]*(?:[-:]|<\/artifactId>\s*<version>)(\d+\.\d+\.\d+)/g;
+export const VERSIONED_NAME: RegExp =
+  /\bodradek[a-z-]*(?:[-:]|@v|<\/artifactId>\s*<version>)(\d+\.\d+\.\d+)/g;
 
 /** Reads all Markdown pages. */
 export function readPages(): Page[] {
