@@ -37,6 +37,8 @@ export interface BrokerOptions {
   readonly onStorageLost?: ((error: BrokerError) => void) | undefined;
   /** Receives every metadata image, starting with the first, before any other subscriber. */
   readonly metadataObserver?: MetadataPublisher | undefined;
+  /** The health probes fail while this returns false, so that the owner can start its own services first. */
+  readonly isOwnerReady?: (() => boolean) | undefined;
   /** Aborts a startup that is waiting for the controllers. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -171,7 +173,7 @@ export class Broker {
     parts.storage = context.storage;
     parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
     context.storage.start(parts.directories);
-    parts.admin = await openAdminServer(context, parts);
+    parts.admin = await openAdminServer(context, parts, options.isOwnerReady);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);
     const quorumMember = await this.#joinQuorum(options);
     quorumMember.source.subscribe(threadPools);

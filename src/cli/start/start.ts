@@ -101,8 +101,17 @@ async function startWithPorts(
   const random = new Random(...entropy(3));
   const storageFailure = Promise.withResolvers<Error>();
   const onStorageLost = storageFailure.resolve;
-  const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
+  let isReady = false;
+  const broker = await Broker.start({
+    config,
+    ports: { ...ports, random },
+    logger,
+    onStorageLost,
+    signal,
+    isOwnerReady: () => isReady,
+  });
   const gateway = await completeStartup(broker, ports, { config, logger }, topics);
+  isReady = true;
   killOnHungExit(() => broker.hasHungDiskCalls);
   trimMemoryWhenIdle();
   saveCodeCache(tuneV8);

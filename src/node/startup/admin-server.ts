@@ -11,17 +11,22 @@ import { ReplicaCatchUp } from '../replica-catch-up.ts';
 import { seriesLimit } from '../metrics/series-limit.ts';
 
 /** Binds the HTTP server for metrics and health checks. Resolves to null if none is configured. */
-export function openAdminServer(context: NodeContext, parts: NodeParts): Promise<HttpListener | null> {
+export function openAdminServer(
+  context: NodeContext,
+  parts: NodeParts,
+  isOwnerReady: () => boolean = () => true,
+): Promise<HttpListener | null> {
   const { config, logger, ports } = context;
   const { admin } = config;
   if (admin === null) return Promise.resolve(null);
   const sampler = new ScrapeSampler(context, parts);
   const catchUp = new ReplicaCatchUp(parts, context.metadataCache);
+  const startingReason = (): string | null => (isOwnerReady() ? null : 'starting');
   const handler = adminHandler({
     metrics: new MetricsPage(sampler, ports.clock, seriesLimit(context)),
-    unhealthyReason: () => unhealthyReason(parts),
-    notReadyReason: () => notReadyReason(parts),
-    notInSyncReason: () => catchUp.problem(),
+    unhealthyReason: () => unhealthyReason(parts) ?? startingReason(),
+    notReadyReason: () => notReadyReason(parts) ?? startingReason(),
+    notInSyncReason: () => catchUp.problem() ?? startingReason(),
     logger,
   });
   return new Promise((resolve, reject) => {
