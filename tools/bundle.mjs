@@ -196,10 +196,10 @@ export async function bundleStandalone({ root, outfile, assetDirectory }) {
 
 /**
  * Writes dist/ unless it is up to date. An existing release build also satisfies a development build.
- * @param {{ root: string, release?: boolean, addons?: string[], log?: (line: string) => void }} options
+ * @param {{ root: string, release?: boolean, addons?: string[] }} options
  * `addons` lists the paths of the addon binaries, starting with the one for this machine
  */
-export async function bundle({ root, release = false, addons = [], log = () => {} }) {
+export async function bundle({ root, release = false, addons = [] }) {
   const dist = join(root, 'dist');
   const stamp = join(root, '.build/dist.sha256');
   // A development build depends only on this machine's addon; a release build depends on all of them.
@@ -255,7 +255,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
   });
   chmodSync(join(dist, 'odradek.mjs'), 0o755);
   for (const path of addons) copyFileSync(path, join(dist, basename(path)));
-  if (release) writeDeclarations({ root, log });
+  if (release) writeDeclarations({ root });
   mkdirSync(join(root, '.build'), { recursive: true });
   writeFileSync(join(root, '.build/dist-components.json'), JSON.stringify(components));
   writeFileSync(stamp, release ? `${hash}\n${released}` : hash);

@@ -33,7 +33,7 @@ const built = [];
 for (const arch of [process.arch, ...crossArchs]) built.push(await buildAddon({ root, arch, log }));
 if (process.argv.includes('--bundle')) {
   const { bundle } = await import('./bundle.mjs');
-  await bundle({ root, release, addons: built.flatMap(({ path }) => path ?? []), log });
+  await bundle({ root, release, addons: built.flatMap(({ path }) => path ?? []) });
   if (process.platform === 'win32') writeCommandShims();
   else linkCommand();
 }

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import {
   chmodSync,
   copyFileSync,
+  cpSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -32,6 +33,8 @@ const WARM_UP = [
   { id: 1, method: 'start', params: { topics: [{ name: 'warm-up' }] } },
   { id: 2, method: 'produce', params: { topic: 'warm-up' } },
 ];
+/** The files that the manual uses to set up a server. */
+const DEPLOYMENT_FILES = ['deploy/odradek.service', 'deploy/server.properties', 'deploy/monitoring'];
 const BLOB = 'odradek.blob';
 
 interface Bundler {
@@ -44,6 +47,8 @@ export function buildExecutableArchives(release: Release): Promise<Artifact[]> {
     release.archs.map(async (arch) => {
       const { path, components } = await release.executable(arch);
       const file = `odradek-${release.version}-linux-${arch}.tar.gz`;
+      for (const name of DEPLOYMENT_FILES)
+        cpSync(join(ROOT, name), join(dirname(path), name), { recursive: true });
       await writeTarball(release, dirname(path), join(release.directory, file));
       return { file, components };
     }),
