@@ -51,7 +51,9 @@ interface BrokerResources {
 export class Broker {
   /** The value to use for a client's `bootstrap.servers`. */
   readonly bootstrapServers: string;
+  /** The port of the first listener. */
   readonly port: number;
+  /** The directory that holds the logs. */
   readonly dataDirectory: string;
   /**
    * Resolves with the error after a storage failure has forced the broker to close. Stays pending after a
@@ -60,7 +62,7 @@ export class Broker {
   readonly failed: Promise<BrokerError>;
   readonly #resources: BrokerResources;
   readonly #client: EmbeddedClient;
-  readonly #faults = new Faults();
+  readonly #faults = new Faults({ includeInternal: true });
   readonly #removeExitHooks: () => void;
   #gateway: GatewayThread | null = null;
   #closing: Promise<void> | null = null;
@@ -79,7 +81,7 @@ export class Broker {
       addresses: [connectAddress(host, port)],
       security,
       timeoutMs,
-      isTopicVisible: (topic) => node.topicId(topic) !== undefined,
+      servingNodes: () => [node],
       autoCreateTopics: config.get('auto.create.topics.enable'),
     });
     this.failed = resources.storageFailure.then(async (error) => {
@@ -176,7 +178,7 @@ export class Broker {
 
   /**
    * Returns the topic's current records, sorted by partition and offset. Reads with `read_committed`
-   * isolation.
+   * isolation, after waiting up to two seconds for replication and transaction markers in flight.
    * @throws BrokerError whose `code` is the Kafka error name
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {

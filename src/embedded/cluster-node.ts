@@ -36,7 +36,9 @@ export class ClusterNode {
   readonly nodeId: number;
   /** This node's client address, which stays the same across restarts. */
   readonly bootstrapServers: string;
+  /** The port of the first listener. */
   readonly port: number;
+  /** The directory that holds the logs. */
   readonly dataDirectory: string;
   readonly #options: ClusterNodeOptions;
   #incarnation: Incarnation | null = null;
@@ -107,16 +109,15 @@ export class ClusterNode {
    * @internal
    */
   async leave(): Promise<void> {
-    if (this.isRunning) await this.#incarnation?.started?.prepareShutdown();
+    await this.serving?.prepareShutdown();
   }
 
   /**
-   * Whether the node serves clients from metadata that does not include the topic.
+   * Null unless the node serves clients.
    * @internal
    */
-  isMissingTopic(topic: string): boolean {
-    const node = this.#incarnation?.started ?? null;
-    return this.isRunning && node !== null && node.topicId(topic) === undefined;
+  get serving(): Node | null {
+    return this.isRunning ? (this.#incarnation?.started ?? null) : null;
   }
 
   #trackTermination(incarnation: Incarnation, work: Promise<void>): Promise<void> {

@@ -47,7 +47,7 @@ import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
 export interface ClusterOptions extends StartOptions {
-  /** Number of nodes. Defaults to 3. */
+  /** Number of nodes, from 1 to 20. Defaults to 3. */
   readonly nodes?: number;
   /** Port of the first node on 127.0.0.1; the other nodes use the following ports. Defaults to free ports. */
   readonly port?: number;
@@ -67,6 +67,8 @@ interface ClusterResources {
   /** The I/O interfaces of the built-in client. Each node creates its own. */
   readonly ports: Ports;
   readonly lock: DiskLock;
+  /** Aborted to release the nodes' TCP ports. */
+  readonly portReservation: AbortController;
   readonly keepAlive: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
@@ -79,6 +81,7 @@ const CLUSTER_OPTIONS: OptionNames<ClusterOptions> = { ...START_OPTIONS, nodes: 
 export class Cluster {
   /** The addresses of all nodes, to use for a client's `bootstrap.servers`. */
   readonly bootstrapServers: string;
+  /** Contains one subdirectory per node. */
   readonly dataDirectory: string;
   /** The nodes in order of ID, starting with node 1. */
   readonly nodes: readonly ClusterNode[];
@@ -100,7 +103,7 @@ export class Cluster {
       addresses: endpoints.filter(({ listenerName }) => listenerName === name).map(formatAddress),
       security,
       timeoutMs,
-      isTopicVisible: (topic) => !nodes.some((node) => node.isMissingTopic(topic)),
+      servingNodes: () => nodes.flatMap((node) => node.serving ?? []),
       autoCreateTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
     });
     this.#removeExitHooks = registerExitHooks({
@@ -116,7 +119,12 @@ export class Cluster {
     return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
       const timeoutMs = requestTimeoutOf(options);
-      const cluster = new Cluster(await prepareCluster(options, keepAlive), timeoutMs);
+      const portReservation = new AbortController();
+      const resources = await prepareCluster(options, keepAlive, portReservation).catch((error: unknown) => {
+        portReservation.abort();
+        throw error;
+      });
+      const cluster = new Cluster(resources, timeoutMs);
       // By default, only a cluster on fixed ports keeps the process alive.
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {
@@ -183,7 +191,7 @@ export class Cluster {
   }
 
   /**
-   * Like `Broker.failNext`. `times` counts requests to all nodes together. Replica fetchers are not affected.
+   * Like `Broker.failNext`. `times` counts requests to all nodes together.
    * @throws BrokerError `FAULT_INVALID`
    */
   failNext(api: string, options: FaultOptions): PendingFault {
@@ -222,7 +230,7 @@ export class Cluster {
   }
 
   async #close(): Promise<void> {
-    const { ports, lock } = this.#resources;
+    const { ports, lock, portReservation } = this.#resources;
     this.unref();
     this.#client.close();
     await this.#gateway?.close();
@@ -230,6 +238,7 @@ export class Cluster {
     await Promise.all(this.nodes.map((node) => node.leave()));
     await Promise.all(this.nodes.map((node) => node.stop()));
     lock.release();
+    portReservation.abort();
     await closePorts(ports);
     this.#removeData();
     this.#removeExitHooks();
@@ -243,6 +252,7 @@ export class Cluster {
 async function prepareCluster(
   options: ClusterOptions,
   keepAlive: ProcessKeepAlive,
+  portReservation: AbortController,
 ): Promise<ClusterResources> {
   const { nodes: nodeCount = DEFAULT_NODES } = options;
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_LOCAL_NODES)
@@ -259,7 +269,7 @@ async function prepareCluster(
     settings,
     config: sharedConfig,
     nodeCount,
-    freePorts: await freePorts(freePortCount(sharedConfig, nodeCount)),
+    freePorts: await freePorts(freePortCount(sharedConfig, nodeCount), portReservation.signal),
     racks: options.racks ?? [],
     origin: 'startCluster',
   });
@@ -273,7 +283,7 @@ async function prepareCluster(
     const layout = { ports, directory: dataDirectory, nodes: configs, clusterId: sharedConfig.clusterId };
     const lock = await prepareLocalCluster(layout);
     const logger = adaptLogger(options.logger);
-    const faults = new Faults();
+    const faults = new Faults({ includeInternal: false });
     const nodes = configs.map(
       (config) =>
         new ClusterNode({ config, keepAlive, faults, logger: logger.child({ nodeId: config.nodeId }) }),
@@ -286,6 +296,7 @@ async function prepareCluster(
       faults,
       ports,
       lock,
+      portReservation,
       keepAlive,
       dataDirectory,
       isTemporary,

@@ -10,7 +10,9 @@ import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
 import { Consumer, type FetchedRecords } from '../client/consumer/consumer.ts';
 import { IsolationLevel, OffsetSpec } from '../client/list-offsets.ts';
 import { Producer, type ProducerRecord } from '../client/producer/producer.ts';
+import type { Broker as Node } from '../node/broker.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
+import { watchPendingWrites } from './pending-writes.ts';
 import {
   type ProducedRecord,
   toProducerRecord,
@@ -32,7 +34,9 @@ const TIMEOUT_MS = 4_000;
 /** Longer for a cluster, which needs time to detect a failed node and move its leadership. */
 const CLUSTER_TIMEOUT_MS = 15_000;
 const RETRY_BACKOFF_MS = 20;
-const METADATA_POLL_MS = 2;
+const POLL_INTERVAL_MS = 2;
+/** Below `min.insync.replicas`, writes stay pending, and `records` returns what a consumer would see. */
+const MAX_PENDING_WRITES_WAIT_MS = 2_000;
 
 /** Offsets to read from a partition. `endOffset` is exclusive. */
 interface OffsetRange {
@@ -47,7 +51,7 @@ export class EmbeddedClient {
   readonly #ports: ClientPorts;
   readonly #options: ClientOptions;
   readonly #autoCreateTopics: boolean;
-  readonly #isTopicVisible: (topic: string) => boolean;
+  readonly #servingNodes: () => readonly Node[];
   readonly #timeoutMs: number;
   #admin: Admin | null = null;
   #producer: Producer | null = null;
@@ -67,12 +71,12 @@ export class EmbeddedClient {
       readonly security: PeerSecurity;
       readonly timeoutMs: number | undefined;
       readonly autoCreateTopics: boolean;
-      readonly isTopicVisible: (topic: string) => boolean;
+      readonly servingNodes: () => readonly Node[];
     },
   ) {
     this.#ports = ports;
     this.#autoCreateTopics = options.autoCreateTopics;
-    this.#isTopicVisible = options.isTopicVisible;
+    this.#servingNodes = options.servingNodes;
     this.#timeoutMs = options.timeoutMs ?? (options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS);
     this.#options = {
       bootstrap: options.addresses,
@@ -144,16 +148,22 @@ export class EmbeddedClient {
   }
 
   async #waitUntilVisible(topic: string): Promise<void> {
+    const isVisible = (): boolean => this.#servingNodes().every((node) => node.topicId(topic) !== undefined);
+    if (!(await this.#poll(isVisible, this.#timeoutMs)))
+      throw new BrokerError('REQUEST_TIMED_OUT', `topic ${topic} was created but has not reached every node`);
+  }
+
+  /** Resolves to false on timeout. */
+  async #poll(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     const { clock } = this.#ports;
-    const deadlineMs = clock.monotonicMs() + this.#timeoutMs;
-    while (!this.#isTopicVisible(topic)) {
-      if (clock.monotonicMs() > deadlineMs)
-        throw new BrokerError(
-          'REQUEST_TIMED_OUT',
-          `topic ${topic} was created but has not reached every node`,
-        );
-      await new Promise<void>((done) => clock.schedule(clock.monotonicMs() + METADATA_POLL_MS, done));
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    while (!condition()) {
+      if (clock.monotonicMs() > deadlineMs) return false;
+      checkClockRuns();
+      await new Promise<void>((done) => clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, done));
+      this.#checkOpen();
     }
+    return true;
   }
 
   async #read(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
@@ -164,7 +174,7 @@ export class EmbeddedClient {
     try {
       while (ranges.some(({ partition, endOffset }) => consumer.position(topic, partition) < endOffset))
         for (const fetched of await consumer.fetch(this.#timeoutMs))
-          records.push(...toTopicRecords(fetched, ranges));
+          for (const record of toTopicRecords(fetched, ranges)) records.push(record);
     } finally {
       consumer.assign([]);
     }
@@ -179,6 +189,7 @@ export class EmbeddedClient {
         `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${allPartitions.length - 1}`,
       );
     const partitions = partition === undefined ? allPartitions : [partition];
+    await this.#poll(watchPendingWrites(this.#servingNodes(), topic, partitions), MAX_PENDING_WRITES_WAIT_MS);
     const queries = partitions.flatMap((partitionId) => [
       { topic, partition: partitionId, timestampMs: OffsetSpec.EARLIEST },
       { topic, partition: partitionId, timestampMs: OffsetSpec.LATEST },

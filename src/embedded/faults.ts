@@ -17,7 +17,7 @@ export type ErrorName = Exclude<keyof typeof ErrorCode, 'NONE'>;
  * required.
  */
 export interface FaultOptions {
-  /** Fails the request with this error instead of processing it. */
+  /** Fails the request with this error instead of processing it. Excludes `disconnect`. */
   readonly error?: ErrorName;
   /** Closes the connection instead of responding, either before or after the request is processed. */
   readonly disconnect?: 'before' | 'after';
@@ -29,6 +29,11 @@ export interface FaultOptions {
   readonly topic?: string;
   /** Affects only requests from clients with this `client.id`. */
   readonly clientId?: string;
+  /**
+   * Whether a fault without `clientId` also affects the requests of brokers, the registry and the console.
+   * Defaults to true for a `Broker` and false for a `Cluster`.
+   */
+  readonly includeInternal?: boolean;
 }
 
 /** Handle to an injected fault. */
@@ -46,10 +51,17 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
   times: true,
   topic: true,
   clientId: true,
+  includeInternal: true,
 };
 
-/** Replication is exempt by default, because followers would use up a fault that is meant for a consumer. */
-const REPLICA_CLIENT_ID_PREFIX = 'replica-fetcher-';
+/** The client IDs with which brokers and the gateway connect to a broker listener. */
+const INTERNAL_CLIENT_IDS: readonly RegExp[] = [
+  /^replica-fetcher-\d/,
+  /^transaction-(markers|verification)-\d+$/,
+  /^share-(state|dead-letters|lag)-\d+$/,
+  /^(peer-protocols|consumer-lag)-\d+$/,
+  /^odradek-(gateway|schema-registry)$/,
+];
 
 type Api = (typeof API_KEYS)[number];
 
@@ -64,6 +76,11 @@ interface SharedFault {
 export class Faults {
   readonly #nodes = new Map<number, Node>();
   readonly #pending = new Set<SharedFault>();
+  readonly #includeInternal: boolean;
+
+  constructor(defaults: { readonly includeInternal: boolean }) {
+    this.#includeInternal = defaults.includeInternal;
+  }
 
   /** Applies pending and future faults to a node that has just started. */
   attach(nodeId: number, node: Node): void {
@@ -78,7 +95,8 @@ export class Faults {
     const api = findApi(nodes, apiName);
     checkOptions(options);
     for (const earlier of this.#pending) if (isExhausted(earlier)) this.#remove(earlier);
-    const fault: SharedFault = { api, options: { ...options }, registrations: new Map() };
+    const { includeInternal = this.#includeInternal } = options;
+    const fault: SharedFault = { api, options: { ...options, includeInternal }, registrations: new Map() };
     this.#pending.add(fault);
     for (const node of nodes) register(fault, node);
     return {
@@ -101,13 +119,10 @@ export class Faults {
 
 function register(fault: SharedFault, node: Node): void {
   const { api, options } = fault;
-  const { error, disconnect = null, delayMs = 0, times = 1, topic, clientId } = options;
+  const { error, disconnect = null, delayMs = 0, times = 1, topic } = options;
   // Newer request versions identify topics by ID instead of by name.
   const isTopic = (nameOrId: unknown): boolean =>
     nameOrId === topic || nameOrId === node.topicId(topic ?? '');
-  const isClient = (id: string): boolean =>
-    id !== EMBEDDED_CLIENT_ID &&
-    (clientId === undefined ? !id.startsWith(REPLICA_CLIENT_ID_PREFIX) : id === clientId);
   const registration = node.faults.add(api.key, {
     errorCode: error === undefined ? ErrorCode.NONE : ErrorCode[error],
     disconnect,
@@ -115,10 +130,16 @@ function register(fault: SharedFault, node: Node): void {
     times,
     matches: (context, request) =>
       !isExhausted(fault) &&
-      isClient(context.clientId ?? '') &&
+      affectsClient(options, context.clientId ?? '') &&
       (topic === undefined || mentionsTopic(api.request, context.apiVersion, request, isTopic)),
   });
   fault.registrations.set(node, registration);
+}
+
+function affectsClient({ clientId, includeInternal }: FaultOptions, id: string): boolean {
+  if (id === EMBEDDED_CLIENT_ID) return false;
+  if (clientId !== undefined) return id === clientId;
+  return includeInternal === true || !INTERNAL_CLIENT_IDS.some((pattern) => pattern.test(id));
 }
 
 function triggerCount({ registrations }: SharedFault): number {

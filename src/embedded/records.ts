@@ -8,6 +8,7 @@ export type Bytes = string | Uint8Array;
 
 /** A record to pass to `produce`. */
 export interface RecordToProduce {
+  /** Defaults to null. */
   readonly key?: Bytes | null;
   /** A plain object or an array is serialized as JSON. Null produces a tombstone. */
   readonly value: Bytes | object | null;

@@ -1,6 +1,7 @@
 import type { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { isEnding } from '../coordinator/transaction/transaction.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -137,6 +138,12 @@ export class Broker {
   /** Returns the local replica, or null. For in-process callers and tests. */
   partition(topic: string, partition: number): Partition | null {
     return this.#parts.partitions?.find(topic, partition) ?? null;
+  }
+
+  /** The transactions that this node coordinates and is writing markers for. Compare them by identity. */
+  endingTransactions(): object[] {
+    const shards = this.#parts.apis?.coordinators.transactions.readAll().results ?? [];
+    return shards.flatMap((shard) => Array.from(shard, ([, transaction]) => transaction).filter(isEnding));
   }
 
   /** Runs retention and compaction on demand. */

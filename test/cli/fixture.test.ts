@@ -72,6 +72,7 @@ test('invalid requests get an error and leave the fixture usable', async (t) => 
   child.stdin.write('{\n');
   assert.equal((await receive()).error.code, 'REQUEST_INVALID');
   assert.match(await call('clearFaults'), /the first request must be start/);
+  assert.match(await call('start', { topics: [{ name: 'a' }, { name: 'a' }] }), /a is listed twice/);
   await call('start', { topics: [{ name: 'orders' }], nodes: null });
   for (const [method, params, error] of INVALID_REQUESTS) assert.match(await call(method, params), error);
   const record = {

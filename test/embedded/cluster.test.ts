@@ -246,6 +246,43 @@ test('a fault counts requests to all nodes, survives a restart and spares replic
   assert.deepEqual(counts, [1, 2, 2]);
 });
 
+test('internal requests do not use up a fault, and records waits for those in flight', async (t) => {
+  await using cluster = await Broker.startCluster({
+    topics: { orders: { partitions: 3 } },
+    settings: { 'transaction.state.log.num.partitions': 1 },
+    schemaRegistry: true,
+  });
+  const faults = ['Produce', 'WriteTxnMarkers'].map((api) => cluster.failNext(api, { delayMs: 1 }));
+  const response = await fetch(`${cluster.schemaRegistryUrl}/subjects/a/versions`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ schema: '"int"' }),
+  });
+  assert.equal(response.status, 200, await response.text());
+  assert.equal(faults[0]?.struck, 0);
+
+  const kafka = new Kafka({ brokers: cluster.bootstrapServers.split(','), logLevel: logLevel.NOTHING });
+  const transactional = kafka.producer({ transactionalId: 'app' });
+  const plain = kafka.producer();
+  for (const producer of [transactional, plain]) {
+    t.after(() => producer.disconnect());
+    await producer.connect();
+  }
+  const batch = { topic: 'orders', messages: [0, 1, 2].map((partition) => ({ partition, value: 'x' })) };
+  const slow = { delayMs: 200, times: Infinity, includeInternal: true };
+  cluster.failNext('WriteTxnMarkers', slow);
+  const transaction = await transactional.transaction();
+  await transaction.send(batch);
+  assert.equal((await cluster.records('orders')).length, 0);
+  await transaction.commit();
+  assert.equal((await cluster.records('orders')).length, 3);
+  assert.equal(faults[1]?.struck, 0);
+
+  cluster.failNext('Fetch', slow);
+  await plain.send({ ...batch, acks: 1 });
+  assert.equal((await cluster.records('orders')).length, 6);
+});
+
 const INVALID_OPTIONS: readonly (readonly [ClusterOptions, RegExp])[] = [
   [{ nodes: 0 }, /Invalid value 0 for nodes: expected an integer from 1 to 20/],
   [{ nodes: 2.5 }, /Invalid value 2\.5 for nodes/],

@@ -189,3 +189,12 @@ for (const [api, options, message] of INVALID_FAULTS)
   test(`the fault ${api} ${JSON.stringify(options)} is rejected`, () => {
     assert.throws(() => broker.failNext(api, options), message);
   });
+
+test("a single broker's fault affects internal clients unless it excludes them", async () => {
+  const excluding = broker.failNext('ApiVersions', { delayMs: 1, includeInternal: false });
+  const including = broker.failNext('ApiVersions', { delayMs: 1 });
+  const admin = kafkajs('replica-fetcher-2-0').admin();
+  await admin.connect();
+  await admin.disconnect();
+  assert.deepEqual([excluding.struck, including.struck], [0, 1]);
+});

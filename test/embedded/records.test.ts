@@ -178,3 +178,14 @@ for (const [options, message] of INVALID_OPTIONS)
       return true;
     });
   });
+
+test('a fetch of 150,000 compressed records is read completely', async () => {
+  await broker.createTopic('dense', { partitions: 1 });
+  const producer = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING }).producer();
+  await producer.connect();
+  const messages = Array.from({ length: 1_000 }, () => ({ value: '', timestamp: '1' }));
+  for (let i = 0; i < 150; i++)
+    await producer.send({ topic: 'dense', messages, compression: CompressionTypes.GZIP });
+  await producer.disconnect();
+  assert.equal((await broker.records('dense')).length, 150_000);
+});
