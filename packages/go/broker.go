@@ -6,7 +6,9 @@ package odradek
 
 import (
 	"errors"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -21,7 +23,9 @@ type Broker struct {
 	// DataDirectory is the temporary directory that Close deletes.
 	DataDirectory string `json:"dataDirectory"`
 
-	process *process
+	process        *process
+	closeOnce      sync.Once
+	ownedDirectory string // DataDirectory, which callers can overwrite
 }
 
 // Start starts a broker that logs to t and is closed when the test ends. It fails the test on an error.
@@ -48,8 +52,9 @@ func New(options ...Option) (*Broker, error) {
 	}
 	broker := &Broker{process: process}
 	if err := process.call("start", config, broker); err != nil {
-		return nil, errors.Join(err, broker.Close())
+		return nil, errors.Join(err, process.close())
 	}
+	broker.ownedDirectory = broker.DataDirectory
 	return broker, nil
 }
 
@@ -78,7 +83,15 @@ func (b *Broker) StartNodes(ids ...int) error {
 	return b.process.call("startNodes", object{"nodeIds": ids}, nil)
 }
 
-// Close stops the broker and deletes its data. Repeated calls have no effect.
-func (b *Broker) Close() error {
-	return b.process.close()
+// Close stops the broker and deletes its data. It fails if the broker has crashed.
+// Repeated calls have no effect.
+func (b *Broker) Close() (err error) {
+	b.closeOnce.Do(func() {
+		if err = b.process.close(); err == nil && !b.process.cmd.ProcessState.Success() {
+			err = b.process.exitErr
+		}
+		// A killed process cannot delete its data.
+		err = errors.Join(err, os.RemoveAll(b.ownedDirectory))
+	})
+	return err
 }

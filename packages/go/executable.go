@@ -17,14 +17,15 @@ const partialPattern = "*.partial"
 
 // bundled is set by a file that tools/release/go.ts generates for each supported platform.
 var bundled struct {
-	gzip   string
-	sha256 string
-	loader string // glibc's dynamic loader, which musl systems lack
+	gzip      string
+	sha256    string
+	sizeBytes int64
+	loader    string // glibc's dynamic loader, which musl systems lack
 }
 
 // Extraction happens once per process, so that parallel tests do not repeat the work.
 var bundledExecutable = sync.OnceValues(func() (string, error) {
-	if !exists(bundled.loader) {
+	if _, err := os.Stat(bundled.loader); err != nil {
 		return "", fmt.Errorf("this module has no executable for %s/%s, or glibc is missing; "+
 			"install Odradek's npm package and set ODRADEK to its odradek command", runtime.GOOS, runtime.GOARCH)
 	}
@@ -33,11 +34,11 @@ var bundledExecutable = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(cache, "odradek", "executables", bundled.sha256, "odradek")
-	if exists(path) {
+	if isComplete(path) {
 		return path, nil
 	}
 	// A process that finishes first deletes this one's partial file.
-	if err := extract(path); err != nil && !exists(path) {
+	if err := extract(path); err != nil && !isComplete(path) {
 		return "", fmt.Errorf("cannot extract the executable; set XDG_CACHE_HOME to another directory: %w", err)
 	}
 	return path, nil
@@ -88,7 +89,8 @@ func writePartial(directory string) (string, error) {
 	return file.Name(), errors.Join(err, file.Chmod(0o700), file.Sync(), file.Close())
 }
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+// isComplete also detects a file that was truncated, for example while a CI cache was restored.
+func isComplete(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() == bundled.sizeBytes && info.Mode()&0o100 != 0
 }

@@ -32,6 +32,8 @@ type response struct {
 type process struct {
 	cmd     *exec.Cmd
 	stdin   io.WriteCloser
+	stdout  io.ReadCloser
+	stderr  io.ReadCloser
 	timeout time.Duration
 	lastID  atomic.Int64
 	pending sync.Map      // request ID to chan response
@@ -59,10 +61,12 @@ func launch(timeout time.Duration, log func(...any)) (*process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, stdin: stdin, timeout: timeout, exited: make(chan struct{})}
+	p := &process{
+		cmd: cmd, stdin: stdin, stdout: stdout, stderr: stderr, timeout: timeout, exited: make(chan struct{}),
+	}
 	logTail := make(chan []string)
 	go func() { logTail <- forwardLog(stderr, log) }()
-	go p.supervise(stdout, logTail)
+	go p.supervise(logTail)
 	return p, nil
 }
 
@@ -102,13 +106,16 @@ func (p *process) close() error {
 	case <-p.exited:
 		return nil
 	case <-time.After(exitTimeout):
-		return errors.Join(&Error{"TIMEOUT", "odradek did not exit and was killed"}, p.cmd.Process.Kill())
+		// t.Log panics after the test ends, so wait for the readers.
+		_ = errors.Join(p.cmd.Process.Kill(), p.stdout.Close(), p.stderr.Close())
+		<-p.exited
+		return &Error{"TIMEOUT", "odradek did not exit and was killed"}
 	}
 }
 
 // supervise delivers responses until the output ends, then reaps the process.
-func (p *process) supervise(stdout io.Reader, logTail <-chan []string) {
-	readErr := p.deliverResponses(stdout)
+func (p *process) supervise(logTail <-chan []string) {
+	readErr := p.deliverResponses()
 	_ = p.stdin.Close()
 	details := <-logTail
 	if !errors.Is(readErr, io.EOF) {
@@ -120,8 +127,8 @@ func (p *process) supervise(stdout io.Reader, logTail <-chan []string) {
 	close(p.exited)
 }
 
-func (p *process) deliverResponses(stdout io.Reader) error {
-	decoder := json.NewDecoder(stdout)
+func (p *process) deliverResponses() error {
+	decoder := json.NewDecoder(p.stdout)
 	for {
 		var r response
 		if err := decoder.Decode(&r); err != nil {

@@ -28,6 +28,7 @@ type RecordMetadata struct {
 // Record is a record read from a topic.
 type Record struct {
 	RecordMetadata
+	Topic     string
 	Key       []byte
 	Value     []byte
 	Headers   []Header

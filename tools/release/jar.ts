@@ -16,7 +16,8 @@ const MAVEN_DIRECTORY = 'META-INF/maven/odradek/odradek-junit';
 export async function buildJar(release: Release): Promise<Artifact[]> {
   const { version } = release;
   const pom = readFileSync(join(PACKAGE, 'pom.xml'), 'utf8').replace('0-SNAPSHOT', version);
-  const [classes, executables] = await Promise.all([compile(release, pom), packedExecutables(release)]);
+  const executables = await packedExecutables(release);
+  const classes = await compile(release, pom, executables);
   const entries = zipEntries({
     'META-INF/MANIFEST.MF': `Manifest-Version: 1.0\nAutomatic-Module-Name: odradek.junit\nImplementation-Version: ${version}\n`,
     'META-INF/LICENSE': readFileSync(join(ROOT, 'LICENSE')),
@@ -29,21 +30,28 @@ export async function buildJar(release: Release): Promise<Artifact[]> {
   return [{ file, components: executables.flatMap(({ components }) => components) }];
 }
 
-async function compile(release: Release, pom: string): Promise<Files> {
+async function compile(
+  release: Release,
+  pom: string,
+  executables: readonly PackedExecutable[],
+): Promise<Files> {
   const project = join(release.workDirectory, 'jar');
   cpSync(join(PACKAGE, 'src/main'), join(project, 'src/main'), { recursive: true });
   writeFileSync(join(project, 'pom.xml'), pom);
+  const source = join(project, 'src/main/java/odradek/junit/Executable.java');
+  const bundled = executables.map(
+    ({ arch, sha256, sizeBytes, loader }) =>
+      `"linux-${JAVA_ARCHS[arch]}", new Bundled("${sha256.toString('hex')}", ${sizeBytes}L, "${loader}")`,
+  );
+  writeFileSync(source, readFileSync(source, 'utf8').replace('Map.of()', `Map.of(${bundled.join(', ')})`));
   await runTool('mvn', ['--batch-mode', '--quiet', 'compiler:compile'], project);
   return readFiles(join(project, 'target/classes'), '**/*.class');
 }
 
-function executableEntries({ arch, gzip, sha256, loader, licenses }: PackedExecutable): ZipEntry[] {
+function executableEntries({ arch, gzip, licenses }: PackedExecutable): ZipEntry[] {
   const directory = `odradek/junit/linux-${JAVA_ARCHS[arch]}`;
   return [
     { path: `${directory}/odradek`, gzip, isExecutable: true },
-    ...zipEntries({
-      [`${directory}/odradek.properties`]: `sha256=${sha256.toString('hex')}\nloader=${loader}\n`,
-      [`${directory}/licenses.txt`]: licenses,
-    }),
+    ...zipEntries({ [`${directory}/licenses.txt`]: licenses }),
   ];
 }

@@ -20,7 +20,7 @@ def test_records_round_trip(kafka: Broker) -> None:
         Record("orders", 1, 0, 7, b"\xff", '{"id":"é"}'.encode(), [("h", None)])
     ]
 
-    kafka.create_topic("large")
+    kafka.create_topic("large", configs={"retention.ms": 2**63 - 1, "preallocate": False})
     values = [bytes([i]) * 100_000 for i in range(20)]
     with ThreadPoolExecutor(8) as pool:
         positions = list(pool.map(lambda value: kafka.produce("large", value), values))
@@ -60,6 +60,13 @@ def test_errors_have_codes(kafka: Broker) -> None:
     assert not kafka.data_directory.exists()
     with pytest.raises(OdradekError, match="CLOSED"):
         kafka.records("orders")
+
+
+def test_close_reports_a_crash_and_deletes_the_data(kafka: Broker) -> None:
+    kafka._process._process.kill()
+    with pytest.raises(OdradekError, match="status -9"):
+        kafka.close()
+    assert not kafka.data_directory.exists()
 
 
 def test_invalid_setting() -> None:

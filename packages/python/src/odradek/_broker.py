@@ -43,10 +43,9 @@ class Broker:
             raise TypeError("topics must be a list of names or Topic objects")
         self._process = FixtureProcess(timeout)
         try:
-            self._started = self._process.call(
-                "start",
+            self._started = self._process.start(
                 topics=[_encode_topic(topic) for topic in topics],
-                settings=dict(settings or {}),
+                settings=_encode_settings(settings),
                 nodes=nodes,
                 schemaRegistry=schema_registry,
                 console=console,
@@ -157,7 +156,7 @@ class Broker:
         self._process.call("startNodes", nodeIds=node_ids)
 
     def close(self) -> None:
-        """Stop the broker and delete its data. Repeated calls have no effect."""
+        """Stop the broker and delete its data. Fails if it has crashed. Repeated calls have no effect."""
         self._process.close()
 
     def _url(self, field: str, option: str) -> str:
@@ -186,4 +185,9 @@ class PendingFault:
 def _encode_topic(topic: str | Topic) -> JsonObject:
     if isinstance(topic, str):
         return {"name": topic}
-    return {"name": topic.name, "partitions": topic.partitions, "configs": dict(topic.configs or {})}
+    return {"name": topic.name, "partitions": topic.partitions, "configs": _encode_settings(topic.configs)}
+
+
+def _encode_settings(settings: Settings | None) -> JsonObject:
+    # As a JSON number, a 64-bit integer would be rounded.
+    return {name: str(value) if type(value) is int else value for name, value in (settings or {}).items()}

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections import deque
@@ -34,11 +35,17 @@ class FixtureProcess:
         self._lock = Lock()
         self._pending: dict[int, futures.Future[JsonObject]] = {}
         self._exit_message: str | None = None
+        self._data_directory: str | None = None
         self._process = _launch()
         self._log_reader = Thread(target=self._forward_log, args=[self._process.stderr], daemon=True)
         self._log_reader.start()
         Thread(target=self._write_requests, args=[self._process.stdin], daemon=True).start()
         Thread(target=self._read_responses, args=[self._process.stdout], daemon=True).start()
+
+    def start(self, **params: object) -> JsonObject:
+        result = self.call("start", **params)
+        self._data_directory = result["dataDirectory"]
+        return result
 
     def call(self, method: str, /, **params: object) -> JsonObject:
         if os.getpid() != self._owner_pid:
@@ -59,6 +66,7 @@ class FixtureProcess:
         # Closing the pipe is not enough if a forked process has inherited it.
         with self._lock:
             self._send("close", {})
+            data_directory, self._data_directory = self._data_directory, None
         self._requests.put(None)
         try:
             self._process.wait(_EXIT_TIMEOUT_SECONDS)
@@ -66,6 +74,12 @@ class FixtureProcess:
             self._process.kill()
             self._process.wait()
             raise OdradekError("TIMEOUT", "odradek did not exit and was killed") from None
+        finally:
+            # A killed process cannot delete its data.
+            if data_directory is not None:
+                shutil.rmtree(data_directory, ignore_errors=True)
+        if data_directory is not None and self._process.returncode != 0:
+            raise OdradekError("CLOSED", self._describe_exit())
 
     def _send(self, method: str, params: Mapping[str, object]) -> int:
         request_id = next(self._ids)
@@ -88,8 +102,11 @@ class FixtureProcess:
                 except (KeyError, TypeError, ValueError):
                     self._fail_calls(f"invalid response from odradek: {line[:200]!r}")
                     return
+        self._fail_calls(self._describe_exit())
+
+    def _describe_exit(self) -> str:
         self._log_reader.join()
-        self._fail_calls("\n".join([f"odradek exited with status {self._process.wait()}", *self._log_tail]))
+        return "\n".join([f"odradek exited with status {self._process.wait()}", *self._log_tail])
 
     def _complete(self, response: JsonObject) -> None:
         with self._lock:

@@ -9,10 +9,15 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Locale;
-import java.util.Properties;
+import java.util.Map;
 
 /** Locates the broker's executable, extracting it from the jar to the user's cache on first use. */
 final class Executable {
+    /** {@code loader} is glibc's dynamic loader, which musl systems lack. */
+    private record Bundled(String sha256, long sizeBytes, String loader) {}
+
+    /** By platform. tools/release/jar.ts fills it in, because reading a resource would delay startup. */
+    private static final Map<String, Bundled> BUNDLED = Map.of();
     private static final String PARTIAL_SUFFIX = ".partial";
 
     private Executable() {}
@@ -27,29 +32,29 @@ final class Executable {
     }
 
     static synchronized Path bundled(String platform) throws IOException {
-        var properties = new Properties();
-        try (var stream = Executable.class.getResourceAsStream(platform + "/odradek.properties")) {
-            if (stream != null) {
-                properties.load(stream);
-            }
-        }
-        if (properties.isEmpty() || !Files.exists(Path.of(properties.getProperty("loader")))) {
+        Bundled bundled = BUNDLED.get(platform);
+        if (bundled == null || !Files.exists(Path.of(bundled.loader()))) {
             throw new IOException("this jar has no executable for " + platform + ", or glibc is missing; "
                     + "install Odradek's npm package and set ODRADEK to its odradek command");
         }
-        Path path = cacheDirectory().resolve(properties.getProperty("sha256")).resolve("odradek");
+        Path path = cacheDirectory().resolve(bundled.sha256()).resolve("odradek");
         try {
-            if (!Files.exists(path)) {
+            if (!isComplete(path, bundled)) {
                 extract(platform + "/odradek", path);
             }
         } catch (IOException e) {
             // A process that finishes first deletes this one's partial file.
-            if (!Files.exists(path)) {
+            if (!isComplete(path, bundled)) {
                 throw new IOException(
                         "cannot extract the executable; set XDG_CACHE_HOME to another directory: " + e, e);
             }
         }
         return path;
+    }
+
+    /** Also detects a file that was truncated, for example while a CI cache was restored. */
+    private static boolean isComplete(Path path, Bundled bundled) {
+        return path.toFile().length() == bundled.sizeBytes() && Files.isExecutable(path);
     }
 
     private static Path cacheDirectory() {

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
@@ -32,6 +33,7 @@ final class FixtureProcess implements AutoCloseable {
 
     private final Process process;
     private final Duration timeout;
+    private final Thread logReader;
     private final AtomicLong lastId = new AtomicLong();
     /** An empty element ends the input. */
     private final BlockingQueue<Optional<String>> requests = new LinkedBlockingQueue<>();
@@ -39,20 +41,37 @@ final class FixtureProcess implements AutoCloseable {
     private final Queue<String> logTail = new ConcurrentLinkedQueue<>();
     /** Fails when no further response can arrive. */
     private final CompletableFuture<JsonObject> exited = new CompletableFuture<>();
+    /** Null until startup succeeds. */
+    private Path dataDirectory;
 
-    FixtureProcess(String executable, Duration timeout) throws IOException {
+    /** Launches the process first, so that it boots while the JVM loads the remaining classes. */
+    static FixtureProcess launch(String executable, Duration timeout) throws IOException {
         var builder = new ProcessBuilder(executable, "fixture");
         // The broker must survive a signal to the runner's process group in order to delete its data.
         if (Files.isExecutable(SETSID)) {
             builder.command().add(0, SETSID.toString());
         }
         // The executable contains Node.js, which would apply options meant for the user's own programs.
-        builder.environment().keySet().removeIf(name -> name.startsWith("NODE_"));
-        this.process = builder.start();
+        for (String name : System.getenv().keySet()) {
+            if (name.startsWith("NODE_")) {
+                builder.environment().remove(name);
+            }
+        }
+        return new FixtureProcess(builder.start(), timeout);
+    }
+
+    private FixtureProcess(Process process, Duration timeout) {
+        this.process = process;
         this.timeout = timeout;
-        Thread logReader = startThread("odradek-log", this::forwardLog);
+        this.logReader = startThread("odradek-log", this::forwardLog);
         startThread("odradek-requests", this::writeRequests);
-        startThread("odradek-responses", () -> readResponses(logReader));
+        startThread("odradek-responses", this::readResponses);
+    }
+
+    JsonObject start(Map<String, ?> options) {
+        JsonObject result = call("start", options);
+        dataDirectory = Path.of(result.get("dataDirectory").getAsString());
+        return result;
     }
 
     JsonObject call(String method, Map<String, ?> params) {
@@ -86,12 +105,31 @@ final class FixtureProcess implements AutoCloseable {
         requests.add(Optional.empty());
         try {
             if (!process.waitFor(EXIT_TIMEOUT_SECONDS, SECONDS)) {
-                process.destroyForcibly();
+                process.destroyForcibly().waitFor();
+                deleteData();
                 throw new OdradekException("TIMEOUT", "odradek did not exit and was killed");
+            }
+            if (dataDirectory != null && process.exitValue() != 0) {
+                deleteData();
+                throw new OdradekException("CLOSED", describeExit());
             }
         } catch (InterruptedException e) {
             // The process still exits, because its input ends.
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** A killed process cannot delete its data. */
+    private void deleteData() {
+        if (dataDirectory == null || !Files.exists(dataDirectory)) {
+            return;
+        }
+        try (var paths = Files.walk(dataDirectory)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+            }
+        } catch (IOException e) {
+            System.err.println("odradek: cannot delete " + dataDirectory + ": " + e);
         }
     }
 
@@ -105,8 +143,10 @@ final class FixtureProcess implements AutoCloseable {
         }
     }
 
-    private void readResponses(Thread logReader) {
+    private void readResponses() {
         try (var stdout = process.inputReader(UTF_8)) {
+            // Loads the parser while the broker starts.
+            Json.parse("{\"id\":0}");
             for (String line = stdout.readLine(); line != null; line = stdout.readLine()) {
                 JsonObject response = Json.parse(line);
                 var future = pending.get(response.get("id").getAsLong());
@@ -114,13 +154,16 @@ final class FixtureProcess implements AutoCloseable {
                     future.complete(response);
                 }
             }
-            logReader.join();
-            String message = "odradek exited with status " + process.waitFor() + "\n"
-                    + String.join("\n", logTail);
-            exited.completeExceptionally(new IOException(message.strip()));
+            exited.completeExceptionally(new IOException(describeExit()));
         } catch (IOException | InterruptedException | RuntimeException e) {
             exited.completeExceptionally(new IOException("invalid response from odradek", e));
         }
+    }
+
+    private String describeExit() throws InterruptedException {
+        logReader.join();
+        String log = String.join("\n", logTail);
+        return ("odradek exited with status " + process.waitFor() + "\n" + log).strip();
     }
 
     private void forwardLog() {

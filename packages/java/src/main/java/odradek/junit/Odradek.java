@@ -82,12 +82,12 @@ public final class Odradek
         }
         FixtureProcess process;
         try {
-            process = new FixtureProcess(Executable.find(), timeout);
+            process = FixtureProcess.launch(Executable.find(), timeout);
         } catch (IOException e) {
             throw new OdradekException("LAUNCH_FAILED", e.getMessage(), e);
         }
         try {
-            running = new Running(process, process.call("start", options));
+            running = new Running(process, process.start(options));
         } catch (RuntimeException e) {
             process.close();
             throw e;
@@ -171,7 +171,7 @@ public final class Odradek
         call("startNodes", nodeParams(nodeIds));
     }
 
-    /** Stops the broker, if it is running, and deletes its data. */
+    /** Stops the broker, if it is running, and deletes its data. Fails if it has crashed. */
     @Override
     public synchronized void close() {
         Running closing = running;

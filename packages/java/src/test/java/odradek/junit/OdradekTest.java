@@ -1,9 +1,7 @@
 package odradek.junit;
 
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -44,9 +42,8 @@ class OdradekTest {
         assertEquals(new ProducedRecord(1, 0), kafka.produce("orders", message));
         TopicRecord record = kafka.records("orders").get(0);
         assertEquals("é", record.keyAsString());
-        assertNull(record.value());
-        assertEquals(timestamp, record.timestamp());
-        assertArrayEquals(binary, record.headers().get(0).value());
+        var headers = List.of(new TopicRecord.Header("h", binary));
+        assertEquals(new TopicRecord("orders", 1, 0, timestamp, record.key().clone(), null, headers), record);
     }
 
     @Test
@@ -94,6 +91,17 @@ class OdradekTest {
     }
 
     @Test
+    void closeReportsACrashAndDeletesTheData() {
+        ProcessHandle runner = ProcessHandle.current();
+        List<ProcessHandle> others = runner.children().toList();
+        var crashed = new Odradek().start();
+        Path data = crashed.dataDirectory();
+        runner.children().filter(child -> !others.contains(child)).forEach(ProcessHandle::destroyForcibly);
+        assertFails("CLOSED", "status 137", crashed::close);
+        assertFalse(Files.exists(data));
+    }
+
+    @Test
     void unsupportedPlatformNamesTheAlternative() {
         var error = assertThrows(IOException.class, () -> Executable.bundled("mac os x-aarch64"));
         assertTrue(error.getMessage().contains("set ODRADEK"));
@@ -130,7 +138,7 @@ class OdradekTest {
             throws IOException {
         Path path = Files.writeString(directory.resolve("broken"), "#!/bin/sh\n" + script);
         assertTrue(path.toFile().setExecutable(true));
-        try (var process = new FixtureProcess(path.toString(), timeout)) {
+        try (var process = FixtureProcess.launch(path.toString(), timeout)) {
             assertFails(code, message, () -> process.call("start", Map.of()));
         }
     }
