@@ -1,7 +1,6 @@
 import type { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { isEnding } from '../coordinator/transaction/transaction.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -142,8 +141,7 @@ export class Broker {
 
   /** The transactions that this node coordinates and is writing markers for. Compare them by identity. */
   endingTransactions(): object[] {
-    const shards = this.#parts.apis?.coordinators.transactions.readAll().results ?? [];
-    return shards.flatMap((shard) => Array.from(shard, ([, transaction]) => transaction).filter(isEnding));
+    return this.#parts.apis?.coordinators.transactions.endingTransactions() ?? [];
   }
 
   /** Runs retention and compaction on demand. */

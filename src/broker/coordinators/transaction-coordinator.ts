@@ -7,7 +7,11 @@ import { appendErrorToResponseError } from '../../coordinator/runtime/append-err
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
-import type { Transaction, TransactionPartitions } from '../../coordinator/transaction/transaction.ts';
+import {
+  isEnding,
+  type Transaction,
+  type TransactionPartitions,
+} from '../../coordinator/transaction/transaction.ts';
 import { TRANSACTION_RECORD_TYPES } from '../../coordinator/transaction/transaction-records.ts';
 import {
   type EndedTransaction,
@@ -198,6 +202,11 @@ export class TransactionCoordinator {
   read(transactionalId: string, done: OperationCallback<Transaction | null>): void {
     const partition = this.partitionFor(transactionalId);
     this.#host.read(partition, (shard) => shard.committedTransaction(transactionalId) ?? null, done);
+  }
+
+  endingTransactions(): Transaction[] {
+    const { results } = this.readAll();
+    return results.flatMap((shard) => Array.from(shard, ([, transaction]) => transaction).filter(isEnding));
   }
 
   /** Returns the committed transactions of each shard and the first error other than `NOT_COORDINATOR`. */
