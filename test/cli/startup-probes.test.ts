@@ -3,7 +3,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
-import { reservePorts } from '../harness/port-reservation.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
