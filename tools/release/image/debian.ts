@@ -70,10 +70,16 @@ function componentOf(root: string, paragraph: string): Component {
   const field = (key: string): string => new RegExp(`^${key}: (.*)$`, 'm').exec(paragraph)?.[1] ?? '';
   const [name, version] = [field('Package'), field('Version')];
   const id = [name, version].map((part) => part.replaceAll('+', '%2B')).join('@');
+  // The other packages' copyright files refer to the license texts that this one installs.
+  const shared =
+    name === 'base-files' ? fs.globSync('usr/share/common-licenses/*', { cwd: root }).sort() : [];
+  const texts = [`usr/share/doc/${name}/copyright`, ...shared].map((path) =>
+    fs.readFileSync(join(root, path), 'utf8'),
+  );
   return {
     name,
     version,
     purl: `pkg:deb/debian/${id}?arch=${field('Architecture')}&distro=${DEBIAN_SUITE}`,
-    licenseText: fs.readFileSync(join(root, 'usr/share/doc', name, 'copyright'), 'utf8'),
+    licenseText: [...new Set(texts)].join('\n'),
   };
 }
