@@ -13,6 +13,7 @@ RUN apt-get update \
   && apt-get install -y --no-install-recommends $(sed 's/#.*//' /tmp/build/deploy/image/packages.txt) \
   && rm -rf /var/lib/apt/lists/*
 COPY src/cli/kafka-tools/names.ts /tmp/build/src/cli/kafka-tools/names.ts
+COPY package-lock.json /tmp/build/package-lock.json
 COPY --from=build /tmp/odradek-*.tgz /tmp/build/odradek.tgz
 RUN node /tmp/build/deploy/image/install.ts / /tmp/build/odradek.tgz \
   && rm -rf /tmp/build /tmp/node-compile-cache /root/.npm
@@ -24,5 +25,5 @@ ENV ODRADEK_PROFILE=container
 EXPOSE 9092
 # Do not add /var/lib/kafka/data: its anonymous volume would hide a volume mounted on /var/lib/kafka.
 VOLUME /var/lib/odradek
-HEALTHCHECK --interval=10s --start-period=60s CMD ["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:9644/healthz"]
+HEALTHCHECK --interval=10s --start-period=60s CMD ["/usr/local/libexec/odradek/healthcheck"]
 ENTRYPOINT ["/usr/local/libexec/odradek/entrypoint"]

@@ -3,7 +3,7 @@
 // under fakeroot, and executes nothing from ROOT, which may be for another architecture.
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { KAFKA_TOOL_NAMES } from '../../src/cli/kafka-tools/names.ts';
 
@@ -31,6 +31,7 @@ const WRITABLE_DIRECTORIES = [
   '/opt/kafka',
   '/opt/kafka/config',
   '/opt/kafka/config/kraft',
+  '/run/odradek',
   '/tmp/kafka-logs',
   '/tmp/kraft-combined-logs',
   '/var/lib/kafka',
@@ -64,9 +65,12 @@ const LINKS = {
   '/etc/kafka/docker/launch': `${LIBEXEC}/launch`,
   '/opt/bitnami/scripts/kafka/entrypoint.sh': `${LIBEXEC}/entrypoint`,
   '/opt/bitnami/scripts/kafka/run.sh': `${LIBEXEC}/launch`,
+  '/usr/local/bin/odradek': '../lib/node_modules/odradek/dist/odradek.mjs',
   '/run.sh': `${LIBEXEC}/launch`,
   // As in Confluent's image, whose health checks use /dev/tcp and whose init containers use `echo -e`.
   '/usr/bin/sh': 'bash',
+  // Apache's and Bitnami's working directory is /, so their commands often use ./opt/kafka/bin.
+  '/var/lib/odradek/opt': '/opt',
 };
 
 const [root = '', tarball = '', arch = process.arch] = process.argv.slice(2);
@@ -77,10 +81,27 @@ addUsers();
 installFiles();
 installLinks();
 
+/** Installs the locked dependencies, which the SBOM lists. `npm install --global` would ignore the lockfile. */
 function installPackage(): void {
-  const target = [`--prefix=${join(root, 'usr/local')}`, '--os=linux', `--cpu=${arch}`, '--libc=glibc'];
-  const options = ['--global', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-  execFileSync('npm', ['install', ...options, ...target, tarball], { stdio: 'inherit' });
+  const cwd = join(root, 'usr/local/lib/node_modules/odradek');
+  const run = (command: string, args: string[]) => execFileSync(command, args, { cwd, stdio: 'inherit' });
+  fs.mkdirSync(cwd, { recursive: true });
+  run('tar', ['-xf', resolve(tarball), '--strip-components=1', '--no-same-owner']);
+  fs.chmodSync(join(cwd, 'dist/odradek.mjs'), 0o755);
+  const lockfile = join(cwd, 'package-lock.json');
+  fs.copyFileSync(join(import.meta.dirname, '../../package-lock.json'), lockfile);
+  run('npm', ['pkg', 'delete', 'devDependencies']);
+  const target = ['--os=linux', `--cpu=${arch}`, '--libc=glibc'];
+  run('npm', [
+    'ci',
+    '--omit=dev',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+    '--no-fund',
+    ...target,
+  ]);
+  fs.rmSync(lockfile);
 }
 
 function addUsers(): void {
@@ -100,10 +121,12 @@ function installFiles(): void {
   }
   for (const [path, source] of Object.entries(WRITABLE_FILES))
     copy(join(import.meta.dirname, source), path, USER_ID, source.startsWith('scripts/') ? 0o775 : 0o664);
-  for (const name of ['entrypoint', 'kafka-tool', 'launch'])
+  for (const name of ['entrypoint', 'healthcheck', 'kafka-tool', 'launch'])
     copy(join(import.meta.dirname, 'scripts', name), `${LIBEXEC}/${name}`, 0, 0o755);
   // Setuid to Bitnami's unprivileged user, so that `launch` can open that user's volume without being root.
-  copy(join(root, 'usr/bin/setpriv'), `${LIBEXEC}/setpriv`, BITNAMI_USER_ID, 0o4550);
+  // Running it takes both the default user and group 0.
+  copy(join(root, 'usr/bin/setpriv'), `${LIBEXEC}/private/setpriv`, BITNAMI_USER_ID, 0o4550);
+  setOwner(`${LIBEXEC}/private`, USER_ID, 0o700);
 }
 
 function installLinks(): void {

@@ -25,6 +25,7 @@ import { notifyReady } from '../../io/process/service-manager.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { withHost } from './bind-host.ts';
+import { containerAdminServer } from './container-admin.ts';
 import { announceContainerReady, prepareContainer } from './container.ts';
 import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
 import { ChildNode } from '../local-cluster/child-node.ts';
@@ -104,7 +105,7 @@ async function startWithPorts(
   let isReady = false;
   const broker = await Broker.start({
     config,
-    ports: { ...ports, random },
+    ports: { ...ports, random, http: containerAdminServer(ports.http, config) },
     logger,
     onStorageLost,
     signal,

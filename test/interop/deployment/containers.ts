@@ -252,11 +252,15 @@ export function namedVolume(name: string, target: string): string {
   return path;
 }
 
-/** Creates a network of containers without starting them. Call it once, inside an `isolatedTest`. */
+/**
+ * Creates a network of containers without starting them. Call it once, inside an `isolatedTest`. Containers
+ * with the same host name share a network stack, as with `network_mode: host`.
+ */
 export function createContainers(t: TestContext, specs: readonly ContainerSpec[]): Container[] {
-  const ids = specs.map((_, i) => i + 1);
+  const idOf = ({ hostName }: ContainerSpec) => specs.findIndex((spec) => spec.hostName === hostName) + 1;
+  const ids = [...new Set(specs.map(idOf))];
   const network = NodeNetwork.create(ids, volume('network'), (id) => specs[id - 1]?.hostName ?? '');
-  const containers = specs.map((spec, i) => new Container(spec, network, i + 1));
+  const containers = specs.map((spec) => new Container(spec, network, idOf(spec)));
   t.after(() => Promise.all(containers.map((container) => container.stop('SIGKILL'))));
   return containers;
 }

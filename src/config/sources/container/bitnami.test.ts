@@ -10,12 +10,32 @@ const PLAIN = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
 const KEYSTORE = '/bitnami/kafka/config/certs/kafka.keystore.jks';
 const STORES = { [KEYSTORE]: '', '/bitnami/kafka/config/certs/kafka.truststore.jks': '' };
 
-test('a SASL listener gains no accounts without a credential variable, or with a JAAS file', () => {
-  const { settings, providers } = imageSettings(SASL);
+test('the default account exists only where a Bitnami-style node could not start without it', () => {
+  assert.match(imageSettings(SASL).settings.get(PLAIN)?.warning ?? '', /"user" .* default password/);
+  for (const env of [
+    { KAFKA_CFG_LISTENERS: 'CONTROLLER://:9093', KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT' },
+    { KAFKA_LISTENERS: SASL.KAFKA_CFG_LISTENERS },
+    { ...SASL, KAFKA_CFG_SASL_ENABLED_MECHANISMS: 'SCRAM-SHA-256' },
+    { ...SASL, KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_SASL_ENABLED_MECHANISMS: 'SCRAM-SHA-256' },
+    { ...SASL, KAFKA_OPTS: '-Djava.security.auth.login.config=/jaas.conf' },
+  ]) {
+    const { settings, providers } = imageSettings(env);
+    assert.deepEqual([settings.get(PLAIN), bitnamiScramUsers(providers, settings)], [undefined, []]);
+  }
+});
+
+test('a JAAS file replaces the PLAIN users and the default inter-broker account', () => {
+  const env = {
+    ...USERS,
+    KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT',
+    KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL: 'SCRAM-SHA-256',
+  };
+  const { settings, providers } = imageSettings(env, { '/bitnami/kafka/config/kafka_jaas.conf': '' });
   assert.equal(settings.get(PLAIN), undefined);
-  assert.deepEqual(bitnamiScramUsers(providers, settings), []);
-  const files = { '/bitnami/kafka/config/kafka_jaas.conf': '' };
-  assert.equal(imageSettings(USERS, files).settings.get(PLAIN), undefined);
+  assert.deepEqual(
+    bitnamiScramUsers(providers, settings),
+    [256, 512].map((bits) => `SCRAM-SHA-${bits}=[name="app",password="secret"]`),
+  );
 });
 
 test('passwords can come from a file and contain quotes, and must match the users in number', () => {

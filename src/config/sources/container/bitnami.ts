@@ -6,6 +6,7 @@ import { quoteJaas } from '../jaas-parser.ts';
 import type { ProviderSources } from '../providers.ts';
 import { bitnamiStores, bitnamiTls } from './bitnami-tls.ts';
 import { readVariable } from './bitnami-variables.ts';
+import { isBitnamiStyle } from './image.ts';
 
 const ORIGIN = "Bitnami's variables";
 const DEFAULT_PASSWORD = 'bitnami';
@@ -15,6 +16,8 @@ const CREDENTIAL_VARIABLE = /^KAFKA_(CLIENT|INTER_BROKER|CONTROLLER)_(USER|PASSW
 interface Account {
   readonly name: string;
   readonly password: string;
+  /** Whether no variable gives the password. */
+  readonly isDefault: boolean;
 }
 
 /** One mechanism on one listener. */
@@ -57,10 +60,14 @@ export function bitnamiSettings(sources: ProviderSources, userSettings: Settings
 
 /** Returns the credentials to format storage with, in the syntax of `--add-scram`. */
 export function bitnamiScramUsers(sources: ProviderSources, settings: Settings): string[] {
+  // A node with its own JAAS configuration must not also accept a well-known password.
+  const omitsDefaults = hasOwnJaas(sources, settings);
   const credentials = saslEntries(sources, settings)
     .filter(({ mechanism }) => mechanism !== 'PLAIN')
     .flatMap(({ mechanism, accepted }) =>
-      accepted.map(({ name, password }) => `${mechanism}=[name="${name}",password="${password}"]`),
+      accepted
+        .filter(({ isDefault }) => !(isDefault && omitsDefaults))
+        .map(({ name, password }) => `${mechanism}=[name="${name}",password="${password}"]`),
     );
   return [...new Set(credentials)];
 }
@@ -83,16 +90,25 @@ export function bitnamiClientProperties(
   };
 }
 
-/** Empty without a credential variable, so that no other configuration gains Bitnami's default accounts. */
 function saslEntries(sources: ProviderSources, settings: Settings): SaslEntry[] {
-  if (!Object.entries(sources.environment).some(([name, value]) => value && CREDENTIAL_VARIABLE.test(name)))
-    return [];
-  const value = (name: string) => listOf(settings, name)[0]?.toUpperCase();
-  const interBroker = value('inter.broker.listener.name') ?? value('security.inter.broker.protocol');
   const enabled = settings.has('sasl.enabled.mechanisms')
     ? listOf(settings, 'sasl.enabled.mechanisms')
     : MECHANISMS;
-  const entries = [...protocolsOf(settings)].flatMap(([listener, protocol]): SaslEntry[] => {
+  const protocols = protocolsOf(settings);
+  // PLAIN cannot start without users, so no working configuration gains the default account.
+  const needsDefaultAccount =
+    isBitnamiStyle(sources, settings) &&
+    listOf(settings, 'listeners').some((text) => protocols.get(listenerName(text))?.startsWith('SASL_')) &&
+    enabled.includes('PLAIN') &&
+    !hasOwnJaas(sources, settings) &&
+    !isSetByUser(settings, /^listener\.name\..*\.sasl\./);
+  const hasCredentials = Object.entries(sources.environment).some(
+    ([name, text]) => text && CREDENTIAL_VARIABLE.test(name),
+  );
+  if (!hasCredentials && !needsDefaultAccount) return [];
+  const value = (name: string) => listOf(settings, name)[0]?.toUpperCase();
+  const interBroker = value('inter.broker.listener.name') ?? value('security.inter.broker.protocol');
+  const entries = [...protocols].flatMap(([listener, protocol]): SaslEntry[] => {
     if (!protocol.startsWith('SASL_')) return [];
     if (controllerListeners(settings).includes(listener)) {
       const own = nodeAccount(sources, 'CONTROLLER', 'controller_user', []);
@@ -100,7 +116,7 @@ function saslEntries(sources: ProviderSources, settings: Settings): SaslEntry[] 
         { listener, mechanism: value('sasl.mechanism.controller.protocol') ?? '', own, accepted: [own] },
       ];
     }
-    const clients = clientAccounts(sources);
+    const clients = clientAccounts(sources, needsDefaultAccount);
     return enabled.map((mechanism) => {
       if (listener !== interBroker || mechanism !== value('sasl.mechanism.inter.broker.protocol'))
         return { listener, mechanism, own: undefined, accepted: clients };
@@ -111,14 +127,22 @@ function saslEntries(sources: ProviderSources, settings: Settings): SaslEntry[] 
   return entries.filter(({ mechanism }) => MECHANISMS.includes(mechanism));
 }
 
-function clientAccounts(sources: ProviderSources): Account[] {
+function hasOwnJaas(sources: ProviderSources, settings: Settings): boolean {
+  return jaasFileOf(sources) !== null || isSetByUser(settings, /sasl\.jaas\.config$/);
+}
+
+function isSetByUser(settings: Settings, pattern: RegExp): boolean {
+  return [...settings].some(([name, { origin }]) => origin !== ORIGIN && pattern.test(name));
+}
+
+function clientAccounts(sources: ProviderSources, needsDefaultAccount: boolean): Account[] {
   const list = (name: string) => readVariable(sources, name)?.match(/[^,;\s]+/g) ?? undefined;
   const lists = [list('KAFKA_CLIENT_USERS'), list('KAFKA_CLIENT_PASSWORDS')];
-  if (lists.every((each) => each === undefined)) return [];
+  if (!needsDefaultAccount && lists.every((each) => each === undefined)) return [];
   const [names = ['user'], passwords = [DEFAULT_PASSWORD]] = lists;
   if (names.length !== passwords.length)
     throw configError(['KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS must have the same number of entries']);
-  return names.map((name, i) => ({ name, password: passwords[i] ?? '' }));
+  return names.map((name, i) => ({ name, password: passwords[i] ?? '', isDefault: lists[1] === undefined }));
 }
 
 function nodeAccount(
@@ -128,8 +152,11 @@ function nodeAccount(
   clients: readonly Account[],
 ): Account {
   const name = readVariable(sources, `KAFKA_${role}_USER`) ?? defaultName;
-  const fallback = clients.find((client) => client.name === name)?.password ?? DEFAULT_PASSWORD;
-  return { name, password: readVariable(sources, `KAFKA_${role}_PASSWORD`) ?? fallback };
+  const password = readVariable(sources, `KAFKA_${role}_PASSWORD`);
+  if (password !== undefined) return { name, password, isDefault: false };
+  return (
+    clients.find((client) => client.name === name) ?? { name, password: DEFAULT_PASSWORD, isDefault: true }
+  );
 }
 
 function jaasEntry(mechanism: string, own: Account | undefined, users: readonly Account[]): string {
@@ -151,8 +178,12 @@ function protocolsOf(settings: Settings): Map<string, string> {
     'inter.broker.listener.name',
   ]
     .flatMap((name) => listOf(settings, name))
-    .map((text) => text.replace(/:.*/, '').toUpperCase());
+    .map(listenerName);
   return new Map(names.map((name) => [name, (typeof map === 'string' ? undefined : map.get(name)) ?? name]));
+}
+
+function listenerName(endpoint: string): string {
+  return endpoint.replace(/:.*/, '').toUpperCase();
 }
 
 function controllerListeners(settings: Settings): string[] {

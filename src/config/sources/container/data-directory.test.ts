@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Settings } from '../../settings.ts';
+import { IMAGE_ORIGIN } from './image.ts';
 import { imageSettings } from './testing/image-settings.ts';
 
 const OWN = '/var/lib/odradek';
@@ -11,11 +12,19 @@ interface Setup {
   readonly named?: string[];
   readonly bind?: string[];
   readonly formatted?: string[];
+  readonly inaccessible?: string[];
   readonly unwritable?: string[];
   readonly env?: Record<string, string>;
 }
 
-function load({ named = [], bind = [], formatted = [], unwritable, env = {} }: Setup): Settings {
+function load({
+  named = [],
+  bind = [],
+  formatted = [],
+  inaccessible = [],
+  unwritable,
+  env = {},
+}: Setup): Settings {
   const mounts = [
     '/ /',
     `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data ${OWN}`,
@@ -26,6 +35,7 @@ function load({ named = [], bind = [], formatted = [], unwritable, env = {} }: S
     '/proc/self/mountinfo': mounts.map((mount) => `2 1 8:1 ${mount} rw - ext4 /dev/sda1 rw\n`).join(''),
     ...Object.fromEntries([...named, ...bind].map((path) => [path, null])),
     ...Object.fromEntries(formatted.map((path) => [`${path}/meta.properties`, ''])),
+    ...Object.fromEntries(inaccessible.map((path) => [`${path}/meta.properties`, new Error('EACCES')])),
   };
   return imageSettings(env, files, unwritable).settings;
 }
@@ -33,7 +43,8 @@ function load({ named = [], bind = [], formatted = [], unwritable, env = {} }: S
 const CASES: readonly (readonly [Setup, directory: string, warning?: RegExp])[] = [
   [{}, OWN],
   [{ named: [CONFLUENT] }, CONFLUENT],
-  [{ bind: ['/var/lib/kafka'] }, CONFLUENT],
+  [{ bind: ['/var/lib/kafka'] }, CONFLUENT, /in an anonymous volume/],
+  [{ bind: ['/var/lib/kafka'], formatted: [CONFLUENT] }, CONFLUENT],
   [{ named: ['/bitnami'] }, BITNAMI],
   [{ bind: ['/bitnami/kafka'] }, BITNAMI],
   [{ bind: ['/bitnami/kafka/config'] }, OWN],
@@ -45,7 +56,11 @@ const CASES: readonly (readonly [Setup, directory: string, warning?: RegExp])[] 
   [{ named: [CONFLUENT], formatted: [OWN] }, OWN, /will be lost.*mounted: \/var\/lib\/kafka\/data$/],
   [{ named: [OWN, CONFLUENT], formatted: [OWN, CONFLUENT] }, OWN, /kafka\/data contains data that/],
   [{ bind: ['/my data'] }, OWN, /will be lost.*mounted: \/my data$/],
-  [{ bind: ['/bitnami'], unwritable: ['/bitnami'] }, OWN, /\/bitnami \(not writable/],
+  [{ bind: ['/bitnami'], unwritable: ['/bitnami'] }, BITNAMI],
+  [{ bind: [OWN, CONFLUENT], unwritable: [CONFLUENT] }, OWN],
+  [{ named: [CONFLUENT, BITNAMI], inaccessible: [BITNAMI], unwritable: [BITNAMI] }, BITNAMI],
+  [{ named: [CONFLUENT], env: { KAFKA_LOG_DIR: '/var/log/kafka' } }, CONFLUENT],
+  [{ named: [CONFLUENT, '/logs'], formatted: [CONFLUENT], env: { KAFKA_LOG_DIR: '/logs' } }, CONFLUENT],
   [{ named: [CONFLUENT], env: { KAFKA_LOG_DIRS: '/tmp/logs' } }, '/tmp/logs', /\/tmp\/logs will be lost/],
   [{ named: [CONFLUENT], env: { KAFKA_METADATA_LOG_DIR: '/tmp/m' } }, CONFLUENT, /\/tmp\/m will be lost/],
 ];
@@ -62,11 +77,29 @@ test("data in two of Kafka's directories prevents startup", () => {
   assert.throws(() => load({ formatted: [CONFLUENT, BITNAMI] }), /set KAFKA_LOG_DIRS to choose/);
 });
 
-test("Apache's default cluster ID applies only to an unformatted node with roles", () => {
+test("Apache's default cluster ID applies only to an unformatted node in Apache's style", () => {
   const env = { KAFKA_PROCESS_ROLES: 'broker' };
-  const setups = [{ env }, { env, formatted: [CONFLUENT] }, {}, { env: { ...env, CLUSTER_ID: 'mine' } }];
-  assert.deepEqual(
-    setups.map((setup) => load(setup).get('odradek.cluster.id')?.text),
-    ['5L6g3nShT-eMCtK--X86sw', undefined, undefined, 'mine'],
-  );
+  const idOf = (setup: Setup) => load(setup).get('odradek.cluster.id')?.text;
+  assert.equal(idOf({ env }), '5L6g3nShT-eMCtK--X86sw');
+  assert.equal(idOf({ env: { ...env, CLUSTER_ID: 'mine' } }), 'mine');
+  for (const setup of [
+    {},
+    { env, formatted: [CONFLUENT] },
+    { env, named: [OWN] },
+    { env: { ...env, KAFKA_ODRADEK_AUTO_FORMAT: 'false' } },
+    { env: { ...env, KAFKA_CFG_LISTENERS: 'PLAINTEXT://:9092' } },
+  ])
+    assert.equal(idOf(setup), undefined, JSON.stringify(setup));
+});
+
+test("Bitnami's host name and replication defaults do not apply with the image's own volume", () => {
+  const setting = (name: string, voters: string, named: string[] = []) => {
+    const env = { KAFKA_CFG_LISTENERS: 'PLAINTEXT://:9092', KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: voters };
+    return load({ env, named }).get(name);
+  };
+  assert.equal(setting('advertised.listeners', '1@a:1', [OWN])?.text, 'PLAINTEXT://localhost:9092');
+  const replicas = 'offsets.topic.replication.factor';
+  assert.partialDeepStrictEqual(setting(replicas, '1@a:1,2@b:1'), { text: '1', origin: IMAGE_ORIGIN });
+  assert.notEqual(setting(replicas, '1@a:1,2@b:1', [OWN])?.origin, IMAGE_ORIGIN);
+  assert.notEqual(setting(replicas, '1@a:1,2@b:1,3@c:1')?.origin, IMAGE_ORIGIN);
 });

@@ -4,14 +4,14 @@
 import { posix } from 'node:path';
 import { configError, listOf, type Setting, type Settings } from '../../settings.ts';
 import type { ProviderSources } from '../providers.ts';
-import { IMAGE_ORIGIN } from './image.ts';
+import { hasOwnVolume, IMAGE_ORIGIN, kindOf, OWN_DIRECTORY, PERMISSION_HINT } from './image.ts';
 import { isPersistent, type Mount, mountOf, readMounts } from './mounts.ts';
 
-/** The image's VOLUME and working directory. */
-const OWN_DIRECTORY = '/var/lib/odradek';
+/** The VOLUME of Apache's and Confluent's images. */
+const KAFKA_VOLUME = '/var/lib/kafka/data';
 /** The defaults of cp-kafka, Bitnami, Apache with variables, and confluent-local or Apache without them. */
 const KAFKA_DIRECTORIES = [
-  '/var/lib/kafka/data',
+  KAFKA_VOLUME,
   '/bitnami/kafka/data',
   '/tmp/kafka-logs',
   '/tmp/kraft-combined-logs',
@@ -25,7 +25,7 @@ const NON_DATA_MOUNT = /^\/(dev|etc|proc|run|sys|usr)(\/|$)|\/(certs|config|secr
 export function dataDirectorySettings(sources: ProviderSources, userSettings: Settings): Settings {
   const mounts = readMounts(sources);
   const formatted = [OWN_DIRECTORY, ...KAFKA_DIRECTORIES].filter((path) => isFormatted(sources, path));
-  const [name, setting] = configuredDirectories(sources, userSettings) ?? [
+  const [name, setting] = configuredDirectories(sources, mounts, userSettings) ?? [
     'log.dirs',
     { text: defaultDirectory(sources, mounts, formatted), origin: IMAGE_ORIGIN },
   ];
@@ -36,6 +36,7 @@ export function dataDirectorySettings(sources: ProviderSources, userSettings: Se
       .filter((path) => !used.includes(path))
       .map((path) => `${path} contains data that this node does not use; set KAFKA_LOG_DIRS to open it`),
     ...bypassWarnings(sources, mounts, used),
+    ...shadowedVolumeWarnings(sources, mounts, used),
   ];
   return new Map([[name, warnings.length === 0 ? setting : { ...setting, warning: warnings.join('. ') }]]);
 }
@@ -44,20 +45,40 @@ export function hasFormattedDirectory(sources: ProviderSources, settings: Settin
   return directoriesOf(settings).some((path) => isFormatted(sources, path));
 }
 
+/** @throws BrokerError `CONFIG_INVALID` if the container's user cannot write to the directory */
+export function checkDataDirectory(sources: ProviderSources, path: string): void {
+  if (!canWrite(sources, path))
+    throw configError([
+      `The data directory ${path} is not writable. ${PERMISSION_HINT}. To use another directory, set ` +
+        'KAFKA_LOG_DIRS',
+    ]);
+}
+
 /**
  * Older images stored data in `OWN_DIRECTORY` unless `KAFKA_LOG_DIRS` or a flag named other directories. If
  * it is formatted and the directories named by a file or another variable are not, keep using it: formatting
  * the new directories would hide the existing data.
  */
-function configuredDirectories(sources: ProviderSources, userSettings: Settings): [string, Setting] | null {
+function configuredDirectories(
+  sources: ProviderSources,
+  mounts: readonly Mount[],
+  userSettings: Settings,
+): [string, Setting] | null {
   const name = userSettings.has('log.dirs') ? 'log.dirs' : 'log.dir';
   const setting = userSettings.get(name);
   if (setting === undefined) return null;
   const { origin } = setting;
   const isExplicit = name === 'log.dirs' && (origin === 'KAFKA_LOG_DIRS' || origin.startsWith('--'));
   const hasData = (path: string): boolean => isFormatted(sources, path);
-  if (isExplicit || !hasData(OWN_DIRECTORY) || listOf(userSettings, name).some(hasData))
-    return [name, setting];
+  if (isExplicit || listOf(userSettings, name).some(hasData)) return [name, setting];
+  if (!hasData(OWN_DIRECTORY)) {
+    // Confluent's and Bitnami's images always set `log.dirs`, which overrides this variable.
+    const isOnVolume = (path: string) => isPersistent(mountOf(mounts, posix.resolve(OWN_DIRECTORY, path)));
+    const isOverridden =
+      origin === 'KAFKA_LOG_DIR' &&
+      KAFKA_DIRECTORIES.some((path) => hasData(path) || (isOnVolume(path) && !isOnVolume(setting.text)));
+    return isOverridden ? null : [name, setting];
+  }
   const warning =
     `${name} (${origin}) is ignored: ${OWN_DIRECTORY} contains data and the configured directories are ` +
     'not formatted. Set KAFKA_LOG_DIRS to use them anyway';
@@ -71,16 +92,37 @@ function defaultDirectory(
 ): string {
   if (formatted.length > 1 && formatted[0] !== OWN_DIRECTORY)
     throw configError([`${formatted.join(' and ')} each contain data; set KAFKA_LOG_DIRS to choose`]);
-  const hasOwnVolume = isPersistent(mountOf(mounts, OWN_DIRECTORY));
+  const isOwnPersistent = hasOwnVolume(sources);
   const candidates = KAFKA_DIRECTORIES.filter((path) => {
     const mount = mountOf(mounts, path);
-    if (mount.kind === 'root' || (hasOwnVolume && !isPersistent(mount))) return false;
     // Any other mount on /tmp is scratch space, or is shared with the host.
-    if (mount.path === '/tmp' && (hasOwnVolume || mount.kind !== 'named')) return false;
-    return canWrite(sources, path);
+    if (mount.path === '/tmp') return mount.kind === 'named' && !isOwnPersistent;
+    // An unwritable volume must fail startup, unless there is another place where records persist.
+    if (isPersistent(mount)) return !isOwnPersistent || canWrite(sources, path);
+    return mount.kind !== 'root' && !isOwnPersistent && canWrite(sources, path);
   });
-  const persistent = candidates.find((path) => isPersistent(mountOf(mounts, path)));
-  return formatted[0] ?? persistent ?? candidates[0] ?? OWN_DIRECTORY;
+  const persistent = candidates.filter((path) => isPersistent(mountOf(mounts, path)));
+  const writable = persistent.find((path) => canWrite(sources, path));
+  return formatted[0] ?? writable ?? persistent[0] ?? candidates[0] ?? OWN_DIRECTORY;
+}
+
+/** A volume on the parent of `KAFKA_VOLUME` looks as if it had Kafka's records, but never did. */
+function shadowedVolumeWarnings(
+  sources: ProviderSources,
+  mounts: readonly Mount[],
+  used: readonly string[],
+): string[] {
+  const { path } = mountOf(mounts, KAFKA_VOLUME);
+  if (
+    path !== posix.dirname(KAFKA_VOLUME) ||
+    !used.includes(KAFKA_VOLUME) ||
+    isFormatted(sources, KAFKA_VOLUME)
+  )
+    return [];
+  return [
+    `The volume on ${path} has no data. If this service ran Apache's or Confluent's image, its records are ` +
+      `in an anonymous volume (docker volume ls --filter dangling=true); mount that on ${KAFKA_VOLUME}`,
+  ];
 }
 
 function bypassWarnings(
@@ -107,23 +149,13 @@ function directoriesOf(settings: Settings): string[] {
     .map((path) => posix.resolve(OWN_DIRECTORY, path));
 }
 
+/** An inaccessible directory counts, because starting elsewhere would hide any data in it. */
 function isFormatted(sources: ProviderSources, path: string): boolean {
-  return kindOf(sources, `${path}/meta.properties`) === 'file';
+  return ['file', 'inaccessible'].includes(kindOf(sources, `${path}/meta.properties`));
 }
 
 /** Whether the directory is writable or can be created. */
 function canWrite(sources: ProviderSources, path: string): boolean {
   if (path !== '/' && kindOf(sources, path) === 'missing') return canWrite(sources, posix.dirname(path));
   return sources.isWritable?.(path) ?? true;
-}
-
-/**
- * A path in another user's private directory counts as missing. The directory is reported as not writable.
- */
-function kindOf(sources: ProviderSources, path: string): string {
-  try {
-    return sources.kindOf(path);
-  } catch {
-    return 'missing';
-  }
 }

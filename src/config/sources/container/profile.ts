@@ -8,13 +8,18 @@ import { listOf, overlay, type Settings, settingsFrom } from '../../settings.ts'
 import type { ProviderSources } from '../providers.ts';
 import { bitnamiSettings } from './bitnami.ts';
 import { dataDirectorySettings, hasFormattedDirectory } from './data-directory.ts';
-import { IMAGE_ORIGIN, isImage, mountedConfigFile } from './image.ts';
+import { hasOwnVolume, IMAGE_ORIGIN, isBitnamiStyle, isImage, mountedConfigFile } from './image.ts';
 
 const DEFAULT_LISTENER: Endpoint = { listenerName: 'PLAINTEXT', host: '0.0.0.0', port: 9092 };
 /** The default of Apache's image, so that a new node can join the nodes that it formatted. */
 const DEFAULT_CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw';
 /** Kafka's images treat these variables as unset if they are empty. */
 const OPTIONAL_VARIABLES = ['KAFKA_LISTENERS', 'KAFKA_ADVERTISED_LISTENERS', 'KAFKA_LOG_DIRS'];
+const REPLICATION_FACTORS = [
+  'offsets.topic.replication.factor',
+  'transaction.state.log.replication.factor',
+  'share.coordinator.state.topic.replication.factor',
+];
 const PROTOCOL_MAP = 'listener.security.protocol.map';
 /** confluent-local predefines this listener on port 9092. */
 const HOST_LISTENER = 'PLAINTEXT_HOST';
@@ -34,17 +39,55 @@ export function withContainerDefaults(
     [...given].filter(([, { text, origin }]) => text !== '' || !OPTIONAL_VARIABLES.includes(origin)),
   );
   const settings = overlay(nonEmpty, dataDirectorySettings(sources, nonEmpty));
-  const defaults: Record<string, string> = { 'odradek.admin.port': '9644', ...listenerDefaults(settings) };
-  // A node without roles is alone and gets a random ID. A file passed to --config never implies formatting.
-  const isKafkaStyle = settings.has('process.roles') && configFile === mountedConfigFile(sources);
-  if (isKafkaStyle && !hasFormattedDirectory(sources, settings))
-    defaults['odradek.cluster.id'] = DEFAULT_CLUSTER_ID;
-  if (settings.has('odradek.cluster.id') || 'odradek.cluster.id' in defaults)
-    defaults['odradek.auto.format'] = 'true';
-  return overlay(settingsFrom(defaults, IMAGE_ORIGIN), bitnamiSettings(sources, settings), settings);
+  return overlay(
+    settingsFrom({ 'odradek.admin.port': '9644', ...listenerDefaults(sources, settings) }, IMAGE_ORIGIN),
+    formatDefaults(sources, settings, configFile),
+    replicationDefaults(sources, settings),
+    bitnamiSettings(sources, settings),
+    settings,
+  );
 }
 
-function listenerDefaults(userSettings: Settings): Record<string, string> {
+function formatDefaults(
+  sources: ProviderSources,
+  settings: Settings,
+  configFile: string | undefined,
+): Settings {
+  const autoFormat = settingsFrom({ 'odradek.auto.format': 'true' }, IMAGE_ORIGIN);
+  if (settings.has('odradek.cluster.id')) return autoFormat;
+  // A shared ID cannot tell clusters apart, so only configurations for Apache's image get it. Otherwise a
+  // single node gets a random ID, and a cluster member with an empty volume does not start.
+  const usesDefaultId =
+    settings.has('process.roles') &&
+    settings.get('odradek.auto.format')?.text !== 'false' &&
+    configFile === mountedConfigFile(sources) &&
+    !(configFile === undefined && isBitnamiStyle(sources, settings)) &&
+    !hasOwnVolume(sources) &&
+    !hasFormattedDirectory(sources, settings);
+  if (!usesDefaultId) return new Map();
+  const warning =
+    'Formatting with the default cluster ID; set CLUSTER_ID to keep other clusters from joining';
+  const id = {
+    text: DEFAULT_CLUSTER_ID,
+    origin: IMAGE_ORIGIN,
+    ...(hasRemoteControllers(settings) && { warning }),
+  };
+  return new Map([...autoFormat, ['odradek.cluster.id', id]]);
+}
+
+/** Bitnami's internal topics have one replica. A cluster whose quorum survives a failure keeps three. */
+function replicationDefaults(sources: ProviderSources, settings: Settings): Settings {
+  if (!isBitnamiStyle(sources, settings) || !hasRemoteControllers(settings) || controllerCount(settings) > 2)
+    return new Map();
+  return new Map(
+    REPLICATION_FACTORS.map((name) => [
+      name,
+      { text: '1', origin: IMAGE_ORIGIN, warning: `${name} defaults to 1, as in Bitnami's image` },
+    ]),
+  );
+}
+
+function listenerDefaults(sources: ProviderSources, userSettings: Settings): Record<string, string> {
   const advertised = brokerEndpoints(userSettings, 'advertised.listeners');
   const isPredefined = ({ listenerName }: Endpoint): boolean =>
     listenerName === HOST_LISTENER && !userSettings.has(PROTOCOL_MAP);
@@ -67,7 +110,8 @@ function listenerDefaults(userSettings: Settings): Record<string, string> {
     : listeners.some(({ host }) => host === DEFAULT_LISTENER.host);
   if (!needsHost) return defaults;
   // Other containers cannot reach localhost. An empty host means the container's host name.
-  const host = hasRemoteControllers(userSettings) || isBitnamiService(userSettings) ? '' : 'localhost';
+  const host =
+    hasRemoteControllers(userSettings) || isBitnamiService(sources, userSettings) ? '' : 'localhost';
   const reachable = listeners.map((entry) => (isWildcard(entry.host) ? { ...entry, host } : entry));
   return { ...defaults, 'advertised.listeners': reachable.map(formatEndpoint).join() };
 }
@@ -89,18 +133,19 @@ function isSinglePlaintext(endpoints: readonly Endpoint[]): boolean {
 /**
  * Bitnami's basic Compose file names the node by its service and relies on the host name being advertised.
  */
-function isBitnamiService(userSettings: Settings): boolean {
+function isBitnamiService(sources: ProviderSources, userSettings: Settings): boolean {
   return (
-    userSettings.get('listeners')?.origin === 'KAFKA_CFG_LISTENERS' &&
+    isBitnamiStyle(sources, userSettings) &&
     listOf(userSettings, 'controller.quorum.voters').some((voter) => !/@(localhost:|127\.)/.test(voter))
   );
 }
 
 function hasRemoteControllers(userSettings: Settings): boolean {
   const roles = listOf(userSettings, 'process.roles');
-  return (
-    (roles.length > 0 && !roles.includes('controller')) ||
-    listOf(userSettings, 'controller.quorum.voters').length > 1 ||
-    listOf(userSettings, 'controller.quorum.bootstrap.servers').length > 1
-  );
+  return (roles.length > 0 && !roles.includes('controller')) || controllerCount(userSettings) > 1;
+}
+
+function controllerCount(userSettings: Settings): number {
+  const names = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'];
+  return Math.max(...names.map((name) => listOf(userSettings, name).length));
 }

@@ -3,17 +3,21 @@ import type { Settings } from '../../../settings.ts';
 import { loadSettings } from '../../load-settings.ts';
 import type { ProviderSources } from '../../providers.ts';
 
-/** Loads the settings of a container with the given files. A null value is a directory. */
+/**
+ * Loads the settings of a container with the given files. A null value is a directory, and `kindOf` throws
+ * an Error value.
+ */
 export function imageSettings(
   variables: Record<string, string>,
-  files: Record<string, string | null> = {},
+  files: Record<string, string | Error | null> = {},
   unwritable: readonly string[] = [],
 ): { readonly settings: Settings; readonly providers: ProviderSources } {
   const environment = { ODRADEK_PROFILE: 'container', ...variables };
   const providers: ProviderSources = {
     environment,
-    readFile: (path) => Buffer.from(files[path] ?? assert.fail('no such file')),
+    readFile: (path) => Buffer.from(files[path]?.toString() ?? assert.fail('no such file')),
     kindOf: (path) => {
+      if (files[path] instanceof Error) throw files[path];
       if (files[path] === undefined) return 'missing';
       return files[path] === null ? 'directory' : 'file';
     },
