@@ -207,9 +207,13 @@ export class Container {
   /** Returns our PID for the container's PID 1, once that process has changed its root. */
   async #initPid(): Promise<number> {
     const parent = this.#child?.pid;
-    const read = (): number => Number(fs.readFileSync(`/proc/${parent}/task/${parent}/children`, 'utf8'));
-    await this.waitUntil('has started', () => fs.readlinkSync(`/proc/${read()}/root`) !== '/');
-    return read();
+    // The list is empty once the process has exited, and PID 0 would signal our own process group.
+    let pid = Number.NaN;
+    await this.waitUntil('has started', () => {
+      pid = Number(fs.readFileSync(`/proc/${parent}/task/${parent}/children`, 'utf8'));
+      return fs.readlinkSync(`/proc/${pid}/root`) !== '/';
+    });
+    return pid;
   }
 
   /** Wraps a command so that it gets the container's user, environment and working directory. */

@@ -75,7 +75,8 @@ isolatedTest('arguments for odradek and its own volume work', ['kcat'], async (t
 
   chownSync(volume('other'), 999, 999);
   node.start({ hostName, mounts: { '/var/lib/kafka/data': volume('other') } });
-  await assert.rejects(node.waitUntilReady(), /kafka\/data is not writable.*chown/);
+  assert.equal(await node.exited, 2);
+  assert.match(node.output, /kafka\/data is not writable.*chown/);
 
   node.start({ hostName, args: ['groups', '--help'] });
   assert.equal(await node.exited, 0);
