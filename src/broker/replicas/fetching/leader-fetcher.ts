@@ -28,9 +28,7 @@ const INITIAL_BACKOFF_MS = 20;
 const HANDOVER_TIMEOUT_MS = 100;
 const EARLIEST_TIMESTAMP = -2;
 const LATEST_TIMESTAMP = -1;
-/**
- * Errors expected while a leader change propagates. A metadata update resolves them, so they are not logged.
- */
+/** Errors expected while a leader change propagates. They are logged only if they persist. */
 const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
@@ -38,6 +36,7 @@ const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ]);
+const PERSISTENT_ERROR_MS = 30_000;
 const NO_RECORDS = Buffer.alloc(0);
 
 type PartitionData = FetchResponse['responses'][number]['partitions'][number];
@@ -88,6 +87,8 @@ interface PartitionFetchState {
   isWriting: boolean;
   /** Number of consecutive failures. */
   failures: number;
+  /** When those failures began, or null once one of them has been logged. */
+  unloggedSinceMs: number | null;
   /** Set while the partition is backing off after a failure. */
   timer: TimerHandle | null;
 }
@@ -126,6 +127,8 @@ export class LeaderFetcher {
   #timer: TimerHandle | null = null;
   /** Number of consecutive failed requests. */
   #failures = 0;
+  /** A persistent error affects all partitions of a leader, so only one is logged per interval. */
+  #nextPersistentWarningMs = 0;
   readonly #throttle: FollowerThrottle;
   /** Set while the fetcher is idle because all partitions are throttled. */
   #throttleTimer: TimerHandle | null = null;
@@ -171,6 +174,7 @@ export class LeaderFetcher {
       highWatermark: -1,
       isWriting: false,
       failures: 0,
+      unloggedSinceMs: null,
       timer: null,
     };
     this.#fetchStates.set(follower.topicId, follower.partition, fetchState);
@@ -468,7 +472,7 @@ export class LeaderFetcher {
     const { follower } = fetchState;
     counters.failedReplicaFetches++;
     this.#session.exclude(follower);
-    if (fetchState.failures === 0 && !TRANSIENT_ERRORS.has(errorCode)) {
+    if (this.#claimWarning(fetchState, errorCode)) {
       const { topic, partition } = follower;
       logger.warn('Failed to replicate partition from its leader', {
         event: 'replica.fetch_failed',
@@ -476,7 +480,9 @@ export class LeaderFetcher {
         partition,
         leaderId,
         error: errorName(errorCode),
-        why: reason,
+        why: TRANSIENT_ERRORS.has(errorCode)
+          ? "check the leader's advertised.listeners and metadata lag"
+          : reason,
       });
     }
     // An offline log cannot be written until the broker restarts.
@@ -488,6 +494,20 @@ export class LeaderFetcher {
         this.#include(fetchState);
       },
     );
+  }
+
+  /** Returns whether to log this failure. At most one of a partition's consecutive failures is logged. */
+  #claimWarning(fetchState: PartitionFetchState, errorCode: number): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (fetchState.failures === 0) fetchState.unloggedSinceMs = nowMs;
+    if (fetchState.unloggedSinceMs === null) return false;
+    if (TRANSIENT_ERRORS.has(errorCode)) {
+      if (nowMs < Math.max(fetchState.unloggedSinceMs + PERSISTENT_ERROR_MS, this.#nextPersistentWarningMs))
+        return false;
+      this.#nextPersistentWarningMs = nowMs + PERSISTENT_ERROR_MS;
+    }
+    fetchState.unloggedSinceMs = null;
+    return true;
   }
 
   /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createClientFixture, MOCK_PORT } from '../../../../test/harness/mocks/client-fixture.ts';
 import { ErrorCode } from '../../../base/errors.ts';
-import { nullLogger } from '../../../base/logger.ts';
+import { createLogger, nullLogger } from '../../../base/logger.ts';
 import { UNSECURED } from '../../../security/peer-security.ts';
 import { LogHarness } from '../../../log/testing/log-harness.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -29,10 +29,10 @@ function followerOf(harness: LogHarness, topic: string, topicId: string, partiti
   return new Follower(log, { leaderId: 1, leaderEpoch: 3, beganInSync: true });
 }
 
-function createFetchers({
-  clock,
-  network,
-}: Pick<ReturnType<typeof createClientFixture>, 'clock' | 'network'>): ReplicaFetchers {
+function createFetchers(
+  { clock, network }: Pick<ReturnType<typeof createClientFixture>, 'clock' | 'network'>,
+  logger = nullLogger,
+): ReplicaFetchers {
   return new ReplicaFetchers({
     brokerId: 2,
     brokerEpoch: () => 12,
@@ -43,7 +43,7 @@ function createFetchers({
     security: UNSECURED,
     counters: new Counters(),
     clock,
-    logger: nullLogger,
+    logger,
   });
 }
 
@@ -69,6 +69,27 @@ test('a silent connection for new partitions does not stall the main fetcher', (
   fetchers.follow(follower(0));
   assert.ok(clock.runUntilTrue(() => isHandedOver));
   assert.ok(clock.monotonicMs() - startMs < 1000, `stalled for ${clock.monotonicMs() - startMs} ms`);
+  fetchers.close();
+});
+
+test('a transient fetch error is logged once it persists, and does not hide a later error', () => {
+  const { clock, network, broker } = createClientFixture();
+  broker.createTopic('t', 3);
+  const harness = new LogHarness().open();
+  const errors: string[] = [];
+  const sink = (line: string) => errors.push(JSON.parse(line).error);
+  const logger = createLogger({ sink, wallMs: () => 0, format: 'json', level: 'warn' });
+  const fetchers = createFetchers({ clock, network }, logger);
+  const failFor = (errorCode: ErrorCode, durationMs: number) => {
+    broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.FETCH ? { errorCode } : null);
+    clock.runFor(durationMs);
+    return errors.splice(0);
+  };
+  for (const partition of [0, 1, 2])
+    fetchers.follow(followerOf(harness, 't', broker.topics.get('t')?.id ?? '', partition));
+  assert.deepEqual(failFor(ErrorCode.NOT_LEADER_OR_FOLLOWER, 25_000), []);
+  assert.deepEqual(failFor(ErrorCode.NOT_LEADER_OR_FOLLOWER, 25_000), ['NOT_LEADER_OR_FOLLOWER']);
+  assert.deepEqual(failFor(ErrorCode.KAFKA_STORAGE_ERROR, 5_000), Array(2).fill('KAFKA_STORAGE_ERROR'));
   fetchers.close();
 });
 
