@@ -1,4 +1,5 @@
 /** Metrics of the process, its disks and its certificates. */
+import { VERSION } from '../../base/version.ts';
 import type { ProcessUsage } from '../../io/process-usage.ts';
 import { type DirectorySpace, type ScrapeFamily, seriesByKey, single } from './scrape.ts';
 
@@ -71,6 +72,13 @@ export const SYSTEM_FAMILIES: readonly ScrapeFamily[] = [
     'Busy time of the main thread.',
     'eventLoopBusyMs',
   ),
+  {
+    kind: 'gauge',
+    name: 'odradek_build_info',
+    help: 'Always 1. The label is the release that the node runs.',
+    labels: ['version'],
+    series: () => [{ labels: [VERSION], value: 1 }],
+  },
   gauge('odradek_heap_used_bytes', 'JavaScript heap in use.', 'heapUsedBytes'),
   gauge('odradek_heap_limit_bytes', 'Maximum size of the JavaScript heap.', 'heapLimitBytes'),
   seconds('counter', 'process_cpu_seconds_total', 'User and system CPU time.', 'cpuMs'),
