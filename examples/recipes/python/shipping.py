@@ -10,6 +10,11 @@ GROUP: dict[str, str] = {
     "auto.offset.reset": "earliest",
     "enable.auto.commit": "false",
 }
+PRODUCER: dict[str, str] = {
+    "transactional.id": "shipping-python",
+    # Otherwise, send_offsets_to_transaction can hang after the only broker restarts.
+    "metadata.recovery.strategy": "none",
+}
 
 
 def ship(order: Message, consumer: Consumer, producer: Producer) -> None:
@@ -23,7 +28,7 @@ def ship(order: Message, consumer: Consumer, producer: Producer) -> None:
 
 
 def main() -> None:
-    producer = Producer(CLUSTER | {"transactional.id": "shipping-python"})
+    producer = Producer(CLUSTER | PRODUCER)
     producer.init_transactions()
     with closing(Consumer(CLUSTER | GROUP)) as consumer, suppress(KeyboardInterrupt):
         consumer.subscribe(["orders"])
