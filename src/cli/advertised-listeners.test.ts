@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientError } from '../client/client-error.ts';
-import { AdvertisedListeners } from './advertised-listeners.ts';
+import { withAdvertisedHint } from './advertised-listeners.ts';
 
-test('only an error about a discovered address refers to advertised.listeners', () => {
+test('only a failure to connect to a discovered address refers to advertised.listeners', () => {
   const brokers = [1, 2, 23].map((nodeId) => ({ nodeId, host: 'h', port: nodeId, rack: null }));
-  const listeners = new AdvertisedListeners(brokers, ['h:1']);
-  const explain = (address: string): string =>
-    listeners.explain(new ClientError('CONNECT_FAILED', `cannot connect to ${address}: refused`)).message;
-  assert.match(explain('h:23'), /h:23: refused; check that broker 23 .*advertised\.listeners$/);
-  assert.equal(explain('h:1'), 'cannot connect to h:1: refused');
+  const explain = (message: string): string =>
+    withAdvertisedHint(new ClientError('DELIVERY_TIMEOUT', message), brokers, ['h:1']).message;
+  assert.match(explain('cannot connect to h:23: refused'), /; check that broker 23 .*advertised\.listeners$/);
+  for (const message of ['cannot connect to h:1: refused', 'CreateTopics request to h:2 timed out'])
+    assert.equal(explain(message), message);
 });

@@ -8,51 +8,54 @@ import { formatAddress } from '../config/endpoints.ts';
 /** The share of `--timeout` for which advertised addresses are tried: 5 s by default. */
 const TIMEOUT_SHARE = 1 / 6;
 const MIN_WAIT_MS = 2_000;
+const CONFIRMATION_MS = 1_000;
 
-export class AdvertisedListeners {
-  /** The brokers whose advertised address is not a bootstrap address. */
-  readonly #discovered: readonly BrokerAddress[];
-  readonly #brokerCount: number;
-
-  constructor(brokers: readonly BrokerAddress[], bootstrap: readonly string[]) {
-    this.#discovered = brokers.filter((broker) => !bootstrap.includes(formatAddress(broker)));
-    this.#brokerCount = brokers.length;
-  }
-
-  /**
-   * Returns an error if a bootstrap address works but no advertised address does. That cannot be an outage,
-   * whereas a single unreachable broker may have just crashed.
-   * @throws ClientError if the bootstrap addresses have become unreachable too
-   */
-  async diagnose(admin: Admin, timeoutMs: number): Promise<BrokerError | null> {
-    const [first] = this.#discovered;
-    if (first === undefined || this.#discovered.length < this.#brokerCount) return null;
-    const waitMs = Math.min(timeoutMs, Math.max(MIN_WAIT_MS, timeoutMs * TIMEOUT_SHARE));
-    try {
-      await Promise.any(this.#discovered.map(({ nodeId }) => admin.apiVersions(nodeId, waitMs)));
-      return null;
-    } catch (error) {
-      await admin.probe();
-      const [cause] = (error as AggregateError).errors as Error[];
-      return new BrokerError(
-        'BROKER_UNREACHABLE',
-        `the bootstrap server responded, but broker ${first.nodeId} advertises ${formatAddress(first)}, which ` +
-          `is unreachable (${cause?.message}); set the broker's advertised.listeners to an address that this ` +
-          'client can reach',
-      );
-    }
-  }
-
-  /** If the error names an advertised address, adds where that address came from. */
-  explain(error: Error): Error {
-    if (!(error instanceof ClientError) || error.reason === 'BROKER_ANSWER') return error;
-    const words = error.message.split(/:? /);
-    const broker = this.#discovered.find(({ host, port }) => words.includes(`${host}:${port}`));
-    if (broker === undefined) return error;
-    return new BrokerError(
-      'BROKER_UNREACHABLE',
-      `${error.message}; check that broker ${broker.nodeId} is running and that this client can reach its ` +
-        'advertised.listeners',
+/**
+ * Returns an error if a bootstrap address works but no advertised address does. That cannot be an outage,
+ * whereas a single unreachable broker may have just crashed.
+ */
+export async function diagnoseAdvertisedListeners(
+  admin: Admin,
+  bootstrap: readonly string[],
+  timeoutMs: number,
+): Promise<BrokerError | null> {
+  const brokers = admin.knownBrokers;
+  const [first] = brokers;
+  if (first === undefined || brokers.some((broker) => bootstrap.includes(formatAddress(broker)))) return null;
+  const waitMs = Math.min(timeoutMs, Math.max(MIN_WAIT_MS, timeoutMs * TIMEOUT_SHARE));
+  const tryBrokers = (withinMs: number): Promise<Error | null> =>
+    Promise.any(brokers.map(({ nodeId }) => admin.apiVersions(nodeId, withinMs))).then(
+      () => null,
+      ({ errors }: AggregateError) => errors[0] as Error,
     );
-  }
+  if ((await tryBrokers(waitMs)) === null) return null;
+  const isUp = await admin.probe().then(
+    () => true,
+    () => false,
+  );
+  // A broker that was only paused or restarting responds at its advertised address now.
+  const cause = isUp ? await tryBrokers(CONFIRMATION_MS) : null;
+  if (!(cause instanceof ClientError) || !cause.retriable) return null;
+  return new BrokerError(
+    'BROKER_UNREACHABLE',
+    `the bootstrap server responded, but broker ${first.nodeId} advertises ${formatAddress(first)}, which ` +
+      `is unreachable (${cause.message}); set the broker's advertised.listeners to an address that this ` +
+      'client can reach',
+  );
+}
+
+/** If the error is a failure to connect to a discovered address, adds where that address came from. */
+export function withAdvertisedHint(
+  error: Error,
+  brokers: readonly BrokerAddress[],
+  bootstrap: readonly string[],
+): Error {
+  if (!(error instanceof ClientError) || error.message.includes('advertised.listeners')) return error;
+  const broker = brokers.find(({ host, port }) => error.message.includes(`connect to ${host}:${port}:`));
+  if (broker === undefined || bootstrap.includes(formatAddress(broker))) return error;
+  return new BrokerError(
+    'BROKER_UNREACHABLE',
+    `${error.message}; check that broker ${broker.nodeId} is running and that this client can reach its ` +
+      'advertised.listeners',
+  );
 }

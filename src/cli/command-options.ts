@@ -18,6 +18,8 @@ export interface ConnectionFlags {
   readonly json?: boolean;
   /** Retries the initial connection until the timeout. Set by Kafka's tools, not by an option. */
   readonly waitsForBroker?: boolean;
+  /** Set by Kafka's console clients from `client.id`. */
+  readonly clientId?: string | undefined;
 }
 
 /** Options of destructive commands. */

@@ -2,12 +2,12 @@ import { ErrorCode } from '../base/errors.ts';
 import { printable } from '../base/printable.ts';
 import { Admin } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
-import type { ClientPorts } from '../client/cluster.ts';
+import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { prompt, canPrompt } from '../io/process/terminal.ts';
-import { AdvertisedListeners } from './advertised-listeners.ts';
+import { diagnoseAdvertisedListeners, withAdvertisedHint } from './advertised-listeners.ts';
 import {
   type ConfirmationFlags,
   type ConnectionFlags,
@@ -21,9 +21,8 @@ import { resolveConnection } from './profile/connection.ts';
 /** Clients and output helpers for a command that connects to a cluster. */
 export interface Session {
   readonly ports: ClientPorts & Pick<Ports, 'secrets'>;
-  readonly bootstrap: readonly string[];
-  /** TLS and SASL settings for any additional clients that the command creates. */
-  readonly security: PeerSecurity;
+  /** For any additional clients that the command creates. */
+  readonly clientOptions: ClientOptions & { readonly timeoutMs: number };
   /** Whether the session is connected to controllers, which do not serve topic metadata. */
   readonly bootstrapsFromControllers: boolean;
   readonly timeoutMs: number;
@@ -36,44 +35,58 @@ export interface Session {
   note(line: string): void;
   /** Reports an error without stopping the command. The process will exit with `EXIT_FAILURE`. */
   fail(error: Error): void;
-  /**
-   * To be called before requests that go to a specific broker, which would otherwise be retried until the
-   * timeout. Requests that any broker can handle use the bootstrap connection.
-   * @throws BrokerError if no broker is reachable at its advertised address
-   */
-  checkAdvertisedListeners(): Promise<void>;
+}
+
+/** The network layer reports the cause of a failed TLS handshake only as text. */
+const CERTIFICATE_PROBLEM = /: .*certificate/;
+
+interface SessionOptions extends ConnectionFlags {
+  readonly dryRun?: boolean;
+  /** The command reports unreachable brokers itself. */
+  readonly toleratesUnreachableBrokers?: boolean;
 }
 
 /**
  * Connects to the cluster, runs `action` and exits the process. Errors from `action` propagate to the caller.
+ * If `action` needs a specific broker and no advertised address works, the process exits before the timeout.
  */
 export async function withSession(
-  flags: ConnectionFlags & { readonly dryRun?: boolean },
+  flags: SessionOptions,
   action: (session: Session) => Promise<void>,
 ): Promise<void> {
   const { bootstrap, origin, bootstrapsFromControllers = false, security } = resolveConnection(flags);
   const timeoutMs = parseTimeoutMs(flags);
   const ports = createPorts();
   const err = lineSink('stderr');
-  const timeouts = { timeoutMs, requestTimeoutMs: timeoutMs };
-  const admin = new Admin(ports, {
+  let needsDiagnosis = flags.toleratesUnreachableBrokers !== true;
+  const clientOptions = {
     bootstrap,
     security,
+    timeoutMs,
+    requestTimeoutMs: timeoutMs,
+    clientId: flags.clientId ?? CLIENT_ID,
+    onBrokerRequest(): void {
+      if (!needsDiagnosis) return;
+      needsDiagnosis = false;
+      void diagnoseAdvertisedListeners(admin, bootstrap, timeoutMs).then(exitOnError);
+    },
+  };
+  const admin = new Admin(ports, {
+    ...clientOptions,
     bootstrapsFromControllers,
-    ...timeouts,
+    isolatesForwardedReads: flags.toleratesUnreachableBrokers ?? false,
     dryRun: flags.dryRun ?? false,
-    clientId: CLIENT_ID,
   });
+  const explain = (error: Error): Error =>
+    bootstrapsFromControllers ? error : withAdvertisedHint(error, admin.knownBrokers, bootstrap);
   let failed = false;
   try {
     await connect(admin, flags).catch((error: unknown) => {
       throw withConnectionHint(error, origin, security);
     });
-    const listeners = new AdvertisedListeners(bootstrapsFromControllers ? [] : admin.knownBrokers, bootstrap);
     await action({
       ports,
-      bootstrap,
-      security,
+      clientOptions,
       bootstrapsFromControllers,
       timeoutMs,
       admin,
@@ -82,14 +95,10 @@ export async function withSession(
       note: err,
       fail(error) {
         failed = true;
-        for (const line of formatError(listeners.explain(error))) err(line);
-      },
-      async checkAdvertisedListeners() {
-        const error = await listeners.diagnose(admin, timeoutMs);
-        if (error !== null) throw error;
+        for (const line of formatError(explain(error))) err(line);
       },
     }).catch((error: unknown) => {
-      throw error instanceof Error ? listeners.explain(error) : error;
+      throw error instanceof Error ? explain(error) : error;
     });
   } finally {
     admin.close();
@@ -98,12 +107,19 @@ export async function withSession(
   await exitAfterOutput(failed ? EXIT_FAILURE : 0);
 }
 
+async function exitOnError(error: Error | null): Promise<void> {
+  if (error === null) return;
+  for (const line of formatError(error)) lineSink('stderr')(line);
+  await exitAfterOutput(EXIT_FAILURE);
+}
+
 /** Fails immediately instead of retrying until `--timeout`, unless `waitsForBroker` is set. */
 async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags): Promise<void> {
   try {
     await admin.probe();
   } catch (error) {
     if (!waitsForBroker || !(error instanceof ClientError) || !error.retriable) throw error;
+    if (CERTIFICATE_PROBLEM.test(error.message)) throw error;
     lineSink('stderr')(`odradek: waiting for a broker: ${printable(error.message, 500)}`);
     await admin.describeCluster();
   }
@@ -116,8 +132,12 @@ async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags
 function withConnectionHint(error: unknown, origin: string, security: PeerSecurity): unknown {
   if (!(error instanceof ClientError)) return error;
   const { reason, errorCode, message } = error;
-  if (reason === 'CONNECT_FAILED' && origin !== '')
-    return new ClientError(reason, `${message} (address taken from ${origin})`);
+  if (reason === 'CONNECT_FAILED') {
+    const source = origin === '' ? '' : ` (address taken from ${origin})`;
+    const isListening = CERTIFICATE_PROBLEM.test(message) || message.includes('TLS');
+    const hint = isListening ? '' : '; start the node, or use --bootstrap-server to connect to another';
+    return new ClientError(reason, message + source + hint);
+  }
   const missing = [
     ...(security.tls === null ? ['TLS'] : []),
     ...(security.createSaslClient === null ? ['SASL'] : []),

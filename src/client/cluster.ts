@@ -8,6 +8,7 @@ import type { Random } from '../base/random.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Network, ReceiveBudget } from '../io/network.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { DescribeClusterResponse } from '../protocol/messages/describe-cluster.ts';
 import { CLIENT_VERSION, DESCRIBE_CLUSTER, METADATA } from './apis.ts';
 import type { Call } from './call.ts';
@@ -49,6 +50,13 @@ export interface ClientOptions {
   readonly security?: PeerSecurity;
   /** If set, sending a request that could modify the cluster fails an assertion. */
   readonly dryRun?: boolean;
+  /**
+   * Sends the reads that brokers forward to the controller on a separate connection. Without a quorum they get
+   * no response, and would block the requests behind them.
+   */
+  readonly isolatesForwardedReads?: boolean;
+  /** Called for each request to a specific broker, which needs that broker's advertised address. */
+  readonly onBrokerRequest?: () => void;
 }
 
 /** The destination of a request: a broker ID, or any reachable broker. */
@@ -61,6 +69,7 @@ interface Address {
 
 /** The DescribeCluster endpoint type for controllers. */
 const CONTROLLER_ENDPOINT_TYPE = 2;
+const FORWARDED_READS: readonly number[] = [ApiKey.DESCRIBE_QUORUM, ApiKey.LIST_PARTITION_REASSIGNMENTS];
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
 /**
  * How long to wait for a connection to become ready before trying the next address. `AddressSearch` doubles
@@ -85,9 +94,11 @@ export class Cluster {
   readonly #brokerAddresses: ReadonlyMap<number, Address>;
   readonly #bootstrapsFromControllers: boolean;
   readonly #isDryRun: boolean;
+  readonly #isolatedApis: readonly number[];
+  readonly #onBrokerRequest: (() => void) | undefined;
   readonly #security: PeerSecurity | undefined;
   readonly #budget: ReceiveBudget;
-  /** Keyed by `host:port`. */
+  /** Keyed by `host:port`, followed by the API name for an isolated API. */
   readonly #connections = new Map<string, Connection>();
   #closed = false;
 
@@ -105,6 +116,8 @@ export class Cluster {
     );
     this.#bootstrapsFromControllers = options.bootstrapsFromControllers ?? false;
     this.#isDryRun = options.dryRun ?? false;
+    this.#isolatedApis = options.isolatesForwardedReads === true ? FORWARDED_READS : [];
+    this.#onBrokerRequest = this.#bootstrapsFromControllers ? undefined : options.onBrokerRequest;
     this.#security = options.security;
     this.#budget = { maxBytes: this.#maxResponseBytes, usedBytes: 0 };
     if (this.#bootstrap.length === 0)
@@ -140,6 +153,7 @@ export class Cluster {
         done,
       );
     } else {
+      this.#onBrokerRequest?.();
       const broker = this.metadata.brokers.get(target);
       if (broker === undefined) done(new ClientError('CONNECT_FAILED', `unknown broker ${target}`));
       else this.#getOrConnect(this.#addressOf(broker)).send(call, buildRequest, options, done);
@@ -238,7 +252,7 @@ export class Cluster {
     done: Done<Response>,
   ): void {
     const address = search.next();
-    const connection = this.#getOrConnect(address);
+    const connection = this.#getOrConnect(address, this.#isolatedApis.includes(call.key) ? call.name : '');
     const timeoutMs = Math.max(1, search.deadlineMs - this.ports.clock.monotonicMs());
     connection.send(call, buildRequest, { ...options, timeoutMs, ...search.readyTimeout }, (result) => {
       const isUnreachable = result instanceof ClientError && result.reason === 'CONNECT_FAILED';
@@ -265,8 +279,8 @@ export class Cluster {
     return ordered.filter((address) => !seen.has(keyOf(address)) && seen.add(keyOf(address)));
   }
 
-  #getOrConnect(address: Address): Connection {
-    const key = keyOf(address);
+  #getOrConnect(address: Address, isolatedApi = ''): Connection {
+    const key = keyOf(address) + isolatedApi;
     let connection = this.#connections.get(key);
     if (connection === undefined) {
       const newConnection = new Connection(

@@ -49,7 +49,10 @@ test('cluster health reports a stopped node, its partitions and a lost quorum', 
 
   await cluster.node(2).process.kill();
   await retryUntilPasses(async () =>
-    assert.deepEqual((await health(cli))[1].slice(0, 2), ['quorum_unavailable', 'broker_unreachable']),
+    assert.deepEqual(await health(cli), [
+      1,
+      ['quorum_unavailable', 'broker_unreachable', 'broker_fenced', ...partitionCodes],
+    ]),
   );
 });
 

@@ -6,7 +6,7 @@ import {
   parseEndpoint,
   type QuorumDescription,
 } from '../../client/admin/quorum-admin.ts';
-import { CLIENT_ID, type Session } from '../session.ts';
+import { type Session } from '../session.ts';
 
 /** Makes a running controller add itself as a voter (KIP-853). */
 const AUTO_JOIN_CONFIG = 'controller.quorum.auto.join.enable';
@@ -71,17 +71,14 @@ function leaderEndpoints({ replicas }: QuorumDescription): ControllerEndpoint[] 
  * @throws ClientError without retrying if the endpoint is unreachable
  */
 async function withControllerAdmin<T>(
-  { ports, security, timeoutMs }: Session,
+  { ports, clientOptions }: Session,
   { host, port }: ControllerEndpoint,
   request: (admin: Admin) => Promise<T>,
 ): Promise<T> {
   const admin = new Admin(ports, {
+    ...clientOptions,
     bootstrap: [`${host.includes(':') ? `[${host}]` : host}:${port}`],
-    security,
     bootstrapsFromControllers: true,
-    timeoutMs,
-    requestTimeoutMs: timeoutMs,
-    clientId: CLIENT_ID,
   });
   try {
     await admin.probe();

@@ -40,14 +40,18 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
       quorum,
       controllers: await fetchControllers(session, brokers, quorum),
     });
-    const undersized = session.bootstrapsFromControllers ? [] : await findUndersizedInternalTopics(admin);
+    // This needs an advertised address, so it must not hold back the table that shows those addresses.
+    const findUndersized = async () =>
+      session.bootstrapsFromControllers ? [] : await findUndersizedInternalTopics(admin);
     if (session.json) {
-      const undersizedInternalTopics = undersized.map(({ topic, replicas, configured, setting }) => ({
-        topic,
-        replicas,
-        configured,
-        setting,
-      }));
+      const undersizedInternalTopics = (await findUndersized()).map(
+        ({ topic, replicas, configured, setting }) => ({
+          topic,
+          replicas,
+          configured,
+          setting,
+        }),
+      );
       const output = {
         clusterId,
         controllerId,
@@ -67,7 +71,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
     printNodes(session, nodes);
     printFeatures(session, features);
     if (quorum !== null) printQuorum(session, quorum);
-    printUndersizedInternalTopics(session, undersized);
+    printUndersizedInternalTopics(session, await findUndersized());
   });
 }
 

@@ -46,7 +46,6 @@ async function printLogDirs(flags: LogDirsFlags): Promise<void> {
   const requestedBrokers = parseConfigResources(ResourceType.BROKER, parseListOption(flags.broker) ?? []);
   const topics = parseListOption(flags.topic);
   await withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
     await checkBrokersExist(session, requestedBrokers);
     const brokers =
       requestedBrokers.length > 0

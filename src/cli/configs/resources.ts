@@ -80,7 +80,6 @@ export async function listAllResources(
       visibleTopics(await admin.describeTopics(null), includeInternal).map(({ name }) => name),
     );
   if (type === ResourceType.BROKER) {
-    await session.checkAdvertisedListeners();
     const { brokers } = await admin.describeCluster();
     return toResources([
       '',
@@ -102,7 +101,6 @@ export async function checkBrokersExist(
 ): Promise<void> {
   const requested = resources.filter(({ type, name }) => BROKER_RESOURCE_TYPES.includes(type) && name !== '');
   if (requested.length === 0) return;
-  await session.checkAdvertisedListeners();
   const { brokers } = await session.admin.describeCluster();
   const ids = brokers.map(({ nodeId }) => String(nodeId));
   const missing = requested.find(({ name }) => !ids.includes(name));

@@ -3,7 +3,6 @@ import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
-import { CLIENT_ID } from '../session.ts';
 import { resolveStartOffsets, resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
 import { assignRanges, hasReachedEnd, type ConsumeContext, pollAndPrint } from './poll.ts';
 
@@ -31,16 +30,15 @@ export async function consumeInGroup(
   { groupId, topics, start, sessionTimeoutMs, commitsStartOffsets = false }: GroupConsumeOptions,
 ): Promise<void> {
   const { session, consumer, printer, shouldStop } = context;
-  const { ports, bootstrap, security, timeoutMs } = session;
-  const options = { bootstrap, security, clientId: CLIENT_ID, requestTimeoutMs: timeoutMs, timeoutMs };
+  const { ports, clientOptions } = session;
   const member = new GroupMember(ports, {
-    ...options,
+    ...clientOptions,
     groupId,
     topics,
     sessionTimeoutMs,
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
   });
-  const groups = new GroupAdmin(ports, options);
+  const groups = new GroupAdmin(ports, clientOptions);
   try {
     // Each iteration consumes one assignment, until the group rebalances.
     for (let done = false; !done && !shouldStop(); ) {

@@ -5,7 +5,7 @@ import type { AcknowledgeFailure } from '../../client/consumer/share/share-sessi
 import { writeBytes } from '../../io/process/output.ts';
 import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
-import { CLIENT_ID, type Session } from '../session.ts';
+import { type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import type { ConsumedRecord, RecordDecoder } from './format.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
@@ -79,14 +79,10 @@ export function parseShareGroupOptions(flags: ShareGroupFlags & RelatedFlags): S
 
 /** Acknowledges each record after it has been written. The others are released when the consumer closes. */
 export async function consumeInShareGroup(session: Session, options: ShareConsumeOptions): Promise<void> {
-  const { ports, bootstrap, security, timeoutMs } = session;
+  const { ports, clientOptions } = session;
   const { groupId, topics, rack, maxMessages, idleTimeoutMs } = options;
   const consumer = new ShareConsumer(ports, {
-    bootstrap,
-    security,
-    clientId: CLIENT_ID,
-    requestTimeoutMs: timeoutMs,
-    timeoutMs,
+    ...clientOptions,
     groupId,
     topics,
     maxWaitMs: POLL_TIMEOUT_MS,

@@ -5,7 +5,7 @@ import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import type { RegistryFlags } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { CLIENT_ID, withSession, type Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 import { compileFormat, type ConsumedRecord, formatJsonLine, type RecordDecoder } from './format.ts';
 import { consumeInGroup, type GroupConsumeOptions } from './consume-in-group.ts';
 import {
@@ -73,7 +73,6 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
     const decode = await loadDecoder(session, flags);
     if (share !== null) {
       // With --follow, wait for a missing topic to be created.
@@ -91,13 +90,10 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
 
 /** Prints records and returns their number. */
 export async function consumeRecords(session: Session, plan: ConsumePlan): Promise<number> {
-  const { ports, bootstrap, security, timeoutMs } = session;
+  const { ports, clientOptions } = session;
   const { topics, partitions, group, start, isolationLevel, rack } = plan;
   const consumer = new Consumer(ports, {
-    bootstrap,
-    security,
-    clientId: CLIENT_ID,
-    requestTimeoutMs: timeoutMs,
+    ...clientOptions,
     isolationLevel,
     maxWaitMs: POLL_TIMEOUT_MS,
     offsetReset: plan.offsetReset ?? 'error',

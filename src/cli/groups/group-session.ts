@@ -1,6 +1,6 @@
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { CLIENT_ID, withSession, type Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 
 /** A session with a group admin client. */
 export interface GroupSession extends Session {
@@ -13,15 +13,8 @@ export function withGroupSession(
   action: (session: GroupSession) => Promise<void>,
 ): Promise<void> {
   return withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
-    const { ports, bootstrap, security, timeoutMs } = session;
-    const groups = new GroupAdmin(ports, {
-      bootstrap,
-      security,
-      timeoutMs,
-      requestTimeoutMs: timeoutMs,
-      clientId: CLIENT_ID,
-    });
+    const { ports, clientOptions } = session;
+    const groups = new GroupAdmin(ports, clientOptions);
     try {
       await action({ ...session, groups });
     } finally {

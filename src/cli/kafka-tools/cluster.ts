@@ -24,7 +24,7 @@ const BROKER_TIMEOUT_MS = 1_000;
 
 export function brokerApiVersionsTool(): Command {
   return toolWithOptions(CONNECTION_OPTIONS).action((flags: ToolFlags) =>
-    withSession(toolConnection(flags), async (session) => {
+    withSession({ ...toolConnection(flags), toleratesUnreachableBrokers: true }, async (session) => {
       await requireBrokers(session, 1);
       const { brokers } = await session.admin.describeCluster();
       const reports = brokers.map(async ({ nodeId, host, port, rack }) => {

@@ -53,7 +53,6 @@ function printOffsets(flags: GetOffsetsFlags): Promise<void> {
         .map(({ partition }) => ({ topic: topic.name, partition, timestampMs })),
     );
     if (queries.length === 0) throw new BrokerError('NO_MATCH', 'no partition matches the filters');
-    await session.checkAdvertisedListeners();
     const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
     for (const { topic, partition, offset, error } of results) {
       if (error !== null) session.fail(error);

@@ -7,7 +7,7 @@ test('formats an operating error as one line with its cause and a hint', () => {
   const cause = Object.assign(new Error('EADDRINUSE'), { code: 'EADDRINUSE' });
   const error = new BrokerError('LISTEN_FAILED', 'Cannot listen on 127.0.0.1:9092', { cause });
   assert.deepEqual(formatError(error), [
-    'odradek: Cannot listen on 127.0.0.1:9092 (because EADDRINUSE); use --port to choose a different port',
+    'odradek: Cannot listen on 127.0.0.1:9092 (because EADDRINUSE); choose another address with --port, --host or listeners',
   ]);
   assert.deepEqual(formatError(new BrokerError('OTHER', 'Disk\nfull')), ['odradek: Disk\\nfull']);
 });

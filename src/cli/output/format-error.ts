@@ -3,11 +3,10 @@ import { describeError, isOperationalError, printable } from '../../base/printab
 
 /** CLI-specific hints appended to error messages, by error code. */
 const HINTS: Readonly<Record<string, string>> = {
-  LISTEN_FAILED: 'use --port to choose a different port',
-  DIRECTORY_NOT_FORMATTED: 'run "odradek format", or start a standalone node with --format',
+  LISTEN_FAILED: 'choose another address with --port, --host or listeners',
+  DIRECTORY_NOT_FORMATTED: 'to initialize it, run "odradek format" or start a standalone node with --format',
   DIRECTORY_FORMATTED: 'use --ignore-formatted to skip directories that are already formatted',
-  CONNECT_FAILED: 'use --bootstrap-server to connect to a different broker',
-  DIRECTORY_LOCKED: 'use --data-dir to choose a different directory',
+  DIRECTORY_LOCKED: 'stop that broker, or use --data-dir to choose a different directory',
 };
 
 const MAX_LINE_LENGTH = 1000;

@@ -10,7 +10,7 @@ import {
 } from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
-import { CLIENT_ID, withSession, type Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from './record-reader.ts';
@@ -66,16 +66,12 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
     const template = await withEncoder(plainTemplate, flags, schemas);
-    await session.checkAdvertisedListeners();
     const target = await describeTarget(session, topic);
     const { maxBatchBytes } = target;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
-    const { ports, bootstrap, security, timeoutMs } = session;
+    const { ports, clientOptions, timeoutMs } = session;
     const producer = new Producer(ports, {
-      bootstrap,
-      security,
-      clientId: CLIENT_ID,
-      requestTimeoutMs: timeoutMs,
+      ...clientOptions,
       deliveryTimeoutMs: timeoutMs,
       // Stay below the topic's limit, because the broker rejects an oversized batch entirely.
       batchBytes: Math.max(1, Math.min(BATCH_BYTES, (maxBatchBytes ?? BATCH_BYTES) - BATCH_HEADER_BYTES)),

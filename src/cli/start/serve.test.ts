@@ -150,7 +150,7 @@ test('a startup failure prints the error and exits with code 1', async () => {
   harness.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Directory /w is locked'));
   await harness.served;
   assert.deepEqual(harness.errors, [
-    'odradek: Directory /w is locked; use --data-dir to choose a different directory',
+    'odradek: Directory /w is locked; stop that broker, or use --data-dir to choose a different directory',
   ]);
   assert.deepEqual(harness.exits, [1]);
 });

@@ -88,7 +88,6 @@ async function describePartitions(
   const withLeader = topics.flatMap(({ name, partitions }) =>
     partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic: name, partition })),
   );
-  if (withLeader.length > 0) await session.checkAdvertisedListeners();
   const fetchOffsets = async (timestampMs: number) => {
     const queries = withLeader.map((topicPartition) => ({ ...topicPartition, timestampMs }));
     // A partition may have lost its leader since the metadata was fetched.

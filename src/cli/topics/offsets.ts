@@ -13,7 +13,6 @@ export interface TopicOffsetsFlags extends ConnectionFlags {
 export async function printTopicOffsets(args: readonly string[], flags: TopicOffsetsFlags): Promise<void> {
   const at = flags.at === undefined ? null : parsePointInTime('--at', flags.at);
   await withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
     const partitions = await resolveTopicArguments(session, args);
     const fetchOffsets = async (timestampMs: number) =>
       await session.admin.listOffsets(

@@ -28,7 +28,6 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
       '--from-file already lists the partitions and cannot be combined with topic arguments',
     );
   await withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
     const planned = await planTrim(session, args, target);
     const affected = planned.filter(({ first, offset }) => offset > first);
     if (flags.dryRun === true) {

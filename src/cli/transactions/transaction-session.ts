@@ -1,6 +1,6 @@
 import { TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { CLIENT_ID, withSession, type Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 
 /** A session with a transaction admin client. */
 export interface TransactionSession extends Session {
@@ -13,15 +13,8 @@ export function withTransactionSession(
   action: (session: TransactionSession) => Promise<void>,
 ): Promise<void> {
   return withSession(flags, async (session) => {
-    await session.checkAdvertisedListeners();
-    const { ports, bootstrap, security, timeoutMs } = session;
-    const transactions = new TransactionAdmin(ports, {
-      bootstrap,
-      security,
-      timeoutMs,
-      requestTimeoutMs: timeoutMs,
-      clientId: CLIENT_ID,
-    });
+    const { ports, clientOptions } = session;
+    const transactions = new TransactionAdmin(ports, clientOptions);
     try {
       await action({ ...session, transactions });
     } finally {

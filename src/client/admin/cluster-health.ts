@@ -25,6 +25,7 @@ import { describeQuorum, isSilent, type QuorumDescription, type QuorumReplica } 
 
 const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
+const CONNECT_TIMEOUT_MS = 4_000;
 const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
 
 /** Supplies the descriptions that the checks read, so that a caller can share them with other work. */
@@ -75,6 +76,11 @@ export function uncachedSource(admin: Admin): HealthSource {
  */
 export async function findHealthProblems(source: HealthSource): Promise<Finding[]> {
   const brokers = await source.brokers();
+  // Refreshes the addresses that the broker checks connect to.
+  await source.admin.describeCluster();
+  const brokerFindings = Promise.all(brokers.map((broker) => checkBroker(source, broker))).then((all) =>
+    all.flat(),
+  );
   // The checks run concurrently, so that their timeouts do not add up.
   const results = await Promise.all([
     checkQuorum(source).catch(
@@ -84,15 +90,19 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
         'Start a majority of the controllers.',
       ),
     ),
-    ...brokers.map((broker) => checkBroker(source, broker)),
+    brokerFindings,
     checkPartitions(source).catch(
       asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.'),
     ),
-    checkInternalTopics(source).catch((error: unknown) => {
-      if (!(error instanceof ClientError)) throw error;
-      // The check of the broker that was asked reports a timeout or a failed connection.
-      return error.retriable ? [] : [skippedInternalTopics(error)];
-    }),
+    brokerFindings
+      .then((found) =>
+        found.some(({ code }) => code === 'broker_unreachable') ? [] : checkInternalTopics(source),
+      )
+      .catch((error: unknown) => {
+        if (!(error instanceof ClientError)) throw error;
+        // The check of the broker that was asked reports a timeout or a failed connection.
+        return error.retriable ? [] : [skippedInternalTopics(error)];
+      }),
   ]);
   return results.flat();
 }
@@ -135,10 +145,11 @@ async function checkBroker(
   const onError = asFinding(
     'broker_unreachable',
     `${name} does not respond`,
-    'Check the process and its advertised.listeners.',
+    'Start it if it is down. Otherwise, check the network and its advertised.listeners.',
   );
   const findings: Finding[] = [];
   try {
+    await source.admin.apiVersions(nodeId, CONNECT_TIMEOUT_MS);
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
     findings.push(...(await checkLogDirs(source, nodeId)));

@@ -87,13 +87,16 @@ function describePage(
 
 /**
  * Returns the number of replicas being added to each partition, keyed by `partitionKey`. The map is empty
- * if the broker lacks the API or responds with an error.
+ * if the broker lacks the API, responds with an error or cannot reach the controller in time.
  * @throws ClientError
  */
 export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
   const response = await nullIfUnsupported(
     admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
-  );
+  ).catch((error: unknown) => {
+    if (error instanceof ClientError && error.reason === 'REQUEST_TIMEOUT') return null;
+    throw error;
+  });
   const counts = new Map<string, number>();
   if (response === null || response.errorCode !== ErrorCode.NONE) return counts;
   for (const { name, partitions } of response.topics)

@@ -451,7 +451,7 @@ export class Connection {
   #onNetworkClose(reason: CloseReason, detail: string): void {
     if (this.#state === 'closed') return;
     const cause = reason === 'peer' ? 'disconnected by the peer' : reason;
-    const explanation = detail === '' ? cause : `${cause}, ${detail}`;
+    const explanation = detail === '' ? cause : reason === 'connect' ? detail : `${cause}, ${detail}`;
     this.#finish(
       this.#state === 'connecting'
         ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${explanation}`)

@@ -47,12 +47,9 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
     return disk.lock(`${path}/${LOCK_FILE}`);
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
-    throw new BrokerError(
-      'DIRECTORY_LOCKED',
-      `${path} is in use by another broker (${error.message}): stop that broker or use a different ` +
-        'directory',
-      { cause: error },
-    );
+    throw new BrokerError('DIRECTORY_LOCKED', `${path} is in use by another broker (${error.message})`, {
+      cause: error,
+    });
   }
 }
 

@@ -182,6 +182,6 @@ function* consumeCleanShutdownMarker(
 function notFormattedError(path: string, reason: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_NOT_FORMATTED',
-    `${path} is not formatted (${reason}): format it first, or point log.dirs elsewhere`,
+    `${path} is not formatted (${reason}): check log.dirs and that the disk is mounted`,
   );
 }

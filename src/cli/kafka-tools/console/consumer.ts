@@ -87,7 +87,6 @@ function runConsumer(flags: ConsumerFlags): Promise<void> {
   };
   const format = parseFormat(flags);
   return withSession(connection, async (session) => {
-    await session.checkAdvertisedListeners();
     const find = () => findTopics(session, flags, isEnabled(properties, 'allow.auto.create.topics', true));
     let topics = await find();
     // All records of a topic that is created later are new.

@@ -33,6 +33,7 @@ export class ClusterView implements HealthSource {
     this.#clock = ports.clock;
     this.admin = new Admin(ports, {
       ...clientOptions,
+      isolatesForwardedReads: true,
       timeoutMs: VIEW_TIMEOUT_MS,
       requestTimeoutMs: VIEW_TIMEOUT_MS,
     });

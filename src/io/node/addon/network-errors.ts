@@ -29,8 +29,8 @@ export function describeAcceptError(errno: number, limit: number): string {
 
 export function describeListenError(errno: number): string {
   const code = errorName(errno);
-  if (code === 'EADDRINUSE') return `${code}, the address is already in use; choose another port`;
-  if (code === 'EACCES') return `${code}, ports below 1024 require privileges; choose another port`;
+  if (code === 'EADDRINUSE') return `${code}, the address is already in use`;
+  if (code === 'EACCES') return `${code}, ports below 1024 require privileges`;
   if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;
   if (code === 'ENXIO') return 'the host name cannot be resolved';
   return code;

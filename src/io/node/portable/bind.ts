@@ -31,8 +31,7 @@ export function bind(server: net.Server, { host, port, backlog }: BindOptions): 
 }
 
 function describeError(code: string): string {
-  if (code === 'EADDRINUSE')
-    return `${code}, the address is already in use; choose another port or stop the process that is using it`;
+  if (code === 'EADDRINUSE') return `${code}, the address is already in use`;
   if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;
   if (code === 'EACCES') return `${code}, ports below 1024 require privileges`;
   if (code === 'ENOTFOUND') return `${code}, the host name cannot be resolved`;
