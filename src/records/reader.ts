@@ -15,6 +15,8 @@ export interface RecordView {
   readonly offset: number;
   /** Milliseconds since the epoch, or -1 for none. Rounded to the nearest double beyond 2^53. */
   readonly timestampMs: number;
+  /** Set by the consumer if the broker assigned the timestamp. */
+  readonly isLogAppendTime?: true;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];

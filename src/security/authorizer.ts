@@ -66,10 +66,8 @@ export interface Authorizer {
   authorizedOperations(requester: Requester, resourceType: number, resourceName: string): number;
 }
 
-/**
- * The operations that `authorizedOperations` reports, for the resource types whose responses include them.
- */
-const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
+/** The operations that apply to each resource type. */
+export const RESOURCE_OPERATIONS: Readonly<Record<number, readonly number[]>> = {
   [ResourceType.TOPIC]: [
     AclOperation.READ,
     AclOperation.WRITE,
@@ -96,12 +94,16 @@ const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
     AclOperation.ALTER_CONFIGS,
     AclOperation.IDEMPOTENT_WRITE,
   ],
+  [ResourceType.TRANSACTIONAL_ID]: [AclOperation.WRITE, AclOperation.DESCRIBE, AclOperation.TWO_PHASE_COMMIT],
+  [ResourceType.DELEGATION_TOKEN]: [AclOperation.DESCRIBE],
+  [ResourceType.USER]: [AclOperation.CREATE_TOKENS, AclOperation.DESCRIBE_TOKENS],
 };
 
 /** Returns a bit field of the resource type's operations for which `isAllowed` is true. */
 export function operationBits(resourceType: number, isAllowed: (operation: number) => boolean): number {
   let bits = 0;
-  for (const operation of OPERATIONS[resourceType] ?? []) if (isAllowed(operation)) bits |= 1 << operation;
+  for (const operation of RESOURCE_OPERATIONS[resourceType] ?? [])
+    if (isAllowed(operation)) bits |= 1 << operation;
   return bits;
 }
 

@@ -1,13 +1,15 @@
 // Tests the subcommands that stand in for Kafka's scripts.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
+import { Broker } from '../../src/index.ts';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run, type RunOptions, type RunResult } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 import { checkKafkaScripts } from './cases/kafka-scripts-cases.ts';
 
 function odradek(line: string, options: Partial<RunOptions> = {}): Promise<RunResult> {
@@ -58,12 +60,47 @@ test('the scripts format and start a broker, and wait for it and for its topics'
   const topic = `--bootstrap-server :${port} --topic t`;
   const consumed = await whileWaiting(`kafka-console-consumer ${topic} --max-messages 1`, async () => {
     await odradek(`kafka-topics --create ${topic}`);
-    const options = { input: 'k\tv\nkeyless\n', expectCodes: [1] };
+    const stdinFile = join(directory.path, 'records.txt');
+    writeFileSync(stdinFile, 'k\tv\n\n');
+    const options = { stdinFile, expectCodes: [1] };
     const { stderr } = await odradek(`kafka-console-producer ${topic} --property parse.key=true`, options);
     assert.match(stderr, /line 2 of the input has no key\.separator/);
   });
   assert.equal(consumed.stdout, 'v\n');
   assert.match(consumed.stderr, /^Processed a total of 1 messages$/m);
+});
+
+test('the console consumer follows topics and partitions as they are created and deleted', async (t) => {
+  const broker = await Broker.start({ port: 0, settings: { 'log.message.timestamp.type': 'LogAppendTime' } });
+  const directory = temporaryDirectory('scripts');
+  t.after(() => broker.close());
+  t.after(directory.remove);
+  const server = `--bootstrap-server 127.0.0.1:${broker.port}`;
+  const consume = `kafka-console-consumer ${server} --include t. --max-messages 5 --property print.timestamp=true`;
+  const consumers = [consume, `${consume} --group g`].map((line, i) => {
+    const stdoutFile = join(directory.path, String(i));
+    const { promise: waiting, resolve: onStderr } = Promise.withResolvers<string>();
+    return { stdoutFile, waiting, exited: odradek(line, { stdoutFile, onStderr }) };
+  });
+  let expected = '';
+  const deliver = async (topic: string, partition: number): Promise<void> => {
+    const value = `${topic}-${partition}`;
+    await odradek(`produce ${topic} --partition ${partition} ${server}`, { input: value });
+    expected += `${value}\n`;
+    for (const { stdoutFile } of consumers)
+      await retryUntilPasses(() =>
+        assert.equal(readFileSync(stdoutFile, 'utf8').replaceAll(/LogAppendTime:\d+\t/g, ''), expected),
+      );
+  };
+  await Promise.all(consumers.map(({ waiting }) => waiting));
+  await deliver('t1', 0);
+  await deliver('t2', 0);
+  await odradek(`kafka-topics ${server} --alter --topic t1 --partitions 2`);
+  await deliver('t1', 1);
+  await odradek(`kafka-topics ${server} --delete --topic t.`);
+  await deliver('t1', 0);
+  await deliver('t3', 0);
+  await Promise.all(consumers.map(({ exited }) => exited));
 });
 
 test('unsupported scripts, options and properties fail with the equivalent command', async () => {

@@ -3,8 +3,15 @@ import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
-import { resolveStartOffsets, resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
-import { assignRanges, hasReachedEnd, type ConsumeContext, pollAndPrint } from './poll.ts';
+import { resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
+import {
+  assignRanges,
+  hasReachedEnd,
+  type ConsumeContext,
+  isIgnoredDeletion,
+  pollAndPrint,
+  startingAssignments,
+} from './poll.ts';
 
 const COMMIT_INTERVAL_MS = 1000;
 
@@ -13,12 +20,11 @@ const METADATA_MAX_AGE_MS = 5000;
 
 export interface GroupConsumeOptions {
   readonly groupId: string;
-  readonly topics: readonly string[];
   /** Start position for partitions without a committed offset. Null means the earliest offset. */
   readonly start: StartPosition | null;
   readonly sessionTimeoutMs: number;
-  /** Commits the start offsets too, so that the next run receives the records written in between. */
-  readonly commitsStartOffsets?: boolean;
+  /** `all` includes the start offsets, so that the next run receives the records written in between. */
+  readonly commits: 'none' | 'printed' | 'all';
 }
 
 /**
@@ -27,42 +33,57 @@ export interface GroupConsumeOptions {
  */
 export async function consumeInGroup(
   context: ConsumeContext,
-  { groupId, topics, start, sessionTimeoutMs, commitsStartOffsets = false }: GroupConsumeOptions,
+  { groupId, start, sessionTimeoutMs, commits }: GroupConsumeOptions,
 ): Promise<void> {
-  const { session, consumer, printer, shouldStop } = context;
+  const { session, consumer, printer, subscription, shouldStop } = context;
   const { ports, clientOptions } = session;
   const member = new GroupMember(ports, {
     ...clientOptions,
     groupId,
-    topics,
+    topics: [],
     sessionTimeoutMs,
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
   });
   const groups = new GroupAdmin(ports, clientOptions);
+  let { topics } = subscription;
+  // An offset of a deleted topic would make the group skip records of its successor.
+  const isCurrent = ({ topic }: TopicPartition): boolean =>
+    !context.ignoresDeletedTopics ||
+    [consumer.topicId(topic), subscription.topics.get(topic)?.topicId].every(
+      (id) => id === topics.get(topic)?.topicId,
+    );
+  const commitPrinted = async (): Promise<void> => {
+    try {
+      await member.commit(commits === 'none' ? [] : printer.takeOffsetsToCommit().filter(isCurrent));
+    } catch (error) {
+      if (!isIgnoredDeletion(context, error)) throw error;
+    }
+  };
   try {
     // Each iteration consumes one assignment, until the group rebalances.
     for (let done = false; !done && !shouldStop(); ) {
-      const partitions = await member.join();
+      topics = subscription.topics;
+      const partitions = await member.join([...topics.keys()]);
       const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });
-      if (commitsStartOffsets) await member.commit(assignments.filter(hasOffset));
+      if (commits === 'all') await member.commit(assignments.filter(hasOffset));
       const ranges = await resolveOffsetRanges(session, assignments, context);
       assignRanges(context, ranges);
       let nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
-      while (!shouldStop() && !member.mustRejoin && !done) {
+      while (!shouldStop() && !member.mustRejoin && subscription.topics === topics && !done) {
         await pollAndPrint(context);
         done = hasReachedEnd(context, ranges);
         if (done || ports.clock.monotonicMs() < nextCommitMs) continue;
-        await member.commit(printer.takeOffsetsToCommit());
+        await commitPrinted();
         nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
       }
-      await member.commit(printer.takeOffsetsToCommit());
+      await commitPrinted();
       consumer.assign([]);
     }
     await member.leave();
   } catch (error) {
     // The cluster is fine. Without leaving, the next run would wait for this member's session to expire.
     if (printer.hasFailed) {
-      await member.commit(printer.takeOffsetsToCommit());
+      await commitPrinted();
       await member.leave();
     }
     throw error;
@@ -84,7 +105,7 @@ interface GroupAssignment {
 
 /** Returns the committed offset for each partition, falling back to the start position. */
 async function resolveGroupOffsets(
-  { session, follow }: ConsumeContext,
+  context: ConsumeContext,
   groups: GroupAdmin,
   { groupId, partitions, start }: GroupAssignment,
 ): Promise<Assignment[]> {
@@ -93,8 +114,5 @@ async function resolveGroupOffsets(
   );
   const withOffsets = partitions.flatMap((partition) => committed.get(partitionKeyOf(partition)) ?? []);
   const withoutOffsets = partitions.filter((partition) => !committed.has(partitionKeyOf(partition)));
-  return [
-    ...withOffsets,
-    ...(await resolveStartOffsets(session, withoutOffsets, start ?? { kind: 'earliest' }, follow)),
-  ];
+  return [...withOffsets, ...(await startingAssignments(context, withoutOffsets, start))];
 }

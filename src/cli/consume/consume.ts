@@ -1,7 +1,7 @@
-import { ErrorCode } from '../../base/errors.ts';
+import { ErrorCode, isRetriable } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
-import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import type { RegistryFlags } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
@@ -13,15 +13,11 @@ import {
   parseShareGroupOptions,
   type ShareGroupFlags,
 } from './consume-in-share-group.ts';
-import {
-  resolveStartOffsets,
-  parseStartPosition,
-  resolveOffsetRanges,
-  type StartPosition,
-  type StartPositionFlags,
-} from './offset-ranges.ts';
+import { parseStartPosition, type StartPosition, type StartPositionFlags } from './offset-ranges.ts';
 import { RecordPrinter } from './printer.ts';
-import { assignRanges, hasReachedEnd, POLL_TIMEOUT_MS, type ConsumeContext, pollAndPrint } from './poll.ts';
+import { consumeWithoutGroup } from './consume-without-group.ts';
+import { POLL_TIMEOUT_MS, type ConsumeContext } from './poll.ts';
+import { Subscription, type TopicFinder } from './subscription.ts';
 
 export interface ConsumeFlags extends RegistryFlags, StartPositionFlags, ShareGroupFlags {
   readonly partition?: string;
@@ -42,10 +38,12 @@ export const ISOLATION_LEVELS = {
 } as const;
 
 export interface ConsumePlan {
-  readonly topics: readonly string[];
+  /** With `follow`, called repeatedly. */
+  readonly findTopics: TopicFinder;
+  readonly ignoresDeletedTopics?: boolean;
   /** Null selects all partitions. */
   readonly partitions: readonly number[] | null;
-  readonly group: Omit<GroupConsumeOptions, 'topics' | 'start'> | null;
+  readonly group: Omit<GroupConsumeOptions, 'start'> | null;
   readonly start: StartPosition | null;
   /** Where to continue if an offset is out of range. By default, that is an error. */
   readonly offsetReset?: 'earliest' | 'latest';
@@ -76,13 +74,25 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     const decode = await loadDecoder(session, flags);
     if (share !== null) {
       // With --follow, wait for a missing topic to be created.
-      if (flags.follow !== true) await resolvePartitions(session, topics, null);
+      if (flags.follow !== true) checkTopics(await session.admin.describeTopics(topics), null);
       await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord, decode });
       return;
     }
     const { follow = false, rack } = flags;
-    const group = flags.group === undefined ? null : { groupId: flags.group, sessionTimeoutMs };
-    const source = { topics, partitions, group, start, follow, isolationLevel, rack };
+    const group =
+      flags.group === undefined
+        ? null
+        : { groupId: flags.group, sessionTimeoutMs, commits: 'printed' as const };
+    const findTopics: TopicFinder = async (admin) => {
+      const described = await admin.describeTopics([...new Set(topics)]);
+      // A group may subscribe to a topic that does not exist yet.
+      checkTopics(
+        described.filter(({ errorCode }) => group === null || !isRetriable(errorCode)),
+        partitions,
+      );
+      return described;
+    };
+    const source = { findTopics, partitions, group, start, follow, isolationLevel, rack };
     const count = await consumeRecords(session, { ...source, formatRecord, decode, maxMessages });
     if (count === 0 && !follow && !session.json && maxMessages !== 0) session.note('No records found.');
   });
@@ -91,7 +101,7 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
 /** Prints records and returns their number. */
 export async function consumeRecords(session: Session, plan: ConsumePlan): Promise<number> {
   const { ports, clientOptions } = session;
-  const { topics, partitions, group, start, isolationLevel, rack } = plan;
+  const { partitions, group, start, isolationLevel, rack } = plan;
   const consumer = new Consumer(ports, {
     ...clientOptions,
     isolationLevel,
@@ -107,18 +117,23 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
     if (printer.count > lastProgress.count) lastProgress = { count: printer.count, timeMs: nowMs };
     return nowMs - lastProgress.timeMs > (plan.idleTimeoutMs ?? Number.POSITIVE_INFINITY);
   };
+  const subscription = new Subscription(session, plan.findTopics);
   const context: ConsumeContext = {
     session,
     consumer,
     printer,
+    subscription,
+    ignoresDeletedTopics: plan.ignoresDeletedTopics ?? false,
     follow: plan.follow,
     readCommitted: isolationLevel === 'read_committed',
     shouldStop: () => shutdown.isRequested || printer.isDone || isIdle(),
   };
   try {
-    if (group !== null) await consumeInGroup(context, { ...group, topics, start });
-    else await consumeWithoutGroup(context, await resolvePartitions(session, topics, partitions), start);
+    await subscription.start();
+    if (group !== null) await consumeInGroup(context, { ...group, start });
+    else await consumeWithoutGroup(context, partitions, start);
   } finally {
+    subscription.close();
     consumer.close();
   }
   return printer.count;
@@ -131,40 +146,17 @@ async function loadDecoder(session: Session, flags: ConsumeFlags): Promise<Recor
   return createRecordDecoder(session, flags, flags.decodeOnly ?? null);
 }
 
-async function consumeWithoutGroup(
-  context: ConsumeContext,
-  partitions: readonly TopicPartition[],
-  start: ReturnType<typeof parseStartPosition>,
-): Promise<void> {
-  const { session, follow, shouldStop } = context;
-  const assignments = await resolveStartOffsets(session, partitions, start ?? { kind: 'earliest' }, follow);
-  const ranges = await resolveOffsetRanges(session, assignments, context);
-  assignRanges(context, ranges);
-  while (!shouldStop() && !hasReachedEnd(context, ranges)) await pollAndPrint(context);
-}
-
 /**
- * Returns the requested partitions of each topic, or all of them if `partitions` is null.
- * @throws ClientError if a topic cannot be described
- * @throws UsageError if a partition does not exist
+ * @throws ClientError if a topic could not be described
+ * @throws UsageError if a topic lacks one of the partitions
  */
-async function resolvePartitions(
-  session: Session,
-  topics: readonly string[],
-  partitions: readonly number[] | null,
-): Promise<TopicPartition[]> {
-  const described = await session.admin.describeTopics([...new Set(topics)]);
-  return described.flatMap(({ name, errorCode, partitions: all }) => {
+export function checkTopics(topics: readonly TopicInfo[], partitions: readonly number[] | null): void {
+  for (const { name, errorCode, partitions: all } of topics) {
     if (errorCode !== ErrorCode.NONE) throw responseError(`topic ${name}`, errorCode);
-    for (const partition of partitions ?? []) {
-      if (partition >= all.length)
-        throw new UsageError(
-          `invalid --partition ${partition}: topic ${name} has partitions 0 to ${all.length - 1}`,
-        );
-    }
-    return (partitions ?? all.map(({ partition }) => partition)).map((partition) => ({
-      topic: name,
-      partition,
-    }));
-  });
+    const missing = partitions?.find((partition) => partition >= all.length);
+    if (missing !== undefined)
+      throw new UsageError(
+        `invalid --partition ${missing}: topic ${name} has partitions 0 to ${all.length - 1}`,
+      );
+  }
 }

@@ -79,9 +79,9 @@ export async function resolveStartOffsets(
   session: Session,
   partitions: readonly TopicPartition[],
   start: StartPosition,
-  follow: boolean,
+  { follow, readCommitted }: OffsetRangeOptions,
 ): Promise<Assignment[]> {
-  const offsets = await fetchStartOffsets(session, partitions, start);
+  const offsets = await fetchStartOffsets(session, partitions, start, readCommitted);
   return partitions.flatMap((partition, i): Assignment[] => {
     const offset = offsets[i] ?? null;
     if (offset !== null) return [{ ...partition, offset }];
@@ -119,6 +119,7 @@ async function fetchStartOffsets(
   session: Session,
   partitions: readonly TopicPartition[],
   start: StartPosition,
+  readCommitted: boolean,
 ): Promise<(number | null)[]> {
   switch (start.kind) {
     case 'offset':
@@ -126,7 +127,7 @@ async function fetchStartOffsets(
     case 'earliest':
       return await fetchOffsets(session, partitions, OffsetSpec.EARLIEST);
     case 'latest':
-      return await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+      return await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
     case 'newest': {
       const earliest = await fetchOffsets(session, partitions, OffsetSpec.EARLIEST);
       const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST);

@@ -1,8 +1,13 @@
-import type { Consumer } from '../../client/consumer/consumer.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
+import { ClientError } from '../../client/client-error.ts';
+import type { Assignment, Consumer } from '../../client/consumer/consumer.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { showProgress } from '../output/progress.ts';
 import type { Session } from '../session.ts';
-import type { OffsetRange } from './offset-ranges.ts';
+import { type OffsetRange, resolveStartOffsets, type StartPosition } from './offset-ranges.ts';
 import type { RecordPrinter } from './printer.ts';
+import type { Subscription } from './subscription.ts';
 
 /** Maximum time a poll blocks before the command checks whether it should stop. */
 export const POLL_TIMEOUT_MS = 200;
@@ -12,6 +17,8 @@ export interface ConsumeContext {
   readonly session: Session;
   readonly consumer: Consumer;
   readonly printer: RecordPrinter;
+  readonly subscription: Subscription;
+  readonly ignoresDeletedTopics: boolean;
   readonly follow: boolean;
   readonly readCommitted: boolean;
   /** Whether a signal was received, the output was closed or the record limit was reached. */
@@ -22,9 +29,44 @@ export interface ConsumeContext {
  * Polls once and prints the fetched records.
  * @throws ClientError
  */
-export async function pollAndPrint({ consumer, printer }: ConsumeContext): Promise<void> {
-  for (const chunk of await consumer.fetch(POLL_TIMEOUT_MS)) await printer.print(chunk);
+export async function pollAndPrint(context: ConsumeContext): Promise<void> {
+  const { consumer, printer, subscription, follow } = context;
+  if (follow) subscription.refreshIfDue();
+  const { topics } = subscription;
+  const chunks = await consumer.fetch(POLL_TIMEOUT_MS).catch((error: unknown) => {
+    if (isIgnoredDeletion(context, error)) return [];
+    throw error;
+  });
+  for (const chunk of chunks) {
+    const ids = [topics.get(chunk.topic)?.topicId ?? ZERO_UUID, consumer.topicId(chunk.topic)];
+    // A re-created topic is read from its beginning once the subscription has noticed it.
+    const isRecreated = follow && ids[0] !== ids[1] && !ids.includes(ZERO_UUID);
+    if (!isRecreated) await printer.print(chunk);
+  }
   showProgress(`${printer.count} records read`, { printing: true });
+}
+
+export function isIgnoredDeletion({ ignoresDeletedTopics }: ConsumeContext, error: unknown): boolean {
+  return (
+    ignoresDeletedTopics &&
+    error instanceof ClientError &&
+    error.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+  );
+}
+
+/** Positions the partitions at `start`, or at their beginning if they were created during the command. */
+export async function startingAssignments(
+  context: ConsumeContext,
+  partitions: readonly TopicPartition[],
+  start: StartPosition | null,
+): Promise<Assignment[]> {
+  const { created = [], existing = [] } = Object.groupBy(partitions, (partition) =>
+    context.follow && context.subscription.isNew(partition) ? 'created' : 'existing',
+  );
+  return [
+    ...(await resolveStartOffsets(context.session, existing, start ?? { kind: 'earliest' }, context)),
+    ...(await resolveStartOffsets(context.session, created, { kind: 'earliest' }, context)),
+  ];
 }
 
 /** Whether every partition has reached its end offset. Always false with `--follow`. */

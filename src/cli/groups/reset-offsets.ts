@@ -28,8 +28,14 @@ interface PlannedOffset extends TopicPartition {
   readonly offset: number;
 }
 
+type PlanFormatter = (planned: readonly PlannedOffset[]) => string[];
+
 /** Implements `odradek groups reset-offsets`. */
-export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
+export async function resetOffsets(
+  groupId: string,
+  flags: ResetOffsetsFlags,
+  formatPlan: PlanFormatter = formatChanges,
+): Promise<void> {
   const target = parseResetTarget(flags);
   const file =
     target.kind === 'file'
@@ -77,7 +83,7 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
         : groups.commitOffsets(groupId, planned));
       for (const { error } of results) if (error !== null) session.fail(error);
     }
-    printPlan(session, planned, flags);
+    printPlan(session, planned, flags, formatPlan);
   });
 }
 
@@ -91,7 +97,12 @@ function toOffsetTarget(
   return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKeyOf(entry), entry.offset])) };
 }
 
-function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {
+function printPlan(
+  session: GroupSession,
+  planned: readonly PlannedOffset[],
+  flags: ResetOffsetsFlags,
+  formatPlan: PlanFormatter,
+): void {
   if (session.json) {
     session.out(JSON.stringify({ executed: flags.execute === true, offsets: planned }, null, 2));
     return;
@@ -104,6 +115,12 @@ function printPlan(session: GroupSession, planned: readonly PlannedOffset[], fla
     session.note('The group has no committed offsets.');
     return;
   }
+  for (const line of formatPlan(planned)) session.out(line);
+  if (flags.execute !== true)
+    session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
+}
+
+function formatChanges(planned: readonly PlannedOffset[]): string[] {
   const rows = planned.map(({ topic, partition, current, offset }) => [
     topic,
     partition,
@@ -111,7 +128,5 @@ function printPlan(session: GroupSession, planned: readonly PlannedOffset[], fla
     offset,
     current === null ? null : offset - current,
   ]);
-  for (const line of formatTable(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
-  if (flags.execute !== true)
-    session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
+  return formatTable(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows);
 }

@@ -1,5 +1,7 @@
 /** Expands the options of `kafka-acls` to resource patterns and ACLs. */
 import { type AclBinding, AclPattern } from '../../client/admin/acls.ts';
+import { operationName, resourceTypeName } from '../../security/acl/acl-names.ts';
+import { AclOperation, RESOURCE_OPERATIONS } from '../../security/authorizer.ts';
 import { parseAclResources, parseOperations } from '../acls/acl-helpers.ts';
 import { parseChoice, UsageError } from '../command-options.ts';
 
@@ -59,7 +61,7 @@ export function parseAcls(options: AclOptions): AclBinding[] {
     (options[`${permission}Principal`] ?? []).flatMap((principal) =>
       (options[`${permission}Host`] ?? ['*']).map((host) => ({
         permission,
-        principal: principal.trim(),
+        principal: parsePrincipal(principal),
         host: host.trim(),
       })),
     ),
@@ -67,7 +69,23 @@ export function parseAcls(options: AclOptions): AclBinding[] {
   if (subjects.length === 0) throw new UsageError('specify --allow-principal or --deny-principal');
   const acls = parseGrants(options).flatMap((grant) => subjects.map((subject) => ({ ...grant, ...subject })));
   if (acls.length === 0) throw new UsageError('specify a resource, such as --topic, --group or --cluster');
+  for (const acl of acls) checkOperation(acl);
   return [...new Map(acls.map((acl) => [JSON.stringify(acl), acl])).values()];
+}
+
+/** @throws UsageError */
+export function parsePrincipal(text: string): string {
+  if (text.includes(':')) return text.trim();
+  throw new UsageError(`invalid principal "${text}": expected TYPE:NAME, such as User:${text}`);
+}
+
+/** The cluster would store an ACL that never applies. */
+function checkOperation({ resourceType, operation }: AclBinding): void {
+  const supported = [AclOperation.ALL, ...(RESOURCE_OPERATIONS[resourceType] ?? [])];
+  if (supported.includes(operation)) return;
+  throw new UsageError(
+    `a ${resourceTypeName(resourceType)} resource supports only the operations ${supported.map(operationName).join(', ')}`,
+  );
 }
 
 function parseGrants(options: AclOptions): (ResourcePattern & { readonly operation: number })[] {

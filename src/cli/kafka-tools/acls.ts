@@ -7,7 +7,7 @@ import { aclWarnings } from '../acls/warnings.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { canPrompt } from '../../io/process/terminal.ts';
 import { confirm, type Session, withSession } from '../session.ts';
-import { type AclOptions, parseAcls, parseResourcePatterns } from './acl-options.ts';
+import { type AclOptions, parseAcls, parsePrincipal, parseResourcePatterns } from './acl-options.ts';
 import { type ToolFlags, toolWithActions } from './tool.ts';
 
 interface AclsFlags extends ToolFlags, AclOptions {
@@ -50,7 +50,7 @@ function list(flags: AclsFlags, connection: ConnectionFlags): Promise<void> {
   return withSession(connection, async (session) => {
     const acls = await findAcls(session.admin, patterns.length === 0 ? [{}] : patterns);
     if (flags.principal === undefined) printAcls(session, 'Current', acls);
-    for (const principal of flags.principal ?? []) {
+    for (const principal of flags.principal?.map(parsePrincipal) ?? []) {
       session.out(`ACLs for principal \`${principal}\``);
       printAcls(
         session,

@@ -8,6 +8,8 @@ export interface ConfigOptions {
   readonly entityType?: readonly string[];
   /** Pairs with `entityType` by position. Null stands for `--entity-default`. */
   readonly entityName?: readonly (string | null)[];
+  /** The entities of options such as `--topic` and `--user-defaults`. */
+  readonly shorthands?: readonly { readonly type: string; readonly name: string | null }[];
   readonly addConfig?: string;
   readonly addConfigFile?: string;
   readonly deleteConfig?: readonly string[];
@@ -46,7 +48,11 @@ export const ENTITY_TYPES = {
 };
 
 /** @throws UsageError */
-export function parseEntities({ entityType = [], entityName = [] }: ConfigOptions): [Entity, ...Entity[]] {
+export function parseEntities({ shorthands = [], ...options }: ConfigOptions): [Entity, ...Entity[]] {
+  if (shorthands.length > 0 && (options.entityType ?? options.entityName) !== undefined)
+    throw new UsageError('the --entity options cannot be combined with options such as --topic and --user');
+  const { entityType = shorthands.map(({ type }) => type), entityName = shorthands.map(({ name }) => name) } =
+    options;
   const [first, ...others] = entityType.map((type, i) => {
     const { kind, hasQuotas, hasDefault } = parseChoice('--entity-type', type, ENTITY_TYPES);
     const name = entityName[i];

@@ -1,11 +1,14 @@
 /** Defines `kafka-configs`. */
 import type { Command } from 'commander';
 import { assert } from '../../base/assert.ts';
+import { BrokerError } from '../../base/broker-error.ts';
 import {
   alterConfigs,
+  type ConfigChange,
   type ConfigResource,
   type DescribedConfig,
   describeConfigs,
+  formatResource,
   ResourceType,
 } from '../../client/admin/configs.ts';
 import { ConfigSource } from '../../config/dynamic/config-synonyms.ts';
@@ -66,16 +69,13 @@ export function configsTool(): Command {
       run: alter,
     },
   });
-  // Types and names pair up by position, so every spelling is appended to the same two lists.
-  const append = (key: 'entityType' | 'entityName', value: string | null): void => {
+  // Types and names pair up by position, so `--entity-default` takes a place among the names.
+  const append = (key: 'entityName' | 'shorthands', value: unknown): void => {
     tool.setOptionValue(key, [...(tool.opts<ConfigsFlags>()[key] ?? []), value]);
   };
   tool.on('option:entity-default', () => append('entityName', null));
   for (const [type, { shorthand, hasDefault }] of Object.entries(ENTITY_TYPES)) {
-    const select = (name: string | null = null): void => {
-      append('entityType', type);
-      append('entityName', name);
-    };
+    const select = (name: string | null = null): void => append('shorthands', { type, name });
     tool.option(`--${shorthand} <name>`).on(`option:${shorthand}`, select);
     if (hasDefault) tool.option(`--${shorthand}-defaults`).on(`option:${shorthand}-defaults`, select);
   }
@@ -91,7 +91,9 @@ function alter(flags: ConfigsFlags, connection: ConnectionFlags): Promise<void> 
   return withSession(connection, async (session) => {
     if (entity.hasQuotas) await alterClientConfigs(session, entities, changes);
     else {
-      const results = await alterConfigs(session.admin, await findResources(session, entity), changes);
+      const resources = await findResources(session, entity);
+      for (const resource of resources) await checkDeletedConfigsAreSet(session, resource, changes);
+      const results = await alterConfigs(session.admin, resources, changes);
       for (const { error } of results) if (error !== null) throw error;
     }
     session.out(
@@ -100,6 +102,29 @@ function alter(flags: ConfigsFlags, connection: ConnectionFlags): Promise<void> 
         : `Completed updating config for ${singular(entity)} ${entity.name}.`,
     );
   });
+}
+
+/** The broker ignores the deletion of a config that is not set, which would hide a misspelled name. */
+async function checkDeletedConfigsAreSet(
+  { admin }: Session,
+  resource: ConfigResource,
+  changes: readonly ConfigChange[],
+): Promise<void> {
+  const deleted = changes.filter(({ value }) => value === null).map(({ name }) => name);
+  if (deleted.length === 0) return;
+  const [described] = await describeConfigs(admin, [resource]);
+  if (described?.error) throw described.error;
+  const own = described?.configs.filter((config) => isSetOn(resource, config)).map(({ name }) => name) ?? [];
+  const missing = deleted.filter((name) => !own.includes(name));
+  if (missing.length > 0)
+    throw new BrokerError(
+      'NO_MATCH',
+      `cannot delete ${missing.join(', ')}: not set on ${formatResource(resource)}`,
+    );
+}
+
+function isSetOn({ type, name }: ConfigResource, { source }: DescribedConfig): boolean {
+  return name === '' || source === OWN_SOURCES[type];
 }
 
 function describe(flags: ConfigsFlags, connection: ConnectionFlags): Promise<void> {
@@ -115,9 +140,7 @@ function describe(flags: ConfigsFlags, connection: ConnectionFlags): Promise<voi
           ? `Default configs for ${entity.type} in the cluster are:`
           : `${flags.all === true ? 'All' : 'Dynamic'} configs for ${singular(entity)} ${name} are:`,
       );
-      const shown = configs.filter(
-        ({ source }) => flags.all === true || name === '' || source === OWN_SOURCES[type],
-      );
+      const shown = configs.filter((config) => flags.all === true || isSetOn({ type, name }, config));
       for (const config of shown.sort((a, b) => (a.name < b.name ? -1 : 1)))
         session.out(formatConfig(config));
     }

@@ -74,7 +74,11 @@ function reset(flags: GroupsFlags, connection: ConnectionFlags): Promise<void> {
     throw new UsageError('--dry-run cannot be combined with --execute');
   // `odradek groups reset-offsets` has the same options.
   const options: ResetFlags = flags;
-  return resetOffsets(singleGroup(flags), { ...options, ...connection });
+  const groupId = singleGroup(flags);
+  return resetOffsets(groupId, { ...options, ...connection }, (planned) => {
+    const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
+    return ['', table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];
+  });
 }
 
 function singleGroup({ group = [] }: GroupsFlags): string {

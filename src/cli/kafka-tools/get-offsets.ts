@@ -63,13 +63,18 @@ function printOffsets(flags: GetOffsetsFlags): Promise<void> {
 
 function parseFilters({ topic, partitions, topicPartitions }: GetOffsetsFlags): PartitionFilter[] {
   if (topicPartitions === undefined)
-    return (partitions ?? '').split(',').map((range) => parseFilter(topic, range));
+    return splitList(partitions ?? '').map((range) => parseFilter(topic, range));
   if ((topic ?? partitions) !== undefined)
     throw new UsageError('--topic-partitions cannot be combined with --topic or --partitions');
-  return topicPartitions.split(',').map((rule) => {
+  return splitList(topicPartitions).map((rule) => {
     const [pattern, ...range] = rule.split(':');
     return parseFilter(pattern || undefined, range.join(':'));
   });
+}
+
+/** An empty entry selects everything, so trailing commas must not produce one. */
+function splitList(text: string): string[] {
+  return text.replace(/,+$/, '').split(',');
 }
 
 /** @param range a partition, or `start-end` with an exclusive end. An empty bound is unlimited. */

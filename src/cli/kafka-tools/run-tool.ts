@@ -57,9 +57,10 @@ function alternativeTo(name: KafkaToolName): string {
 
 /** Kafka's option parser also accepts long options with one dash, as in `-list`. */
 function withDoubleDashes(tool: Command, args: readonly string[]): string[] {
-  const find = (arg: string) => tool.options.find(({ long }) => long === arg || long === `-${arg}`);
+  const find = (arg: string) =>
+    tool.options.find(({ long, short }) => [long, short].some((name) => name === arg || name === `-${arg}`));
   return args.map((arg, i) => {
     const isValue = find(args[i - 1] ?? '')?.required === true;
-    return !isValue && !arg.startsWith('--') && find(arg.split('=', 1)[0] ?? '') ? `-${arg}` : arg;
+    return !isValue && /^-[^-]./.test(arg) && find(arg.split('=', 1)[0] ?? '') ? `-${arg}` : arg;
   });
 }

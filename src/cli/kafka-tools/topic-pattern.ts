@@ -1,4 +1,5 @@
 import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { UsageError } from '../command-options.ts';
 import { createTopicMatcher } from '../topics/matching.ts';
 
 /**
@@ -11,5 +12,15 @@ export function compileTopicPattern(pattern = '.*'): (topic: TopicInfo) => boole
     .replaceAll(' ', '')
     .replaceAll(',', '|')
     .replaceAll(/^["']+|["']+$/g, '');
-  return createTopicMatcher([expression]);
+  return compileJavaPattern(expression);
+}
+
+/**
+ * Java allows any punctuation to be escaped, as in `a\-b`, whereas JavaScript rejects a needless escape.
+ * @throws UsageError
+ */
+export function compileJavaPattern(pattern: string): (topic: TopicInfo) => boolean {
+  // JavaScript would read `[a-z&&b-d]` as a union, and match more topics.
+  if (pattern.includes('&&')) throw new UsageError('character class intersections are not supported');
+  return createTopicMatcher([pattern.replaceAll('\\-', '\\x2d').replaceAll('\\_', '_')]);
 }

@@ -2,16 +2,17 @@
 import type { Command } from 'commander';
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
 import { filterPartitions } from '../../client/admin/partition-filter.ts';
-import type { EligibleReplicas } from '../../client/admin/replica-states.ts';
+import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
+import { type EligibleReplicas, tryListReassignments } from '../../client/admin/replica-states.ts';
 import type { PartitionInfo, TopicInfo } from '../../client/metadata-cache.ts';
 import { ConfigSource } from '../../config/dynamic/config-synonyms.ts';
 import { type ConnectionFlags, parseInteger, UsageError } from '../command-options.ts';
 import { type Session, withSession } from '../session.ts';
 import { type NewTopicFlags, parseNewTopic } from '../topics/create.ts';
 import { fetchEligibleReplicas } from '../topics/eligible-replicas.ts';
-import { topicSummary } from '../topics/list.ts';
 import { visibleTopics } from '../topics/matching.ts';
 import { hasReplicaFilter } from '../topics/replica-filter.ts';
 import { waitForBrokers } from './wait.ts';
@@ -130,8 +131,21 @@ function describe(flags: TopicsFlags, connection: ConnectionFlags): Promise<void
     const configs = await describeConfigs(session.admin, resources, null);
     for (const { error } of configs) if (error !== null) throw error;
     const elrFor = await fetchEligibleReplicas(session, topics);
+    // A reassignment completes as soon as its replicas are in sync.
+    const isInSync = topics.every(({ partitions }) =>
+      partitions.every(({ isr, replicas }) => isr.length === replicas.length),
+    );
+    const reassignments = isInSync ? null : await tryListReassignments(session.admin);
+    const reassignmentOf = (topic: string, partition: number) =>
+      reassignments?.get(partitionKey(topic, partition));
     const printPartition = (topic: string, info: PartitionInfo): void =>
-      session.out(formatPartition(topic, { ...info, ...elrFor(topic, info.partition) }));
+      session.out(
+        formatPartition(
+          topic,
+          { ...info, ...elrFor(topic, info.partition) },
+          reassignmentOf(topic, info.partition),
+        ),
+      );
     if (hasReplicaFilter(filter)) {
       for (const { topic, info } of await filterPartitions(session.admin, topics, configs, filter))
         printPartition(topic, info);
@@ -141,25 +155,38 @@ function describe(flags: TopicsFlags, connection: ConnectionFlags): Promise<void
       const overrides = (configs[i]?.configs ?? [])
         .filter(({ source }) => source !== ConfigSource.DEFAULT)
         .map(({ name, value }) => `${name}=${value}`);
-      if (!onlyOverrides || overrides.length > 0) session.out(formatTopic(topic, overrides));
+      if (!onlyOverrides || overrides.length > 0)
+        session.out(formatTopic(topic, overrides, reassignmentOf(topic.name, 0)));
       if (!onlyOverrides) for (const info of topic.partitions) printPartition(topic.name, info);
     }
   });
 }
 
-function formatTopic(topic: TopicInfo, overrides: readonly string[]): string {
-  const { name, topicId, partitions, replicationFactor } = topicSummary(topic);
+function formatTopic(
+  { name, topicId, partitions }: TopicInfo,
+  overrides: readonly string[],
+  reassignment?: OngoingReassignment,
+): string {
+  const replicationFactor = (partitions[0]?.replicas.length ?? 0) - (reassignment?.adding.length ?? 0);
   return (
-    `Topic: ${name}\tTopicId: ${topicId}\tPartitionCount: ${partitions}` +
+    `Topic: ${name}\tTopicId: ${topicId}\tPartitionCount: ${partitions.length}` +
     `\tReplicationFactor: ${replicationFactor}\tConfigs: ${overrides.join()}`
   );
 }
 
-function formatPartition(topic: string, state: PartitionInfo & EligibleReplicas): string {
+function formatPartition(
+  topic: string,
+  state: PartitionInfo & EligibleReplicas,
+  reassignment?: OngoingReassignment,
+): string {
   const { partition, leader, replicas, isr, elr, lastKnownElr } = state;
   return (
     `\tTopic: ${topic}\tPartition: ${partition}\tLeader: ${leader < 0 ? 'none' : leader}` +
-    `\tReplicas: ${replicas.join()}\tIsr: ${isr.join()}\tElr: ${elr.join()}\tLastKnownElr: ${lastKnownElr.join()}`
+    `\tReplicas: ${replicas.join()}\tIsr: ${isr.join()}` +
+    (reassignment
+      ? `\tAdding Replicas: ${reassignment.adding.join()}\tRemoving Replicas: ${reassignment.removing.join()}`
+      : '') +
+    `\tElr: ${elr.join()}\tLastKnownElr: ${lastKnownElr.join()}`
   );
 }
 

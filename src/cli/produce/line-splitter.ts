@@ -49,3 +49,14 @@ export class LineSplitter {
     return line.at(-1) === CARRIAGE_RETURN && !this.#keepCarriageReturns ? line.subarray(0, -1) : line;
   }
 }
+
+export function* splitAtCarriageReturns(lines: Iterable<Buffer>): Generator<Buffer, void, void> {
+  for (const line of lines) {
+    let start = 0;
+    for (let end = line.indexOf(CARRIAGE_RETURN); end >= 0; end = line.indexOf(CARRIAGE_RETURN, start)) {
+      yield line.subarray(start, end);
+      start = end + 1;
+    }
+    yield line.subarray(start);
+  }
+}

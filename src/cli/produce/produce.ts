@@ -93,7 +93,9 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     let transactionError: Error | null = null;
     try {
       // The compressed size is not known in advance, so leave that check to the broker.
-      await input.validate(options.compression === 0 ? maxBatchBytes : null);
+      // Kafka's console producer writes the lines before an invalid one, such as a trailing blank line.
+      if (flags.parseLine === undefined)
+        await input.validate(options.compression === 0 ? maxBatchBytes : null);
       await sendRecords(input, producer, tracker, transactions);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
@@ -188,7 +190,7 @@ async function describeTarget(session: Session, topic: string): Promise<TargetTo
 }
 
 function parseInputFormat(
-  { json, whole, raw, encoding, keySeparator }: ProduceFlags,
+  { json, whole, raw, encoding, keySeparator, parseLine }: ProduceFlags,
   schemas: SchemaChoices | null,
 ): InputFormat {
   const hasJsonValues = schemas !== null && schemas.value !== null;
@@ -205,6 +207,7 @@ function parseInputFormat(
     kind: json === true ? 'json' : whole === true ? 'whole' : 'lines',
     // `--whole` input may be binary, so it is converted only if an encoding is specified.
     raw: raw === true || (whole === true && encoding === undefined && !hasJsonValues),
+    splitsAtCarriageReturns: parseLine !== undefined,
     encoding: encoding === undefined ? null : parseEncoding('--encoding', encoding),
   };
 }

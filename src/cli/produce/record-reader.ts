@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer/producer.ts';
 import { parseJsonRecord } from './json-record.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { LineSplitter } from './line-splitter.ts';
+import { LineSplitter, splitAtCarriageReturns } from './line-splitter.ts';
 import { type RecordTemplate, parseTextRecord } from './record-template.ts';
 import { Utf8Converter } from './text-encoding.ts';
 
@@ -18,6 +18,8 @@ export interface InputFormat {
   readonly kind: 'json' | 'lines' | 'whole';
   /** Whether to skip encoding conversion and keep carriage returns. */
   readonly raw: boolean;
+  /** Whether a lone carriage return ends a line too, as it does for Kafka's console producer. */
+  readonly splitsAtCarriageReturns: boolean;
   /** Encoding to assume if there is no byte order mark. Null means UTF-8. */
   readonly encoding: string | null;
 }
@@ -83,7 +85,7 @@ export class RecordReader {
     const { encoder, emptyIsNull } = this.#template;
     // A blank line is not a JSON value, but it may stand for a tombstone.
     const skipsBlankLines = encoder?.encodesValues === true && !emptyIsNull;
-    for (const line of lines) {
+    for (const line of this.#format.splitsAtCarriageReturns ? splitAtCarriageReturns(lines) : lines) {
       const lineNumber = this.#lineNumber;
       if (this.#format.kind === 'lines') {
         const hasValidEncoding = this.#format.raw || isUtf8(line);

@@ -1,7 +1,7 @@
 import { partitionKey } from '../../base/partition-key.ts';
 import type { PartitionInfo, TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
-import { countAddingReplicas } from './replica-states.ts';
+import { tryListReassignments } from './replica-states.ts';
 
 /** Options that filter partitions by replica health. A partition is selected if it matches any of them. */
 export interface ReplicaFilterFlags {
@@ -31,12 +31,13 @@ export async function filterPartitions(
   // Replicas being added by a reassignment are not expected to be in sync yet.
   const mayBeReassigning =
     flags.underReplicated === true && topics.some((topic) => topic.partitions.some(isUnderReplicated));
-  const addingCounts = mayBeReassigning ? await countAddingReplicas(admin) : new Map<string, number>();
+  const reassignments = mayBeReassigning ? await tryListReassignments(admin) : null;
   return topics.flatMap(({ name: topic, partitions }) => {
     const minIsr = minIsrs.get(topic) ?? 1;
     return partitions
       .filter(({ partition, leader, replicas, isr }) => {
-        const expectedIsrSize = replicas.length - (addingCounts.get(partitionKey(topic, partition)) ?? 0);
+        const expectedIsrSize =
+          replicas.length - (reassignments?.get(partitionKey(topic, partition))?.adding.length ?? 0);
         return (
           (flags.underReplicated === true && isr.length < expectedIsrSize) ||
           (flags.underMinIsr === true && (leader < 0 || isr.length < minIsr)) ||

@@ -2,7 +2,7 @@
  * Admin calls for replica state that Metadata does not report: eligible leader replicas and adding replicas.
  */
 import { ErrorCode } from '../../base/errors.ts';
-import { partitionKey } from '../../base/partition-key.ts';
+import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
@@ -14,6 +14,7 @@ import {
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
+import { type OngoingReassignment, toOngoingReassignments } from './reassignments.ts';
 
 const DESCRIBE_TOPIC_PARTITIONS = defineCall(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse);
 const LIST_PARTITION_REASSIGNMENTS = defineCall(
@@ -86,23 +87,19 @@ function describePage(
 }
 
 /**
- * Returns the number of replicas being added to each partition, keyed by `partitionKey`. The map is empty
+ * Returns the reassignments in progress, keyed by `partitionKey`. The map is empty
  * if the broker lacks the API, responds with an error or cannot reach the controller in time.
  * @throws ClientError
  */
-export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
+export async function tryListReassignments(admin: Admin): Promise<ReadonlyMap<string, OngoingReassignment>> {
   const response = await nullIfUnsupported(
     admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
   ).catch((error: unknown) => {
     if (error instanceof ClientError && error.reason === 'REQUEST_TIMEOUT') return null;
     throw error;
   });
-  const counts = new Map<string, number>();
-  if (response === null || response.errorCode !== ErrorCode.NONE) return counts;
-  for (const { name, partitions } of response.topics)
-    for (const { partitionIndex, addingReplicas } of partitions)
-      counts.set(partitionKey(name, partitionIndex), addingReplicas.length);
-  return counts;
+  if (response === null || response.errorCode !== ErrorCode.NONE) return new Map();
+  return new Map(toOngoingReassignments(response).map((ongoing) => [partitionKeyOf(ongoing), ongoing]));
 }
 
 /** Resolves to null if the broker does not support the API. */

@@ -9,7 +9,7 @@
  */
 import { ErrorCode, invalidatesMetadata, isRetriable } from '../../base/errors.ts';
 import { partitionKey } from '../../base/partition-key.ts';
-import { ZERO_UUID } from '../../base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import type { FetchResponse } from '../../protocol/messages/fetch.ts';
 import type { RecordView } from '../../records/reader.ts';
@@ -173,6 +173,11 @@ export class Consumer {
     return this.#partitions.get(partitionKey(topic, partition))?.position ?? -1;
   }
 
+  /** Returns the ID under which the topic is being fetched, or `ZERO_UUID` if it is unknown. */
+  topicId(topic: string): Uuid {
+    return this.#cluster.metadata.topicId(topic);
+  }
+
   /** Returns the high watermark from the latest fetch response, or -1 before the first response. */
   highWatermark(topic: string, partition: number): number {
     return this.#partitions.get(partitionKey(topic, partition))?.highWatermark ?? -1;
@@ -274,7 +279,7 @@ export class Consumer {
     }
     const { metadata } = this.#cluster;
     const errorCode = metadata.topic(name)?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    if (errorCode !== ErrorCode.NONE) {
+    if (errorCode !== ErrorCode.NONE && [...this.#partitions.values()].some(({ topic }) => topic === name)) {
       this.#staleTopics.add(name);
       this.#error ??= responseError(`topic ${name}`, errorCode);
     }

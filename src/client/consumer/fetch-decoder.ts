@@ -135,7 +135,9 @@ class FetchDecoder {
         isSynchronous = false;
         return;
       }
-      this.#addRecords(records);
+      this.#addRecords(
+        batch.isLogAppendTime ? records.map((record) => ({ ...record, isLogAppendTime: true })) : records,
+      );
       if (!isSynchronous) this.run();
     });
     const shouldContinue = completed && isSynchronous;

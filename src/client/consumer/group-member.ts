@@ -75,7 +75,7 @@ export class GroupMember {
   readonly #cluster: Cluster;
   readonly #coordinators: CoordinatorClient;
   readonly #groupId: string;
-  readonly #topics: readonly string[];
+  #topics: readonly string[];
   readonly #timeoutMs: number;
   readonly #sessionTimeoutMs: number;
   readonly #rebalanceTimeoutMs: number;
@@ -119,9 +119,11 @@ export class GroupMember {
 
   /**
    * Joins or rejoins the group. Returns the partitions that this member owns until `mustRejoin` is set.
+   * @param topics replaces the subscription.
    * @throws ClientError
    */
-  async join(): Promise<TopicPartition[]> {
+  async join(topics: readonly string[] = this.#topics): Promise<TopicPartition[]> {
+    this.#topics = topics;
     this.#stopHeartbeats();
     for (let attempt = 0; attempt < MAX_JOIN_ATTEMPTS; attempt++) {
       const joinResponse = await this.#joinOnce();
@@ -303,6 +305,8 @@ export class GroupMember {
   }
 
   #armHeartbeat(): void {
+    // A heartbeat that was in flight during a rejoin must not start a second timer.
+    this.#stopHeartbeats();
     const { clock } = this.#cluster.ports;
     this.#timer = clock.schedule(clock.monotonicMs() + this.#heartbeatIntervalMs, () => {
       this.#timer = null;

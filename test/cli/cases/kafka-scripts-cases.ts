@@ -40,19 +40,26 @@ const STEPS: readonly Step[] = [
     /^ClusterId: {14}\S{22}\nLeaderId: {15}1\n.*\nMaxFollowerLagTimeMs: {3}0\nCurrentVoters: +\[\{"id": 1.*\nCurrentObservers: +\[\]\n$/s,
   ],
   [
-    `console-producer @ --topic ab ${each('--reader-property', 'parse.key=true parse.headers=true key.separator== null.marker=N')}`,
+    `console-producer @ --topic ab ${each('--reader-property', 'parse.key=true parse.headers=true key.separator== null.marker=N headers.separator=(,)')}`,
     '',
-    'h:1,i:N\tk=v=w\nN\tN=N\n',
+    'h:1,i:N\tk=v=w\rN\tN=N\n',
   ],
   [
     `console-consumer @ --include a. --group f --from-beginning --max-messages 2 ${each('--formatter-property', 'print.key=true print.headers=true print.offset=true print.timestamp=true')}`,
     /^CreateTime:\d+\tOffset:0\th:1,i:null\tk\tv=w\nCreateTime:\d+\tOffset:1\tNO_HEADERS\tnull\tnull\n$/,
   ],
-  ['get-offsets @ --topic-partitions ab,abc:1-', 'ab:0:2\nabc:1:0\nabc:2:0\n'],
+  ['get-offsets @ --topic-partitions ab,abc:1-,', 'ab:0:2\nabc:1:0\nabc:2:0\n'],
   // A group starts at the end, and commits that position even though it has read nothing.
   ['console-consumer @ --topic ab --group g --timeout-ms 3000', ''],
   ['consumer-groups @ --reset-offsets --group g --all-topics --shift-by -1 --execute --export', /^ab,0,1\n/],
-  ['consumer-groups @ --reset-offsets --group g --topic ab --to-earliest --export', /^ab,0,0\n/],
+  [
+    'consumer-groups @ --reset-offsets --group g --topic ab --to-earliest',
+    /^\nGROUP +TOPIC +PARTITION +NEW-OFFSET\ng +ab +0 +0\n$/,
+  ],
+  [
+    'console-consumer @ --topic ab --group g --max-messages 1 --command-property enable.auto.commit=false',
+    'null\n',
+  ],
   [
     'consumer-groups @ --describe --group g',
     /^\nGROUP +TOPIC +PARTITION +CURRENT-OFFSET +LOG-END-OFFSET +LAG +CONSUMER-ID +HOST +CLIENT-ID *\ng +ab +0 +1 +2 +1 +- +- +-\s*$/,
@@ -63,6 +70,7 @@ const STEPS: readonly Step[] = [
     'configs @ --alter --topic ab --add-config cleanup.policy=[compact,delete] --delete-config retention.ms',
     'Completed updating config for topic ab.\n',
   ],
+  ['configs @ --alter --topic ab --delete-config retention.ms', 1],
   [
     'configs @ --describe --entity-name ab --entity-type topics',
     'Dynamic configs for topic ab are:\n  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:log.cleanup.policy=delete}\n',
@@ -90,7 +98,7 @@ const STEPS: readonly Step[] = [
     aclsOf('resourceType=TOPIC, name=ab, patternType=PREFIXED', 'DESCRIBE_CONFIGS'),
   ],
   ['acls @ --list --group g', aclsOf('resourceType=GROUP, name=g, patternType=LITERAL', 'READ')],
-  ['topics @ --delete --topic x,ab', ''],
+  ['topics @ --delete --topic x\\-y,ab', ''],
   ['topics @ --list', '__consumer_offsets\nabc\n'],
 ];
 

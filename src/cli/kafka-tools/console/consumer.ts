@@ -1,14 +1,14 @@
 /** Defines `kafka-console-consumer`. */
 import type { Command } from 'commander';
-import { ErrorCode, isRetriable } from '../../../base/errors.ts';
-import { responseError } from '../../../client/client-error.ts';
+import { isRetriable } from '../../../base/errors.ts';
 import { parseChoice, parseInteger, UsageError } from '../../command-options.ts';
-import { consumeRecords, ISOLATION_LEVELS } from '../../consume/consume.ts';
+import { checkTopics, consumeRecords, ISOLATION_LEVELS } from '../../consume/consume.ts';
 import { parseStartPosition } from '../../consume/offset-ranges.ts';
-import { type Session, withSession } from '../../session.ts';
-import { createTopicMatcher, visibleTopics } from '../../topics/matching.ts';
-import { CONNECTION_OPTIONS, type ToolFlags, toolWithOptions } from '../tool.ts';
-import { pollUntil } from '../wait.ts';
+import type { TopicFinder } from '../../consume/subscription.ts';
+import { withSession } from '../../session.ts';
+import { visibleTopics } from '../../topics/matching.ts';
+import { type ToolFlags, toolWithOptions } from '../tool.ts';
+import { compileJavaPattern } from '../topic-pattern.ts';
 import { createFormatter } from './formatter.ts';
 import { isEnabled, parseProperties, type Properties, resolveClient } from './properties.ts';
 
@@ -22,7 +22,6 @@ interface ConsumerFlags extends ToolFlags {
   readonly maxMessages?: string;
   readonly timeoutMs?: string;
   readonly isolationLevel?: string;
-  readonly 'consumer.config'?: string;
   readonly commandProperty?: readonly string[];
   readonly consumerProperty?: readonly string[];
   readonly formatter?: string;
@@ -45,9 +44,10 @@ const OFFSET_RESETS = { earliest: 'earliest', latest: 'latest' } as const;
 
 export function consoleConsumerTool(): Command {
   return toolWithOptions([
-    ...CONNECTION_OPTIONS,
+    '--bootstrap-server <host:port>',
+    '--consumer.config, --command-config <file>',
     '--topic <topic>',
-    '--include <regex>',
+    '--whitelist, --include <regex>',
     '--group <group>',
     '--partition <partition>',
     '--offset <offset>',
@@ -55,7 +55,6 @@ export function consoleConsumerTool(): Command {
     '--max-messages <count>',
     '--timeout-ms <ms>',
     '--isolation-level <level>',
-    '--consumer.config <file>',
     '--command-property <name=value>...',
     '--consumer-property <name=value>...',
     '--formatter <class>',
@@ -70,7 +69,7 @@ function runConsumer(flags: ConsumerFlags): Promise<void> {
   if ((flags.topic === undefined) === (flags.include === undefined))
     throw new UsageError('specify either --topic or --include');
   const { connection, properties } = resolveClient(
-    { commandConfig: flags['consumer.config'], ...flags },
+    flags,
     parseProperties(flags.consumerProperty, flags.commandProperty),
     CLIENT_PROPERTIES,
   );
@@ -83,25 +82,22 @@ function runConsumer(flags: ConsumerFlags): Promise<void> {
     isolationLevel: parseChoice('--isolation-level', isolation, ISOLATION_LEVELS),
     rack: properties.get('client.rack'),
     follow: true,
+    ignoresDeletedTopics: true,
     decode: null,
+    formatRecord: createFormatter(parseFormat(flags)),
   };
-  const format = parseFormat(flags);
+  const find = createTopicFinder(flags, isEnabled(properties, 'allow.auto.create.topics', true));
   return withSession(connection, async (session) => {
-    const find = () => findTopics(session, flags, isEnabled(properties, 'allow.auto.create.topics', true));
-    let topics = await find();
-    // All records of a topic that is created later are new.
-    const start =
-      topics.length === 0 && plan.start.kind === 'latest' ? ({ kind: 'earliest' } as const) : plan.start;
-    if (topics.length === 0) {
-      session.note(`odradek: waiting for topic ${flags.topic ?? flags.include} to be created`);
-      topics = await pollUntil(session, find, ({ length }) => length > 0, plan.idleTimeoutMs);
-    }
-    const timestampTypes = isEnabled(format, 'print.timestamp')
-      ? await fetchTimestampTypes(session, topics)
-      : [];
-    const formatRecord = createFormatter(format, new Map(timestampTypes));
-    const count =
-      topics.length === 0 ? 0 : await consumeRecords(session, { ...plan, start, topics, formatRecord });
+    let isWaiting = false;
+    const findTopics: TopicFinder = async (admin) => {
+      const topics = (await find(admin)).filter(({ errorCode }) => !isRetriable(errorCode));
+      checkTopics(topics, plan.partitions);
+      if (topics.length === 0 && !isWaiting)
+        session.note(`odradek: waiting for topic ${flags.topic ?? flags.include} to be created`);
+      isWaiting = topics.length === 0;
+      return topics;
+    };
+    const count = await consumeRecords(session, { ...plan, findTopics });
     session.note(`Processed a total of ${count} messages`);
   });
 }
@@ -116,6 +112,8 @@ function parsePosition({ partition, offset, fromBeginning = false }: ConsumerFla
   if (fromBeginning && (offsetReset !== 'earliest' || offset !== undefined))
     throw new UsageError('--from-beginning cannot be combined with --offset or auto.offset.reset=latest');
   if (partition === undefined && offset !== undefined) throw new UsageError('--offset requires --partition');
+  // For `odradek consume`, a negative offset counts from the end.
+  if (offset?.startsWith('-')) throw new UsageError('--offset must not be negative');
   const explicit =
     partition === undefined ? null : parseStartPosition({ offset: offset?.toLowerCase() ?? byDefault });
   return {
@@ -131,13 +129,12 @@ function parseGroup({ group, partition }: ConsumerFlags, properties: Properties)
   if (groupId === undefined) return null;
   if (groupId !== (group ?? groupId)) throw new UsageError('--group and group.id name different groups');
   if (partition !== undefined) throw new UsageError('--partition cannot be combined with a group');
-  if (!isEnabled(properties, 'enable.auto.commit', true))
-    throw new UsageError('enable.auto.commit=false is not supported with a group');
+  const commits = isEnabled(properties, 'enable.auto.commit', true) ? 'all' : 'none';
   const sessionTimeoutMs = parseInteger(
     'session.timeout.ms',
     properties.get('session.timeout.ms') ?? '45000',
   );
-  return { groupId, sessionTimeoutMs, commitsStartOffsets: true };
+  return { groupId, sessionTimeoutMs, commits } as const;
 }
 
 function parseLimit(option: string, text = '-1'): number | null {
@@ -153,33 +150,8 @@ function parseFormat({ formatter, keyDeserializer, valueDeserializer, ...flags }
   return format;
 }
 
-/** Returns the selected topics that exist. */
-async function findTopics(
-  { admin }: Session,
-  flags: ConsumerFlags,
-  allowAutoCreate: boolean,
-): Promise<string[]> {
-  const topics =
-    flags.topic === undefined
-      ? visibleTopics(await admin.describeTopics(null), false).filter(
-          createTopicMatcher([flags.include ?? '']),
-        )
-      : await admin.describeTopics([flags.topic], { allowAutoCreate });
-  return topics.flatMap(({ name, errorCode }) => {
-    if (errorCode === ErrorCode.NONE) return [name];
-    if (isRetriable(errorCode)) return [];
-    throw responseError(`topic ${name}`, errorCode);
-  });
-}
-
-async function fetchTimestampTypes(
-  { admin }: Session,
-  topics: readonly string[],
-): Promise<[string, string][]> {
-  return (await admin.describeTopicConfigs(topics)).flatMap(
-    ({ name: topic, configs }): [string, string][] => {
-      const type = configs.find(({ name }) => name === 'message.timestamp.type')?.value;
-      return type ? [[topic, type]] : [];
-    },
-  );
+function createTopicFinder({ topic, include = '' }: ConsumerFlags, allowAutoCreate: boolean): TopicFinder {
+  if (topic !== undefined) return (admin) => admin.describeTopics([topic], { allowAutoCreate });
+  const matches = compileJavaPattern(include);
+  return async (admin) => visibleTopics(await admin.describeTopics(null), false).filter(matches);
 }

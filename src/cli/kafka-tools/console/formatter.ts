@@ -15,13 +15,9 @@ const DESERIALIZERS: Readonly<Record<string, Deserializer>> = {
 
 /**
  * Returns a function that prints records as Kafka's `DefaultMessageFormatter` does.
- * @param timestampTypes the `message.timestamp.type` of each topic
  * @throws UsageError
  */
-export function createFormatter(
-  properties: Properties,
-  timestampTypes: ReadonlyMap<string, string>,
-): (consumed: ConsumedRecord) => Buffer {
+export function createFormatter(properties: Properties): (consumed: ConsumedRecord) => Buffer {
   for (const name of properties.keys())
     if (
       name.includes('.deserializer.') ||
@@ -32,7 +28,8 @@ export function createFormatter(
   const formatValue = fieldFormatter(properties, 'value.deserializer');
   const formatHeader = fieldFormatter(properties, 'headers.deserializer');
   const allColumns: Record<string, (consumed: ConsumedRecord) => Chunk> = {
-    timestamp: ({ topic, record }) => `${timestampTypes.get(topic) ?? 'CreateTime'}:${record.timestampMs}`,
+    timestamp: ({ record }) =>
+      `${record.isLogAppendTime ? 'LogAppendTime' : 'CreateTime'}:${record.timestampMs}`,
     partition: ({ partition }) => `Partition:${partition}`,
     offset: ({ record }) => `Offset:${record.offset}`,
     headers: ({ record }) => {

@@ -33,14 +33,15 @@ export function createLineParser(properties: Properties): LineParser {
   return (line) => {
     const [headers, rest] = hasHeaders ? split(line, 'headers.delimiter') : [null, line];
     const [key, value] = hasKey ? split(rest, 'key.separator') : [null, rest];
-    const pairs = orNull(headers)?.toString().split(headerSeparator) ?? [];
+    // `split` would include the separator's capture groups. A line contains no line feed.
+    const pairs = orNull(headers)?.toString().replaceAll(headerSeparator, '\n').split('\n') ?? [];
     return { key: orNull(key), value: orNull(value), headers: pairs.filter(Boolean).map(parseHeader) };
   };
 }
 
 function compileSeparator(pattern: string): RegExp {
   try {
-    return new RegExp(pattern);
+    return new RegExp(pattern, 'g');
   } catch {
     throw new UsageError(`invalid headers.separator "${pattern}": expected a regular expression`);
   }

@@ -50,5 +50,8 @@ export function resolveClient(
     lineSink('stderr')(printable(`odradek: ignoring the unsupported property ${name} in ${path}`, 500));
   }
   const property = [...inline].filter(([name]) => isConnectionProperty(name)).map((pair) => pair.join('='));
-  return { connection: { ...toolConnection(flags), property }, properties };
+  return {
+    connection: { ...toolConnection(flags), property, clientId: properties.get('client.id') },
+    properties,
+  };
 }
