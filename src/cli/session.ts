@@ -132,10 +132,12 @@ async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags
 function withConnectionHint(error: unknown, origin: string, security: PeerSecurity): unknown {
   if (!(error instanceof ClientError)) return error;
   const { reason, errorCode, message } = error;
+  if (CERTIFICATE_PROBLEM.test(message)) return error;
   if (reason === 'CONNECT_FAILED') {
     const source = origin === '' ? '' : ` (address taken from ${origin})`;
-    const isListening = CERTIFICATE_PROBLEM.test(message) || message.includes('TLS');
-    const hint = isListening ? '' : '; start the node, or use --bootstrap-server to connect to another';
+    const hint = message.includes('TLS')
+      ? ''
+      : '; start the node, or use --bootstrap-server to connect to another';
     return new ClientError(reason, message + source + hint);
   }
   const missing = [

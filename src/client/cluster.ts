@@ -51,8 +51,8 @@ export interface ClientOptions {
   /** If set, sending a request that could modify the cluster fails an assertion. */
   readonly dryRun?: boolean;
   /**
-   * Sends the reads that brokers forward to the controller on a separate connection. Without a quorum they get
-   * no response, and would block the requests behind them.
+   * Sends the reads that brokers forward to the controller on a separate connection. Without a quorum they
+   * get no response, and would block the requests behind them.
    */
   readonly isolatesForwardedReads?: boolean;
   /** Called for each request to a specific broker, which needs that broker's advertised address. */

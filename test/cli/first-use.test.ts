@@ -89,7 +89,7 @@ test('a wrong advertised address is reported before the timeout by the commands 
   await start(t, `--port ${port} --topics t --set advertised.listeners=PLAINTEXT://${advertised}`);
   const connection = `-b 127.0.0.1:${port} --timeout 15s`;
   assert.match((await odradek(`topics list ${connection}`)).stdout, /^t /m);
-  const failures = ['produce t', 'consume t', 'topics describe t', 'groups list'].map((line) =>
+  const failures = ['produce t', 'consume t', 'topics describe t', 'groups list', 'log-dirs'].map((line) =>
     odradek(`${line} ${connection}`, { input: 'x', expectCodes: [1], timeoutMs: 15_000 }),
   );
   for (const { stderr } of await Promise.all(failures))

@@ -13,6 +13,9 @@ of three ways:
                             Format the other controllers with -N, then run
                             "odradek cluster add-controller".
 
+Generate directory IDs with "odradek random-uuid". Pass the same --add-scram
+options on every initial controller.
+
 Examples:
   # Format the first controller of a new cluster
   odradek format -c server.properties -t "$(odradek random-uuid)" --standalone

@@ -19,6 +19,8 @@ export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly export?: boolean;
   readonly execute?: boolean;
   readonly type?: string;
+  /** Set by `kafka-consumer-groups`, not by an option. */
+  readonly formatPlan?: typeof formatChanges;
 }
 
 /** The planned offset change for one partition. */
@@ -28,14 +30,8 @@ interface PlannedOffset extends TopicPartition {
   readonly offset: number;
 }
 
-type PlanFormatter = (planned: readonly PlannedOffset[]) => string[];
-
 /** Implements `odradek groups reset-offsets`. */
-export async function resetOffsets(
-  groupId: string,
-  flags: ResetOffsetsFlags,
-  formatPlan: PlanFormatter = formatChanges,
-): Promise<void> {
+export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
   const target = parseResetTarget(flags);
   const file =
     target.kind === 'file'
@@ -83,7 +79,7 @@ export async function resetOffsets(
         : groups.commitOffsets(groupId, planned));
       for (const { error } of results) if (error !== null) session.fail(error);
     }
-    printPlan(session, planned, flags, formatPlan);
+    printPlan(session, planned, flags);
   });
 }
 
@@ -97,12 +93,7 @@ function toOffsetTarget(
   return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKeyOf(entry), entry.offset])) };
 }
 
-function printPlan(
-  session: GroupSession,
-  planned: readonly PlannedOffset[],
-  flags: ResetOffsetsFlags,
-  formatPlan: PlanFormatter,
-): void {
+function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {
   if (session.json) {
     session.out(JSON.stringify({ executed: flags.execute === true, offsets: planned }, null, 2));
     return;
@@ -115,7 +106,7 @@ function printPlan(
     session.note('The group has no committed offsets.');
     return;
   }
-  for (const line of formatPlan(planned)) session.out(line);
+  for (const line of (flags.formatPlan ?? formatChanges)(planned)) session.out(line);
   if (flags.execute !== true)
     session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
 }

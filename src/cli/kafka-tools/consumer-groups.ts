@@ -75,9 +75,13 @@ function reset(flags: GroupsFlags, connection: ConnectionFlags): Promise<void> {
   // `odradek groups reset-offsets` has the same options.
   const options: ResetFlags = flags;
   const groupId = singleGroup(flags);
-  return resetOffsets(groupId, { ...options, ...connection }, (planned) => {
-    const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
-    return ['', table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];
+  return resetOffsets(groupId, {
+    ...options,
+    ...connection,
+    formatPlan(planned) {
+      const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
+      return ['', table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];
+    },
   });
 }
 

@@ -139,7 +139,7 @@ async function checkBroker(
 ): Promise<Finding[]> {
   const name = `Broker ${nodeId} at ${host}:${port}`;
   if (isFenced) {
-    const action = `Start it, or run "odradek cluster decommission ${nodeId}" if it is permanently lost.`;
+    const action = `Start it. If it is permanently lost, add a replacement and run "odradek cluster decommission ${nodeId}".`;
     return [{ severity: 'error', code: 'broker_fenced', message: `${name} is fenced.`, action }];
   }
   const onError = asFinding(

@@ -287,9 +287,13 @@ const NestedJson = z
   .union([z.looseObject({ encoding: z.never().optional() }), z.array(z.unknown())])
   .describe('An array, or an object without an `encoding` property, is sent as compact JSON');
 
+const KeyOrValue = z.union([PayloadInput, NestedJson], {
+  error: 'expected a string, null, an array or an object; send JSON that has its own "encoding" as a string',
+});
+
 export const ProduceRecord = z.strictObject({
-  key: PayloadInput.or(NestedJson).optional(),
-  value: PayloadInput.or(NestedJson).describe(
+  key: KeyOrValue.optional(),
+  value: KeyOrValue.describe(
     'A string is UTF-8 text, an array or an object without `encoding` is JSON, and null is a tombstone',
   ),
   headers: z
