@@ -33,7 +33,7 @@ export async function removeAcls(
     if (!(await confirm(flags, `Remove ${pluralize(acls.length, 'ACL')}`))) return;
     const removed: AclBinding[] = [];
     // Delete by exact match so that ACLs created since the prompt are not removed.
-    for (const acl of acls) removed.push(...(await deleteAcls(admin, acl)));
+    for (const acl of acls) for (const deleted of await deleteAcls(admin, acl)) removed.push(deleted);
     if (json) session.out(JSON.stringify(removed.map(toAclOutput), null, 2));
     else session.out(`Removed ${pluralize(removed.length, 'ACL')}.`);
   });

@@ -78,7 +78,7 @@ export async function deleteAcls(admin: Admin, filter: AclBindingFilter): Promis
     const failed = [result, ...result.matchingAcls].find(({ errorCode }) => errorCode !== ErrorCode.NONE);
     if (failed !== undefined)
       throw responseError('delete ACLs', failed.errorCode as ErrorCode, failed.errorMessage);
-    removed.push(...result.matchingAcls.map(toAclBinding));
+    for (const acl of result.matchingAcls.map(toAclBinding)) removed.push(acl);
   }
   return removed;
 }

@@ -127,3 +127,8 @@ test('recovery keeps checkpointed epoch starts within a compacted gap if they ar
   assert.deepEqual(recovered([2, 0], [5, 9]), fromBatch);
   assert.deepEqual(recovered([1, 25], [5, 40]), fromBatch);
 });
+
+test('a checkpoint with more epochs than a call can have arguments loads', () => {
+  const checkpoint = Array.from({ length: 200_000 }, (_, epoch) => ({ epoch, startOffset: epoch }));
+  assert.equal(new LeaderEpochCache(checkpoint).entries.length, 200_000);
+});

@@ -18,7 +18,7 @@ export class LeaderEpochCache {
   #listener: (() => void) | null = null;
 
   constructor(entries: readonly EpochEntry[] = []) {
-    this.#entries.push(...entries);
+    for (const entry of entries) this.#entries.push(entry);
     this.#latestEpoch = entries.at(-1)?.epoch ?? -1;
     this.checkInvariants();
   }

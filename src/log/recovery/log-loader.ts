@@ -94,7 +94,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
     segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];
-    context.opened.push(...segments);
+    for (const segment of segments) context.opened.push(segment);
     logEndOffset = logStartOffset;
     epochs.clear();
     producers.clear();

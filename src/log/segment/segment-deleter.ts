@@ -39,7 +39,7 @@ export class SegmentDeleter {
   /** Queues segments that have been removed from the log. Their files are untouched until `renameQueued`. */
   enqueue(segments: readonly Segment[]): void {
     for (const segment of segments) segment.indexes.detach();
-    this.#queued.push(...segments);
+    for (const segment of segments) this.#queued.push(segment);
   }
 
   onDirectoryRenamed(directory: string): void {
