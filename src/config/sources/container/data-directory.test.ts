@@ -45,6 +45,9 @@ const CASES: readonly (readonly [Setup, directory: string, warning?: RegExp])[] 
   [{ named: [CONFLUENT] }, CONFLUENT],
   [{ bind: ['/var/lib/kafka'] }, CONFLUENT, /in an anonymous volume/],
   [{ bind: ['/var/lib/kafka'], formatted: [CONFLUENT] }, CONFLUENT],
+  [{ env: { KAFKA_PROCESS_ROLES: 'broker' } }, OWN, /in an anonymous volume/],
+  [{ env: { KAFKA_PROCESS_ROLES: 'broker' }, named: [OWN] }, OWN],
+  [{ env: { KAFKA_LOG_DIRS: `${CONFLUENT}/logs` } }, `${CONFLUENT}/logs`, /in an anonymous volume/],
   [{ named: ['/bitnami'] }, BITNAMI],
   [{ bind: ['/bitnami/kafka'] }, BITNAMI],
   [{ bind: ['/bitnami/kafka/config'] }, OWN],
@@ -93,13 +96,18 @@ test("Apache's default cluster ID applies only to an unformatted node in Apache'
 });
 
 test("Bitnami's host name and replication defaults do not apply with the image's own volume", () => {
-  const setting = (name: string, voters: string, named: string[] = []) => {
-    const env = { KAFKA_CFG_LISTENERS: 'PLAINTEXT://:9092', KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: voters };
+  const setting = (name: string, voters: string, named: string[] = [], roles = 'broker,controller') => {
+    const env = {
+      KAFKA_CFG_PROCESS_ROLES: roles,
+      KAFKA_CFG_LISTENERS: 'PLAINTEXT://:9092',
+      KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: voters,
+    };
     return load({ env, named }).get(name);
   };
   assert.equal(setting('advertised.listeners', '1@a:1', [OWN])?.text, 'PLAINTEXT://localhost:9092');
   const replicas = 'offsets.topic.replication.factor';
-  assert.partialDeepStrictEqual(setting(replicas, '1@a:1,2@b:1'), { text: '1', origin: IMAGE_ORIGIN });
+  assert.partialDeepStrictEqual(setting(replicas, '1@a:1,2@b:1'), { text: '2', origin: IMAGE_ORIGIN });
+  assert.notEqual(setting(replicas, '1@a:1', [], 'broker')?.origin, IMAGE_ORIGIN);
   assert.notEqual(setting(replicas, '1@a:1,2@b:1', [OWN])?.origin, IMAGE_ORIGIN);
   assert.notEqual(setting(replicas, '1@a:1,2@b:1,3@c:1')?.origin, IMAGE_ORIGIN);
 });

@@ -36,7 +36,9 @@ export function dataDirectorySettings(sources: ProviderSources, userSettings: Se
       .filter((path) => !used.includes(path))
       .map((path) => `${path} contains data that this node does not use; set KAFKA_LOG_DIRS to open it`),
     ...bypassWarnings(sources, mounts, used),
-    ...shadowedVolumeWarnings(sources, mounts, used),
+    ...(used.some((path) => isFormatted(sources, path))
+      ? []
+      : detachedVolumeWarnings(mounts, userSettings, used)),
   ];
   return new Map([[name, warnings.length === 0 ? setting : { ...setting, warning: warnings.join('. ') }]]);
 }
@@ -106,22 +108,29 @@ function defaultDirectory(
   return formatted[0] ?? writable ?? persistent[0] ?? candidates[0] ?? OWN_DIRECTORY;
 }
 
-/** A volume on the parent of `KAFKA_VOLUME` looks as if it had Kafka's records, but never did. */
-function shadowedVolumeWarnings(
-  sources: ProviderSources,
+/**
+ * Apache's and Confluent's images keep `KAFKA_VOLUME` in an anonymous volume unless exactly that path is
+ * mounted, and Compose detaches that volume when the image changes.
+ */
+function detachedVolumeWarnings(
   mounts: readonly Mount[],
+  userSettings: Settings,
   used: readonly string[],
 ): string[] {
-  const { path } = mountOf(mounts, KAFKA_VOLUME);
-  if (
-    path !== posix.dirname(KAFKA_VOLUME) ||
-    !used.includes(KAFKA_VOLUME) ||
-    isFormatted(sources, KAFKA_VOLUME)
-  )
-    return [];
+  const isKafkaServiceWithoutVolume =
+    userSettings.get('process.roles')?.origin === 'KAFKA_PROCESS_ROLES' &&
+    used.includes(OWN_DIRECTORY) &&
+    !isPersistent(mountOf(mounts, OWN_DIRECTORY));
+  const mayHaveUsedVolume =
+    isKafkaServiceWithoutVolume ||
+    used.some(
+      (path) =>
+        `${path}/`.startsWith(`${KAFKA_VOLUME}/`) && !mountOf(mounts, path).path.startsWith(KAFKA_VOLUME),
+    );
+  if (!mayHaveUsedVolume) return [];
   return [
-    `The volume on ${path} has no data. If this service ran Apache's or Confluent's image, its records are ` +
-      `in an anonymous volume (docker volume ls --filter dangling=true); mount that on ${KAFKA_VOLUME}`,
+    "Starting without data. If this service ran Apache's or Confluent's image, its records may be in an " +
+      `anonymous volume (docker volume ls --filter dangling=true); mount that on ${KAFKA_VOLUME}`,
   ];
 }
 

@@ -75,16 +75,11 @@ function formatDefaults(
   return new Map([...autoFormat, ['odradek.cluster.id', id]]);
 }
 
-/** Bitnami's internal topics have one replica. A cluster whose quorum survives a failure keeps three. */
+/** Files for Bitnami's image omit the replication factors, and two nodes cannot host three replicas. */
 function replicationDefaults(sources: ProviderSources, settings: Settings): Settings {
-  if (!isBitnamiStyle(sources, settings) || !hasRemoteControllers(settings) || controllerCount(settings) > 2)
-    return new Map();
-  return new Map(
-    REPLICATION_FACTORS.map((name) => [
-      name,
-      { text: '1', origin: IMAGE_ORIGIN, warning: `${name} defaults to 1, as in Bitnami's image` },
-    ]),
-  );
+  const isCombinedPair = listOf(settings, 'process.roles').length === 2 && controllerCount(settings) === 2;
+  if (!isCombinedPair || !isBitnamiStyle(sources, settings)) return new Map();
+  return settingsFrom(Object.fromEntries(REPLICATION_FACTORS.map((name) => [name, '2'])), IMAGE_ORIGIN);
 }
 
 function listenerDefaults(sources: ProviderSources, userSettings: Settings): Record<string, string> {
