@@ -1,4 +1,4 @@
-/** Diagnoses brokers that advertise an address that this machine cannot reach. */
+/** Diagnoses brokers that advertise an address that does not lead to them from this machine. */
 import { BrokerError } from '../base/broker-error.ts';
 import type { Admin } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
@@ -12,23 +12,27 @@ const CONFIRMATION_MS = 1_000;
 
 /**
  * Returns an error if a bootstrap address works but no advertised address does. That cannot be an outage,
- * whereas a single unreachable broker may have just crashed.
+ * whereas a single unreachable broker may have just crashed. Also detects an address of another cluster.
  */
 export async function diagnoseAdvertisedListeners(
   admin: Admin,
   bootstrap: readonly string[],
   timeoutMs: number,
 ): Promise<BrokerError | null> {
-  const brokers = admin.knownBrokers;
+  const { knownBrokers: brokers, knownClusterId } = admin;
   const [first] = brokers;
   if (first === undefined || brokers.some((broker) => bootstrap.includes(formatAddress(broker)))) return null;
   const waitMs = Math.min(timeoutMs, Math.max(MIN_WAIT_MS, timeoutMs * TIMEOUT_SHARE));
   const tryBrokers = (withinMs: number): Promise<Error | null> =>
-    Promise.any(brokers.map(({ nodeId }) => admin.apiVersions(nodeId, withinMs))).then(
-      () => null,
-      ({ errors }: AggregateError) => errors[0] as Error,
-    );
-  if ((await tryBrokers(waitMs)) === null) return null;
+    Promise.any(
+      brokers.map(async (broker) =>
+        (await admin.clusterIdAt(broker.nodeId, withinMs)) === knownClusterId
+          ? null
+          : wrongClusterError(broker),
+      ),
+    ).catch(({ errors }: AggregateError) => errors[0] as Error);
+  const result = await tryBrokers(waitMs);
+  if (result === null || result instanceof BrokerError) return result;
   const isUp = await admin.probe().then(
     () => true,
     () => false,
@@ -41,6 +45,14 @@ export async function diagnoseAdvertisedListeners(
     `the bootstrap server responded, but broker ${first.nodeId} advertises ${formatAddress(first)}, which ` +
       `is unreachable (${cause.message}); set the broker's advertised.listeners to an address that this ` +
       'client can reach',
+  );
+}
+
+function wrongClusterError(broker: BrokerAddress): BrokerError {
+  return new BrokerError(
+    'BROKER_UNREACHABLE',
+    `broker ${broker.nodeId} advertises ${formatAddress(broker)}, which belongs to another cluster, so this ` +
+      "command may have acted on that cluster; correct the broker's advertised.listeners",
   );
 }
 

@@ -59,6 +59,7 @@ export async function withSession(
   const ports = createPorts();
   const err = lineSink('stderr');
   let needsDiagnosis = flags.toleratesUnreachableBrokers !== true;
+  let diagnosis = Promise.resolve();
   const clientOptions = {
     bootstrap,
     security,
@@ -68,7 +69,7 @@ export async function withSession(
     onBrokerRequest(): void {
       if (!needsDiagnosis) return;
       needsDiagnosis = false;
-      void diagnoseAdvertisedListeners(admin, bootstrap, timeoutMs).then(exitOnError);
+      diagnosis = diagnoseAdvertisedListeners(admin, bootstrap, timeoutMs).then(exitOnError);
     },
   };
   const admin = new Admin(ports, {
@@ -101,6 +102,7 @@ export async function withSession(
       throw error instanceof Error ? explain(error) : error;
     });
   } finally {
+    await diagnosis;
     admin.close();
     await closePorts(ports);
   }

@@ -70,6 +70,12 @@ test('a wrong advertised.listeners is named as the cause', async (t) => {
     new RegExp(`cannot connect to 127\\.0\\.0\\.1:${unusedPort}: .*advertised\\.listeners`),
   );
   assert.deepEqual(await health(cli), [1, ['broker_unreachable']]);
+
+  const otherCluster = await Broker.start({ port: unusedPort });
+  t.after(() => otherCluster.close());
+  assert.deepEqual(await health(cli), [1, ['wrong_advertised_address']]);
+  const misdirected = await cli.call(['groups', 'list']);
+  assert.match(`${misdirected.code} ${misdirected.stderr}`, /^1 .*belongs to another cluster/s);
 });
 
 test('a busy admin port is named as the cause', async (t) => {

@@ -1,6 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { ApiVersionsResponse } from '../../protocol/messages/api-versions.ts';
 import type { CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
 import type { DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import type { DescribeConfigsResponse } from '../../protocol/messages/describe-configs.ts';
@@ -11,6 +10,7 @@ import {
   CREATE_TOPICS,
   DELETE_TOPICS,
   DESCRIBE_CONFIGS,
+  METADATA,
 } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { responseError, ClientError, type Done, toPromise } from '../client-error.ts';
@@ -287,6 +287,11 @@ export class Admin {
     await toPromise((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
   }
 
+  /** The cluster ID in the latest metadata response. */
+  get knownClusterId(): string | null {
+    return this.#cluster.metadata.clusterId;
+  }
+
   /** The brokers in the latest metadata response. */
   get knownBrokers(): BrokerAddress[] {
     return [...this.#cluster.metadata.brokers.values()];
@@ -298,10 +303,27 @@ export class Admin {
    */
   async apiVersions(nodeId: number, connectTimeoutMs: number): Promise<readonly ApiVersionRange[]> {
     const request = { clientSoftwareName: 'odradek', clientSoftwareVersion: CLIENT_VERSION };
-    const response = await withRetries(this.#cluster, connectTimeoutMs, (done: Done<ApiVersionsResponse>) =>
-      this.#cluster.send(nodeId, API_VERSIONS, () => request, { readyWithinMs: connectTimeoutMs }, done),
+    return (await this.#contact(nodeId, API_VERSIONS, request, connectTimeoutMs)).apiKeys;
+  }
+
+  /**
+   * Returns the cluster ID of whichever broker responds at a known broker's advertised address.
+   * @throws ClientError if that address does not accept a connection within `connectTimeoutMs`.
+   */
+  async clusterIdAt(nodeId: number, connectTimeoutMs: number): Promise<string | null> {
+    const request = { topics: [], allowAutoTopicCreation: false };
+    return (await this.#contact(nodeId, METADATA, request, connectTimeoutMs)).clusterId;
+  }
+
+  #contact<Request, Response>(
+    nodeId: number,
+    call: Call<Request, Response>,
+    request: NoInfer<Request>,
+    connectTimeoutMs: number,
+  ): Promise<Response> {
+    return withRetries(this.#cluster, connectTimeoutMs, (done: Done<Response>) =>
+      this.#cluster.send(nodeId, call, () => request, { readyWithinMs: connectTimeoutMs }, done),
     );
-    return response.apiKeys;
   }
 
   /** @throws ClientError */

@@ -77,9 +77,9 @@ export function uncachedSource(admin: Admin): HealthSource {
 export async function findHealthProblems(source: HealthSource): Promise<Finding[]> {
   const brokers = await source.brokers();
   // Refreshes the addresses that the broker checks connect to.
-  await source.admin.describeCluster();
-  const brokerFindings = Promise.all(brokers.map((broker) => checkBroker(source, broker))).then((all) =>
-    all.flat(),
+  const { clusterId } = await source.admin.describeCluster();
+  const brokerFindings = Promise.all(brokers.map((broker) => checkBroker(source, broker, clusterId))).then(
+    (all) => all.flat(),
   );
   // The checks run concurrently, so that their timeouts do not add up.
   const results = await Promise.all([
@@ -104,7 +104,22 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
         return error.retriable ? [] : [skippedInternalTopics(error)];
       }),
   ]);
-  return results.flat();
+  return [...checkDuplicateAddresses(brokers), ...results.flat()];
+}
+
+/** A fenced broker may have been replaced at the same address. */
+function checkDuplicateAddresses(brokers: readonly BrokerDescription[]): Finding[] {
+  const live = brokers.filter(({ isFenced }) => !isFenced);
+  return [...Map.groupBy(live, ({ host, port }) => `${host}:${port}`)]
+    .filter(([, sharing]) => sharing.length > 1)
+    .map(([address, sharing]) =>
+      wrongAddress(`Brokers ${sharing.map(({ nodeId }) => nodeId).join(', ')} all advertise ${address}.`),
+    );
+}
+
+function wrongAddress(message: string): Finding {
+  const action = "Set advertised.listeners to each broker's own address, and restart it.";
+  return { severity: 'error', code: 'wrong_advertised_address', message, action };
 }
 
 async function checkQuorum(source: HealthSource): Promise<Finding[]> {
@@ -136,6 +151,7 @@ function explainSilentVoter(
 async function checkBroker(
   source: HealthSource,
   { nodeId, host, port, isFenced }: BrokerDescription,
+  clusterId: string | null,
 ): Promise<Finding[]> {
   const name = `Broker ${nodeId} at ${host}:${port}`;
   if (isFenced) {
@@ -149,7 +165,8 @@ async function checkBroker(
   );
   const findings: Finding[] = [];
   try {
-    await source.admin.apiVersions(nodeId, CONNECT_TIMEOUT_MS);
+    if ((await source.admin.clusterIdAt(nodeId, CONNECT_TIMEOUT_MS)) !== clusterId)
+      return [wrongAddress(`Broker ${nodeId} advertises ${host}:${port}, which belongs to another cluster.`)];
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
     findings.push(...(await checkLogDirs(source, nodeId)));
