@@ -71,6 +71,12 @@ restart the others.
 {{ if not (hasKey (.Values.config | default dict) "controller.quorum.voters") }}true{{ end }}
 {{- end -}}
 
+{{- define "odradek.metadataDirectory" -}}
+{{- $config := include "odradek.config" . | fromJson -}}
+{{- $paths := coalesce (get $config "metadata.log.dir") (get $config "log.dirs") (get $config "log.dir") "/var/lib/odradek" -}}
+{{ include "odradek.text" $paths | splitList "," | first | trim }}
+{{- end -}}
+
 {{- define "odradek.protocol" -}}
 {{ if (.Values.sasl).enabled }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end -}}

@@ -69,15 +69,29 @@ spec:
             - sh
             - -c
             - |
+              id=${POD_NAME##*-}
               {{- if include "odradek.setsVoters" . }}
+              {{- $directory := include "odradek.metadataDirectory" . | squote }}
               # Other voters could elect a leader that lacks committed metadata.
-              voters=$(grep -so voterId /var/lib/odradek/data/__cluster_metadata-0/quorum-state | wc -l)
+              voters=$(grep -so voterId {{ $directory }}/__cluster_metadata-0/quorum-state | wc -l)
               if [ "$voters" -ne 0 ] && [ "$voters" -ne {{ int .Values.controllers }} ]; then
                 echo "This volume belongs to a cluster with controllers=$voters; reinstall with that value" >&2
                 exit 1
               fi
+              # Empty volumes could form a second cluster while the check above stops the pods that have data.
+              # Pod 0 is part of every installation, so only it may be the first to start without data.
+              has_controller() {
+                for peer in {{ until (int .Values.controllers) | join " " }}; do
+                  address={{ include "odradek.name" . }}-$peer.{{ include "odradek.podDomain" . }}/9093
+                  timeout 5 bash -c ": < /dev/tcp/$address" 2> /dev/null && return
+                done
+              }
+              trap 'exit 0' TERM
+              until [ "$id" -eq 0 ] || [ -e {{ $directory }}/meta.properties ] || has_controller; do
+                echo "This volume is empty; waiting for pod 0 or another controller to start" >&2
+                sleep 1
+              done
               {{- end }}
-              id=${POD_NAME##*-}
               host=$POD_NAME.{{ include "odradek.podDomain" . }}
               export KAFKA_NODE_ID="$id"
               export KAFKA_PROCESS_ROLES=broker

@@ -49,10 +49,10 @@ export class Cluster {
     return this.pods[0] as PodRunner;
   }
 
-  /** Installs the release, or upgrades it with `values` on top of its current ones. */
-  async deploy(values: object, chart = CHART): Promise<void> {
+  /** Installs the release, or upgrades it with `values` on top of its current ones. Returns Helm's output. */
+  async deploy(values: object, chart = CHART): Promise<string> {
     const args = ['upgrade', '--install', RELEASE, chart, '--reuse-values', '--values', '-'];
-    await this.api.run('helm', args, JSON.stringify(values));
+    return await this.api.run('helm', args, JSON.stringify(values));
   }
 
   /** Runs the shell commands in a section of the Kubernetes guide. */

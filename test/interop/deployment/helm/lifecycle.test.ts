@@ -55,6 +55,7 @@ isolatedTest('a new pod starts only with a zone, an external address and valid s
   await discoverLoadBalancer(cluster);
   await useCertificatesAlone(cluster, await requireCertificatesOnFixedPorts(cluster));
   await reinstall(cluster);
+  await scaleDownWithoutDecommissioning(cluster);
 });
 
 /** The role suffices for the released chart. */
@@ -274,10 +275,31 @@ async function reinstall(cluster: Cluster): Promise<void> {
   await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate()]);
   await cluster.deploy({});
   await assert.rejects(firstPod.start(), /volume belongs to a cluster with controllers=1/);
-  await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate(1)]);
-  await cluster.deploy({ replicas: 1, controllers: 1 });
-  await firstPod.start();
+  const emptyPod = cluster.pods[1] ?? assert.fail();
+  const neverReady = assert.rejects(emptyPod.start(), /controller to start\n$/);
+  await retryUntilPasses(() => assert.match(emptyPod.container.output, /waiting for pod 0/));
+  await Promise.all([
+    api.run('helm', ['uninstall', RELEASE]),
+    firstPod.terminate(1),
+    emptyPod.terminate(),
+    neverReady,
+  ]);
+  assert.doesNotMatch(await cluster.deploy({ replicas: 2, controllers: 1 }), /WARNING/);
+  await Promise.all([firstPod.start(), emptyPod.start()]);
   assert.equal(await kcat(`${FIRST_HOST}:9092`, {}, CONSUME), 'first\n');
+}
+
+async function scaleDownWithoutDecommissioning(cluster: Cluster): Promise<void> {
+  const lastPod = cluster.pods[1] ?? assert.fail();
+  const bootstrap = `${FIRST_HOST}:9092`;
+  await new Cli(bootstrap).text(['topics', 'create', 'spread', '--partitions', '2']);
+  for (const partition of ['0', '1'])
+    await kcat(bootstrap, {}, ['-P', '-t', 'spread', '-p', partition], 'x\n');
+  assert.match(await cluster.deploy({ replicas: 1 }), /WARNING.*IDs from 1.*set replicas to 2/s);
+  await lastPod.terminate();
+  await cluster.deploy({ replicas: 2 });
+  await lastPod.start();
+  assert.equal(await kcat(bootstrap, {}, ['-C', '-t', 'spread', '-c', '2', '-q']), 'x\nx\n');
 }
 
 /** librdkafka properties. */
