@@ -1,7 +1,8 @@
 /** The settings applied by `odradek start --secure`: TLS on all listeners, authentication and ACLs. */
 import { AuthorizerSetting, STANDARD_AUTHORIZER } from '../authorizer-config.ts';
-import { formatEndpoint, parseEndpoint } from '../endpoints.ts';
+import { type Endpoint, formatEndpoint, parseEndpoint } from '../endpoints.ts';
 import { DEVELOPMENT_ORIGIN, type Setting, type Settings } from '../settings.ts';
+import { IMAGE_ORIGIN } from './container/image.ts';
 
 /** Certificate common names: one shared by all nodes, and one for the administrator. */
 export const SecureProfileUser = { NODE: 'node', ADMIN: 'admin' } as const;
@@ -38,29 +39,37 @@ export function secureSettings(settings: Settings, tls: Readonly<Record<string, 
   const values = { ...PROFILE, ...secureListeners(settings), ...tls };
   for (const [name, text] of Object.entries(values)) {
     const existing = settings.get(name);
-    // `listeners` is derived from the current value, so it also replaces one that `--port` has changed.
-    if (existing === undefined || existing.origin === DEVELOPMENT_ORIGIN || name === 'listeners')
+    // Listeners are derived from the current values, so they also replace those that `--port` has changed.
+    if (existing === undefined || existing.origin === DEVELOPMENT_ORIGIN || name.endsWith('listeners'))
       secured.set(name, { text, origin: ORIGIN });
   }
   return secured;
 }
 
 /**
- * Returns the settings that replace the development listener, on any port, with an SSL and a SASL_SSL
- * listener. Empty if `listeners` has any other value.
+ * Returns the settings that replace the development listener or the image's, on any port, with an SSL and a
+ * SASL_SSL listener. Empty if `listeners` has any other value.
  */
 function secureListeners(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
-  if (endpoint?.listenerName !== 'PLAINTEXT' || endpoint.host !== '127.0.0.1') return {};
-  const { host, port } = endpoint;
+  if (endpoint?.listenerName !== 'PLAINTEXT') return {};
+  const secured = { listeners: listenerPair(endpoint), 'inter.broker.listener.name': CERTIFICATE_LISTENER };
+  if (endpoint.host === '127.0.0.1') return secured;
+  const advertised = parseEndpoint(settings.get('advertised.listeners')?.text ?? '');
+  // The user's own protocol map may already secure the listener under its current name.
+  const usesImageDefaults = ['advertised.listeners', 'listener.security.protocol.map'].every((name) =>
+    [undefined, DEVELOPMENT_ORIGIN, IMAGE_ORIGIN].includes(settings.get(name)?.origin),
+  );
+  if (advertised === null || !usesImageDefaults) return {};
+  return { ...secured, 'advertised.listeners': listenerPair(advertised) };
+}
+
+function listenerPair({ host, port }: Endpoint): string {
   // Near the top of the port range, go down instead, leaving room for the ports of further local nodes.
   const offset = port > MAX_PORT - 2 * SASL_PORT_OFFSET ? -SASL_PORT_OFFSET : SASL_PORT_OFFSET;
   const listeners = [
     { listenerName: CERTIFICATE_LISTENER, host, port },
     { listenerName: PASSWORD_LISTENER, host, port: port === 0 ? 0 : port + offset },
   ];
-  return {
-    listeners: listeners.map(formatEndpoint).join(),
-    'inter.broker.listener.name': CERTIFICATE_LISTENER,
-  };
+  return listeners.map(formatEndpoint).join();
 }
