@@ -10,13 +10,17 @@ import { writeUserFile } from '../../io/process/user-files.ts';
 
 const RUNTIME_DIRECTORY = '/run/odradek';
 
+/** Fails the health check until the admin server listens, even if the container outlives a failed startup. */
+export function markContainerStarting(): void {
+  if (hasRuntimeDirectory()) writeAddressFile('');
+}
+
 /**
  * Returns a server that records its address for the health check. If the image's default port is in use, as
  * with several nodes on the host's network, it binds a free one. Outside the image, returns `http`.
  */
 export function containerAdminServer(http: HttpServer, config: BrokerConfig): HttpServer {
-  const { environment, isWritable } = providerSources();
-  if (!isImage(environment) || !isWritable(RUNTIME_DIRECTORY)) return http;
+  if (!hasRuntimeDirectory()) return http;
   const isDefaultPort = config.explicitSettings.some(
     ({ name, origin }) => name === 'odradek.admin.port' && origin === IMAGE_ORIGIN,
   );
@@ -29,9 +33,17 @@ export function containerAdminServer(http: HttpServer, config: BrokerConfig): Ht
   return { listen };
 }
 
-/** The file is named by PID, so that a second node started with `docker exec` does not replace it. */
+function hasRuntimeDirectory(): boolean {
+  const { environment, isWritable } = providerSources();
+  return isImage(environment) && isWritable(RUNTIME_DIRECTORY);
+}
+
 function recordAddress({ host, port }: HttpListener): void {
-  const address = formatAddress({ host: isWildcard(host) ? '127.0.0.1' : host, port });
+  writeAddressFile(formatAddress({ host: isWildcard(host) ? '127.0.0.1' : host, port }));
+}
+
+/** The file is named by PID, so that a second node started with `docker exec` does not replace it. */
+function writeAddressFile(address: string): void {
   try {
     writeUserFile(`${RUNTIME_DIRECTORY}/${processId()}`, address, 0o644);
   } catch (error) {

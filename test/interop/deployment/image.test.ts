@@ -78,6 +78,11 @@ isolatedTest('arguments for odradek and its own volume work', ['kcat'], async (t
   assert.equal(await node.exited, 2);
   assert.match(node.output, /kafka\/data is not writable.*chown/);
 
+  node.start({ hostName, args: ['--secure'] });
+  await node.waitUntilReady();
+  await node.exec(['odradek', 'cluster', '--command-config', 'admin.properties']);
+  await node.stop();
+
   node.start({ hostName, args: ['groups', '--help'] });
   assert.equal(await node.exited, 0);
   assert.match(node.output, /odradek groups/);
@@ -89,8 +94,17 @@ isolatedTest('the health check follows the node of its own container', [], async
   first.start();
   await first.waitUntilReady();
   const env = { KAFKA_LISTENERS: 'PLAINTEXT://:9192' };
-  for (const spec of [{ env, args: ['sleep', '60'] }, { args: ['sh', '-c', 'sleep 60; odradek start'] }]) {
+  const late = 'echo waiting; sleep 60; odradek start';
+  const idle = 'echo waiting; exec sleep 60';
+  writeFileSync(join(volume('scripts'), 'late.sh'), late);
+  for (const spec of [
+    { env, args: ['sh', '-c', idle] },
+    { args: ['sh', '-c', late] },
+    { args: ['sh', '/scripts/late.sh'], mounts: { '/scripts': volume('scripts') } },
+    { args: ['sh', '-c', `odradek start --data-dir /usr; ${idle}`] },
+  ]) {
     second.start({ hostName, ...spec });
+    await second.waitUntil('is waiting', () => second.output.includes('waiting'));
     await assert.rejects(second.exec(['/usr/local/libexec/odradek/healthcheck']), /is not running/);
     await second.stop('SIGKILL');
   }
