@@ -108,6 +108,10 @@ export function toNewTopics(topics: NonNullable<StartOptions['topics']>): NewTop
     ? topics.map((name) => [name, {}])
     : Object.entries(topics);
   return entries.map(([name, options]) => {
+    if (typeof name !== 'string')
+      throw configError([
+        'topics must be a list of names, or an object such as { orders: { partitions: 3 } }',
+      ]);
     warnUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
     const { partitions, configs = {} } = options;
     const { strings, problems } = stringifyValues(configs);

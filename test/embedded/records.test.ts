@@ -168,6 +168,7 @@ const INVALID_OPTIONS: readonly (readonly [StartOptions, RegExp])[] = [
   ],
   [{ topics: { a: { configs: { 'cleanup.policy': 'none' } } } }, /Topic a: .*allowed: compact, delete/],
   [{ topics: { a: { partitions: 0 } } }, /Topic a: Invalid value 0 for partitions/],
+  [{ topics: [{ name: 'a' } as never] }, /topics must be a list of names/],
   [{ topics: ['no spaces'] }, /Topic no spaces: .*INVALID_TOPIC_EXCEPTION/],
 ];
 for (const [options, message] of INVALID_OPTIONS)
