@@ -107,12 +107,15 @@ test('unsupported scripts, options and properties fail with the equivalent comma
   const bootstrap = `--bootstrap-server 127.0.0.1:${await freePort()}`;
   for (const [line, message] of [
     ['kafka-log-dirs --describe', /kafka-log-dirs is not included.*"odradek log-dirs"/],
-    ['kafka-topics --list --zookeeper z', /unknown option '--zookeeper'.*"odradek topics"/],
+    ['kafka-topics --list --zookeeper z', /unknown option '--zookeeper'.*"odradek topics list"/],
     [
       'kafka-consumer-groups --delete --group g --dry-run',
-      /--dry-run is not supported with --delete.*"odradek groups"/,
+      /--dry-run is not supported with --delete.*"odradek groups delete"/,
     ],
-    ['kafka-acls --remove --force --topic t --operation Read', /specify --allow-principal.*"odradek acls"/],
+    [
+      'kafka-acls --remove --force --topic t --operation Read',
+      /specify --allow-principal.*"odradek acls remove"/,
+    ],
     [
       'kafka-console-producer --topic t --producer-property partitioner.class=P',
       /partitioner\.class is not supported.*"odradek produce"/,

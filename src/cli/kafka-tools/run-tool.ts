@@ -25,9 +25,17 @@ const TOOLS: Partial<Record<KafkaToolName, () => Promise<Command>>> = {
   'kafka-topics': async () => (await import('./topics.ts')).topicsTool(),
 };
 
+/** Actions, such as `--list`, that are subcommands of the equivalent command. */
+const SAME_NAMED_ACTIONS: Partial<Record<KafkaToolName, readonly string[]>> = {
+  'kafka-acls': ['list', 'add', 'remove'],
+  'kafka-configs': ['describe', 'alter'],
+  'kafka-consumer-groups': ['list', 'describe', 'delete', 'delete-offsets', 'reset-offsets'],
+  'kafka-topics': ['list', 'create', 'describe', 'alter', 'delete'],
+};
+
 /** As in Kafka, every failure exits with 1, including invalid options. */
 export async function runKafkaTool(name: KafkaToolName, args: readonly string[]): Promise<void> {
-  const hint = alternativeTo(name);
+  const hint = alternativeTo(name, args);
   try {
     const tool = await TOOLS[name]?.();
     if (tool === undefined) throw new UsageError(`${name} is not included`);
@@ -47,12 +55,13 @@ export async function runKafkaTool(name: KafkaToolName, args: readonly string[])
   }
 }
 
-function alternativeTo(name: KafkaToolName): string {
+function alternativeTo(name: KafkaToolName, args: readonly string[]): string {
   if (name === 'kafka-server-stop') return 'send SIGTERM to the broker to shut it down cleanly';
   const equivalent = EQUIVALENT_COMMANDS[name];
+  const action = SAME_NAMED_ACTIONS[name]?.find((candidate) => args.includes(`--${candidate}`));
   return equivalent === null
     ? 'run it from an Apache Kafka distribution'
-    : `the equivalent command is "odradek ${equivalent}"`;
+    : `the equivalent command is "odradek ${equivalent}${action === undefined ? '' : ` ${action}`}"`;
 }
 
 /** Kafka's option parser also accepts long options with one dash, as in `-list`. */
