@@ -102,3 +102,16 @@ test('a password file may have a byte order mark, UTF-16 and Windows line ending
     );
   }
 });
+
+test('consume --group fails on an unauthorized topic instead of finding no records', async () => {
+  const settings = {
+    ...AUTHORIZER_SETTINGS,
+    'super.users': 'User:admin',
+    'allow.everyone.if.no.acl.found': true,
+  };
+  await using broker = await Broker.start({ settings, topics: ['secret'] });
+  const cli = new Cli(broker.bootstrapServers);
+  await cli.text(['acls', 'add', 'topic', 'secret', '-o', 'read', '--user', 'other']);
+  const { code, stderr } = await cli.failure(['consume', 'secret', '--group', 'g']);
+  assert.match(`${code} ${stderr}`, /^1 .*topic secret: TOPIC_AUTHORIZATION_FAILED/);
+});

@@ -6,7 +6,7 @@ import {
   parseEndpoint,
   type QuorumDescription,
 } from '../../client/admin/quorum-admin.ts';
-import { type Session } from '../session.ts';
+import type { Session } from '../session.ts';
 
 /** Makes a running controller add itself as a voter (KIP-853). */
 const AUTO_JOIN_CONFIG = 'controller.quorum.auto.join.enable';
@@ -71,7 +71,7 @@ function leaderEndpoints({ replicas }: QuorumDescription): ControllerEndpoint[] 
  * @throws ClientError without retrying if the endpoint is unreachable
  */
 async function withControllerAdmin<T>(
-  { ports, clientOptions }: Session,
+  { ports, clientOptions, timeoutMs }: Session,
   { host, port }: ControllerEndpoint,
   request: (admin: Admin) => Promise<T>,
 ): Promise<T> {
@@ -79,6 +79,8 @@ async function withControllerAdmin<T>(
     ...clientOptions,
     bootstrap: [`${host.includes(':') ? `[${host}]` : host}:${port}`],
     bootstrapsFromControllers: true,
+    timeoutMs,
+    requestTimeoutMs: timeoutMs,
   });
   try {
     await admin.probe();

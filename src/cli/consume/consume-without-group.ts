@@ -22,9 +22,10 @@ export async function consumeWithoutGroup(
   // Each iteration consumes one assignment, until the partitions change.
   do {
     const { topics } = subscription;
-    const partitions = subscription.partitions.filter(
-      ({ partition }) => selected?.includes(partition) ?? true,
-    );
+    const partitions =
+      selected === null
+        ? subscription.partitions
+        : [...topics.keys()].flatMap((topic) => selected.map((partition) => ({ topic, partition })));
     const assignments = [
       ...partitions.flatMap((partition) => positionOf(partition) ?? []),
       ...(await startingAssignments(
