@@ -1,7 +1,8 @@
 /** Diagnoses brokers that advertise an address that does not lead to them from this machine. */
 import { BrokerError } from '../base/broker-error.ts';
+import { printable } from '../base/printable.ts';
 import type { Admin } from '../client/admin/admin.ts';
-import { ClientError } from '../client/client-error.ts';
+import { ClientError, NotReadyError, WrongClusterError } from '../client/client-error.ts';
 import type { BrokerAddress } from '../client/metadata-cache.ts';
 import { formatAddress } from '../config/endpoints.ts';
 
@@ -12,47 +13,47 @@ const CONFIRMATION_MS = 1_000;
 
 /**
  * Returns an error if a bootstrap address works but no advertised address does. That cannot be an outage,
- * whereas a single unreachable broker may have just crashed. Also detects an address of another cluster.
+ * whereas a single unreachable broker may have just crashed.
+ * @param warn called instead if an address is silent, because DNS, TLS or a proxy may be merely slow.
  */
 export async function diagnoseAdvertisedListeners(
   admin: Admin,
   bootstrap: readonly string[],
   timeoutMs: number,
-): Promise<BrokerError | null> {
-  const { knownBrokers: brokers, knownClusterId } = admin;
+  warn: (line: string) => void,
+): Promise<Error | null> {
+  const brokers = admin.knownBrokers;
   const [first] = brokers;
   if (first === undefined || brokers.some((broker) => bootstrap.includes(formatAddress(broker)))) return null;
   const waitMs = Math.min(timeoutMs, Math.max(MIN_WAIT_MS, timeoutMs * TIMEOUT_SHARE));
-  const tryBrokers = (withinMs: number): Promise<Error | null> =>
-    Promise.any(
-      brokers.map(async (broker) =>
-        (await admin.clusterIdAt(broker.nodeId, withinMs)) === knownClusterId
-          ? null
-          : wrongClusterError(broker),
-      ),
-    ).catch(({ errors }: AggregateError) => errors[0] as Error);
-  const result = await tryBrokers(waitMs);
-  if (result === null || result instanceof BrokerError) return result;
+  const tryBrokers = (withinMs: number): Promise<Error[]> =>
+    Promise.any(brokers.map(({ nodeId }) => admin.apiVersions(nodeId, withinMs))).then(
+      () => [],
+      ({ errors }: AggregateError) => errors,
+    );
+  if ((await tryBrokers(waitMs)).length === 0) return null;
   const isUp = await admin.probe().then(
     () => true,
     () => false,
   );
   // A broker that was only paused or restarting responds at its advertised address now.
-  const cause = isUp ? await tryBrokers(CONFIRMATION_MS) : null;
+  const errors = isUp ? await tryBrokers(CONFIRMATION_MS) : [];
+  const silent = brokers.find((_, i) => errors[i] instanceof NotReadyError);
+  if (silent !== undefined) {
+    warn(
+      `odradek: still waiting for broker ${silent.nodeId} at ${printable(formatAddress(silent), 300)}; check that this ` +
+        'client can reach its advertised.listeners',
+    );
+    return null;
+  }
+  const [cause] = errors;
+  if (cause instanceof WrongClusterError) return cause;
   if (!(cause instanceof ClientError) || !cause.retriable) return null;
   return new BrokerError(
     'BROKER_UNREACHABLE',
     `the bootstrap server responded, but broker ${first.nodeId} advertises ${formatAddress(first)}, which ` +
       `is unreachable (${cause.message}); set the broker's advertised.listeners to an address that this ` +
       'client can reach',
-  );
-}
-
-function wrongClusterError(broker: BrokerAddress): BrokerError {
-  return new BrokerError(
-    'BROKER_UNREACHABLE',
-    `broker ${broker.nodeId} advertises ${formatAddress(broker)}, which belongs to another cluster, so this ` +
-      "command may have acted on that cluster; correct the broker's advertised.listeners",
   );
 }
 

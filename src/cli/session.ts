@@ -48,7 +48,7 @@ interface SessionOptions extends ConnectionFlags {
 
 /**
  * Connects to the cluster, runs `action` and exits the process. Errors from `action` propagate to the caller.
- * If `action` needs a specific broker and no advertised address works, the process exits before the timeout.
+ * If `action` needs a specific broker and every advertised address fails, the process exits early.
  */
 export async function withSession(
   flags: SessionOptions,
@@ -69,7 +69,7 @@ export async function withSession(
     onBrokerRequest(): void {
       if (!needsDiagnosis) return;
       needsDiagnosis = false;
-      diagnosis = diagnoseAdvertisedListeners(admin, bootstrap, timeoutMs).then(exitOnError);
+      diagnosis = diagnoseAdvertisedListeners(admin, bootstrap, timeoutMs, err).then(exitOnError);
     },
   };
   const admin = new Admin(ports, {

@@ -55,6 +55,23 @@ export class ClientError extends Error {
   }
 }
 
+/** The connection is still being established, so the broker may be merely slow. */
+export class NotReadyError extends ClientError {
+  constructor(address: string) {
+    super('CONNECT_FAILED', `${address} is not ready yet`);
+  }
+}
+
+/** Retriable, because another cluster may have taken the address of a broker that is about to be fenced. */
+export class WrongClusterError extends ClientError {
+  constructor(address: string) {
+    super(
+      'CONNECT_FAILED',
+      `the advertised address ${address} belongs to another cluster; correct advertised.listeners`,
+    );
+  }
+}
+
 /**
  * Creates the error for a response that carries a Kafka error code.
  * @param operation the failed operation, used as the message prefix.

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createClientFixture, MOCK_BOOTSTRAP, MOCK_PORT } from '../../test/harness/mocks/client-fixture.ts';
+import { MockBroker } from '../../test/harness/mocks/mock-broker.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Admin } from './admin/admin.ts';
 import { METADATA } from './apis.ts';
@@ -130,4 +131,32 @@ test('reports non-retriable errors immediately and retriable ones after the time
   assert.ok(clock.monotonicMs() - startedMs > 2_500);
   admin.close();
   await assert.rejects(clock.drive(admin.describeCluster()), { reason: 'CLOSED' });
+});
+
+test('rejects an advertised address of another cluster, but follows a re-created cluster', async () => {
+  const { ports, clock, network, broker } = createClientFixture();
+  const other = new MockBroker({ port: MOCK_PORT, compute: ports.compute, clusterId: 'other' });
+  const admin = new Admin(ports, { bootstrap: ['bootstrap:1'], timeoutMs: 3_000 });
+  network.setHost(1, broker.host);
+  network.setHost(MOCK_PORT, other.host);
+  await clock.drive(admin.probe());
+  const unsent = admin.request(METADATA, () => assert.fail('the request was sent'), 1);
+  await assert.rejects(clock.drive(unsent), /model:9092 belongs to another cluster/);
+
+  network.setHost(1, null);
+  await assert.rejects(clock.drive(admin.describeCluster()), { reason: 'CONNECT_FAILED' });
+
+  network.setHost(1, other.host);
+  assert.equal(await clock.drive(admin.clusterIdAt(1, 0)), 'other');
+  admin.close();
+});
+
+test('clusterIdAt waits for a slow connection until the request timeout', async () => {
+  const { ports, clock, network, broker } = createClientFixture();
+  const admin = new Admin(ports, { bootstrap: ['bootstrap:1'] });
+  network.setHost(1, broker.host);
+  network.setHost(MOCK_PORT, () => 'silence');
+  await clock.drive(admin.probe());
+  await assert.rejects(clock.drive(admin.clusterIdAt(1, 100)), { reason: 'REQUEST_TIMEOUT' });
+  admin.close();
 });

@@ -3,7 +3,7 @@
  * consumer and admin client has a separate instance, so a long-polling fetch cannot block the others.
  */
 import { parseAddress } from '../base/address.ts';
-import { ErrorCode } from '../base/errors.ts';
+import { ErrorCode, errorName } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
@@ -12,8 +12,8 @@ import { ApiKey } from '../protocol/api-keys.ts';
 import type { DescribeClusterResponse } from '../protocol/messages/describe-cluster.ts';
 import { CLIENT_VERSION, DESCRIBE_CLUSTER, METADATA } from './apis.ts';
 import type { Call } from './call.ts';
-import { responseError, ClientError, type Done } from './client-error.ts';
-import { Connection, type SendOptions } from './connection/connection.ts';
+import { responseError, ClientError, type Done, WrongClusterError } from './client-error.ts';
+import { Connection, type PeerVerifier, type Send, type SendOptions } from './connection/connection.ts';
 import { assertReadOnly } from './dry-run.ts';
 import { FinalizedFeatures } from './finalized-features.ts';
 import { MetadataCache } from './metadata-cache.ts';
@@ -217,14 +217,9 @@ export class Cluster {
    * because a controller that has just started cannot describe the cluster yet.
    */
   #refreshControllers(candidates: Address[], done: (error: ClientError | null) => void): void {
-    // Version 0 has no endpoint type and always returns brokers.
-    const request = (version: number) => ({
-      includeClusterAuthorizedOperations: false,
-      ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINT_TYPE }),
-    });
     const address = candidates.shift() as Address;
     const readyTimeout = candidates.length > 0 ? { readyWithinMs: INITIAL_READY_TIMEOUT_MS } : {};
-    this.#getOrConnect(address).send(DESCRIBE_CLUSTER, request, readyTimeout, (response) => {
+    this.#getOrConnect(address).send(DESCRIBE_CLUSTER, controllersRequest, readyTimeout, (response) => {
       const error = response instanceof ClientError ? response : controllersError(response);
       if (error !== null && candidates.length > 0 && !this.#closed)
         return this.#refreshControllers(candidates, done);
@@ -296,6 +291,7 @@ export class Cluster {
           budget: this.#budget,
           security: this.#security,
           onVersions: (response) => this.features.update(response),
+          verifyPeer: this.#verifierFor(address),
         },
         () => {
           if (this.#connections.get(key) === newConnection) this.#connections.delete(key);
@@ -306,6 +302,40 @@ export class Cluster {
       this.#connections.set(key, newConnection);
     }
     return connection;
+  }
+
+  /** The bootstrap addresses define the cluster. Any other address must report the same cluster ID. */
+  #verifierFor(address: Address): PeerVerifier | undefined {
+    if (this.#bootstrap.map(keyOf).includes(keyOf(address))) return undefined;
+    const sendToBootstrap: Send = (call, buildRequest, done) => {
+      const deadlineMs = this.ports.clock.monotonicMs() + this.requestTimeoutMs;
+      this.#sendToAny(new AddressSearch([...this.#bootstrap], deadlineMs), call, buildRequest, {}, done);
+    };
+    return (send, done) =>
+      this.#fetchClusterId(send, (actual) => {
+        if (actual instanceof ClientError) return done(actual);
+        if (actual === this.metadata.clusterId) return done(null);
+        // The cluster at the bootstrap address may have been re-created with a new ID.
+        return this.#fetchClusterId(sendToBootstrap, (expected) =>
+          // Deferred, so that a failed bootstrap connection is evicted before requests fall back to it.
+          this.ports.clock.defer(() =>
+            done(actual === expected ? null : new WrongClusterError(keyOf(address))),
+          ),
+        );
+      });
+  }
+
+  #fetchClusterId(send: Send, done: Done<string | null>): void {
+    const onResponse: Done<{ errorCode: ErrorCode; clusterId: string | null }> = (response) => {
+      if (response instanceof ClientError) done(response);
+      else if (response.errorCode === ErrorCode.NONE) done(response.clusterId);
+      else
+        done(
+          new ClientError('CONNECT_FAILED', `cannot fetch the cluster ID: ${errorName(response.errorCode)}`),
+        );
+    };
+    if (this.#bootstrapsFromControllers) send(DESCRIBE_CLUSTER, controllersRequest, onResponse);
+    else send(METADATA, () => ({ topics: [], allowAutoTopicCreation: false }), onResponse);
   }
 }
 
@@ -350,6 +380,14 @@ class AddressSearch {
   retryLater(address: Address): void {
     this.#nextRound.push(address);
   }
+}
+
+/** Version 0 has no endpoint type and always returns brokers. */
+function controllersRequest(version: number) {
+  return {
+    includeClusterAuthorizedOperations: false,
+    ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINT_TYPE }),
+  };
 }
 
 /** Returns an error if the response does not list controllers, otherwise null. */

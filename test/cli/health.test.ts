@@ -73,9 +73,14 @@ test('a wrong advertised.listeners is named as the cause', async (t) => {
 
   const otherCluster = await Broker.start({ port: unusedPort });
   t.after(() => otherCluster.close());
-  assert.deepEqual(await health(cli), [1, ['wrong_advertised_address']]);
-  const misdirected = await cli.call(['groups', 'list']);
-  assert.match(`${misdirected.code} ${misdirected.stderr}`, /^1 .*belongs to another cluster/s);
+  await otherCluster.produce('orders', [{ value: 'kept' }]);
+  const [findings, trimmed] = await Promise.all([
+    health(cli),
+    cli.call(['topics', 'trim', 'orders', '--offset', '1', '--yes', '--timeout', '2s']),
+  ]);
+  assert.deepEqual(findings, [1, ['wrong_advertised_address']]);
+  assert.match(`${trimmed.code} ${trimmed.stderr}`, /^1 .*belongs to another cluster/s);
+  assert.equal((await otherCluster.records('orders')).length, 1);
 });
 
 test('a busy admin port is named as the cause', async (t) => {

@@ -12,6 +12,7 @@ import {
   DESCRIBE_CONFIGS,
   METADATA,
 } from '../apis.ts';
+import type { SendOptions } from '../connection/connection.ts';
 import type { Call } from '../call.ts';
 import { responseError, ClientError, type Done, toPromise } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
@@ -287,11 +288,6 @@ export class Admin {
     await toPromise((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
   }
 
-  /** The cluster ID in the latest metadata response. */
-  get knownClusterId(): string | null {
-    return this.#cluster.metadata.clusterId;
-  }
-
   /** The brokers in the latest metadata response. */
   get knownBrokers(): BrokerAddress[] {
     return [...this.#cluster.metadata.brokers.values()];
@@ -303,26 +299,31 @@ export class Admin {
    */
   async apiVersions(nodeId: number, connectTimeoutMs: number): Promise<readonly ApiVersionRange[]> {
     const request = { clientSoftwareName: 'odradek', clientSoftwareVersion: CLIENT_VERSION };
-    return (await this.#contact(nodeId, API_VERSIONS, request, connectTimeoutMs)).apiKeys;
+    return (
+      await this.#contact(nodeId, API_VERSIONS, request, {
+        retryForMs: connectTimeoutMs,
+        readyWithinMs: connectTimeoutMs,
+      })
+    ).apiKeys;
   }
 
   /**
    * Returns the cluster ID of whichever broker responds at a known broker's advertised address.
-   * @throws ClientError if that address does not accept a connection within `connectTimeoutMs`.
+   * @throws ClientError if that address rejects connections for `retryForMs`, or the request times out.
    */
-  async clusterIdAt(nodeId: number, connectTimeoutMs: number): Promise<string | null> {
+  async clusterIdAt(nodeId: number, retryForMs: number): Promise<string | null> {
     const request = { topics: [], allowAutoTopicCreation: false };
-    return (await this.#contact(nodeId, METADATA, request, connectTimeoutMs)).clusterId;
+    return (await this.#contact(nodeId, METADATA, request, { retryForMs })).clusterId;
   }
 
   #contact<Request, Response>(
     nodeId: number,
     call: Call<Request, Response>,
     request: NoInfer<Request>,
-    connectTimeoutMs: number,
+    { retryForMs, ...options }: SendOptions & { readonly retryForMs: number },
   ): Promise<Response> {
-    return withRetries(this.#cluster, connectTimeoutMs, (done: Done<Response>) =>
-      this.#cluster.send(nodeId, call, () => request, { readyWithinMs: connectTimeoutMs }, done),
+    return withRetries(this.#cluster, retryForMs, (done: Done<Response>) =>
+      this.#cluster.send(nodeId, call, () => request, options, done),
     );
   }
 

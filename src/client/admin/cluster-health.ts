@@ -7,7 +7,7 @@ import {
   NodeFindingsResponse,
 } from '../../protocol/extensions/node-findings.ts';
 import { defineCall } from '../apis.ts';
-import { ClientError } from '../client-error.ts';
+import { ClientError, WrongClusterError } from '../client-error.ts';
 import { formatSomePartitions } from '../format-partitions.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
@@ -25,7 +25,8 @@ import { describeQuorum, isSilent, type QuorumDescription, type QuorumReplica } 
 
 const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
-const CONNECT_TIMEOUT_MS = 4_000;
+/** How long a failed connection is retried. A slow one has the full request timeout. */
+const CONNECT_RETRY_MS = 4_000;
 const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
 
 /** Supplies the descriptions that the checks read, so that a caller can share them with other work. */
@@ -96,7 +97,9 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
     ),
     brokerFindings
       .then((found) =>
-        found.some(({ code }) => code === 'broker_unreachable') ? [] : checkInternalTopics(source),
+        found.some(({ code }) => code === 'broker_unreachable' || code === 'wrong_advertised_address')
+          ? []
+          : checkInternalTopics(source),
       )
       .catch((error: unknown) => {
         if (!(error instanceof ClientError)) throw error;
@@ -163,14 +166,18 @@ async function checkBroker(
     `${name} does not respond`,
     'Start it if it is down. Otherwise, check the network and its advertised.listeners.',
   );
+  const wrongCluster = wrongAddress(
+    `Broker ${nodeId} advertises ${host}:${port}, which belongs to another cluster.`,
+  );
   const findings: Finding[] = [];
   try {
-    if ((await source.admin.clusterIdAt(nodeId, CONNECT_TIMEOUT_MS)) !== clusterId)
-      return [wrongAddress(`Broker ${nodeId} advertises ${host}:${port}, which belongs to another cluster.`)];
+    // The client does not verify an address that is also a bootstrap address.
+    if ((await source.admin.clusterIdAt(nodeId, CONNECT_RETRY_MS)) !== clusterId) return [wrongCluster];
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
     findings.push(...(await checkLogDirs(source, nodeId)));
   } catch (error) {
+    if (error instanceof WrongClusterError) return [wrongCluster];
     findings.push(...onError(error));
   }
   return findings;

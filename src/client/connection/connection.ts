@@ -1,13 +1,14 @@
 /**
  * A connection to one broker. It negotiates API versions, authenticates, and then pipelines requests.
  *
- * | state          | event                               | next state            |
- * | -------------- | ----------------------------------- | --------------------- |
- * | connecting     | the socket opens                    | negotiating           |
- * | negotiating    | the ApiVersions response arrives    | authenticating, ready |
- * | authenticating | SASL authentication succeeds        | ready                 |
- * | ready          | the SASL session is about to expire | authenticating        |
- * | any            | close, disconnect or timeout        | closed                |
+ * | state          | event                               | next state                       |
+ * | -------------- | ----------------------------------- | -------------------------------- |
+ * | connecting     | the socket opens                    | negotiating                      |
+ * | negotiating    | the ApiVersions response arrives    | authenticating, verifying, ready |
+ * | authenticating | SASL authentication succeeds        | verifying, ready                 |
+ * | verifying      | `verifyPeer` accepts the broker     | ready                            |
+ * | ready          | the SASL session is about to expire | authenticating                   |
+ * | any            | close, disconnect or timeout        | closed                           |
  *
  * Requests are queued until the connection is ready. Brokers respond in request order, so each frame belongs
  * to the oldest in-flight request. A timeout closes the connection, because later frames could no longer be
@@ -30,7 +31,7 @@ import type { ApiVersionsResponse } from '../../protocol/messages/api-versions.t
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { API_VERSIONS } from '../apis.ts';
 import type { Call } from '../call.ts';
-import { responseError, ClientError, type Done } from '../client-error.ts';
+import { responseError, ClientError, type Done, NotReadyError } from '../client-error.ts';
 import { ApiVersionTable } from './api-version-table.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { authenticateWithSasl } from './sasl-exchange.ts';
@@ -65,7 +66,18 @@ export interface ConnectionOptions {
   readonly traffic?: ConnectionTraffic | undefined;
   /** Called with the ApiVersions response, before any other response is delivered. */
   readonly onVersions?: (response: ApiVersionsResponse) => void;
+  /** Runs once, after authentication and before any queued request. An error closes the connection. */
+  readonly verifyPeer?: PeerVerifier | undefined;
 }
+
+/** Sends a request in the highest version that both sides support. */
+export type Send = <Request, Response>(
+  call: Call<Request, Response>,
+  buildRequest: (version: number) => Request,
+  done: Done<Response>,
+) => void;
+
+export type PeerVerifier = (send: Send, done: (error: ClientError | null) => void) => void;
 
 export interface SendOptions {
   /** Timeout for the response, measured from the call to `send`. */
@@ -102,7 +114,8 @@ export class Connection {
   readonly #onClosed: (error: ClientError) => void;
   readonly #id: ConnectionId;
   readonly #setupDeadlineMs: number;
-  #state: 'connecting' | 'negotiating' | 'authenticating' | 'ready' | 'closed' = 'connecting';
+  #state: 'connecting' | 'negotiating' | 'authenticating' | 'verifying' | 'ready' | 'closed' = 'connecting';
+  #isVerified = false;
   #versions = new ApiVersionTable([]);
   #queued: PendingRequest[] = [];
   /** Oldest first. */
@@ -267,18 +280,28 @@ export class Connection {
     version: number,
     done: Done<Response>,
   ): void {
-    const pending: PendingRequest = {
+    this.#transmitWithVersion(
+      this.#handshakeRequest(call, () => request, done),
+      version,
+    );
+  }
+
+  #handshakeRequest<Request, Response>(
+    call: Call<Request, Response>,
+    buildRequest: (version: number) => Request,
+    done: Done<Response>,
+  ): PendingRequest {
+    return {
       call: call as Call<unknown, unknown>,
-      buildRequest: () => request,
-      maxVersion: version,
+      buildRequest,
+      maxVersion: call.maxVersion,
       expectsResponse: true,
       deadlineMs: this.#armHandshakeDeadline(),
       readyDeadlineMs: Number.POSITIVE_INFINITY,
       done: done as Done<unknown>,
-      version,
+      version: -1,
       correlationId: 0,
     };
-    this.#transmitWithVersion(pending, version);
   }
 
   #armHandshakeDeadline(): number {
@@ -309,7 +332,7 @@ export class Connection {
   #authenticate(): void {
     const createSaslClient = this.#options.security?.createSaslClient ?? null;
     if (createSaslClient === null) {
-      this.#becomeReady();
+      this.#verify();
       return;
     }
     this.#state = 'authenticating';
@@ -331,7 +354,21 @@ export class Connection {
         return;
       }
       this.#reauthenticateAtMs = clock.monotonicMs() + result.reauthenticateAfterMs;
-      this.#becomeReady();
+      this.#verify();
+    });
+  }
+
+  #verify(): void {
+    const { verifyPeer } = this.#options;
+    if (verifyPeer === undefined || this.#isVerified) return this.#becomeReady();
+    this.#state = 'verifying';
+    const send: Send = (call, buildRequest, done) =>
+      this.#transmit(this.#handshakeRequest(call, buildRequest, done));
+    return verifyPeer(send, (error) => {
+      if (this.#isClosed()) return;
+      this.#isVerified = error === null;
+      if (error === null) this.#becomeReady();
+      else this.close(error);
     });
   }
 
@@ -444,8 +481,7 @@ export class Connection {
     this.#queued = this.#queued.filter(({ readyDeadlineMs }) => readyDeadlineMs > nowMs);
     for (const { readyDeadlineMs } of this.#queued) nextMs = Math.min(nextMs, readyDeadlineMs);
     if (nextMs < Number.POSITIVE_INFINITY) this.#armTimer(nextMs);
-    for (const { done } of expired)
-      done(new ClientError('CONNECT_FAILED', `${this.address} is not ready yet`));
+    for (const { done } of expired) done(new NotReadyError(this.address));
   }
 
   #onNetworkClose(reason: CloseReason, detail: string): void {

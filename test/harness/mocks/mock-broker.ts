@@ -64,6 +64,7 @@ interface MockTopic {
 
 export interface MockBrokerOptions {
   readonly port: number;
+  readonly clusterId?: string;
   readonly compute: Compute;
   /** Highest supported version by API key. Defaults to the highest version in the schema. */
   readonly maxVersions?: Readonly<Record<number, number>>;
@@ -186,7 +187,7 @@ export class MockBroker {
     const names = request.topics?.map(({ name }) => name as string) ?? [...this.topics.keys()];
     return {
       brokers: [{ nodeId: 1, host: 'model', port: this.#options.port }],
-      clusterId: 'model',
+      clusterId: this.#options.clusterId ?? 'model',
       controllerId: 1,
       topics: names.map((name) => {
         if (!this.topics.has(name) && request.allowAutoTopicCreation) this.createTopic(name, 1);
