@@ -1,7 +1,7 @@
 /** Describes third-party software for the SBOM and the license files. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { linkedCrates } from './crates/codec-crates.ts';
+import { linkedCrates } from './codec-crates.ts';
 import type { Component } from './release.ts';
 
 /** @throws Error if the package has no license file, which must accompany its code */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
-import { codecPackage } from '../platform-packages.ts';
+import { codecPackage } from './platform-packages.ts';
 import { linkedCrates } from './codec-crates.ts';
 
 const SOURCE_PATH = /(?:index\.crates\.io-\w+|\/rust\/deps)\/([\w-]+)-(\d+\.\d+\.\d+)\//g;
