@@ -14,7 +14,6 @@ import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-in
 import { environment } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import { writeUserFile } from '../../io/process/user-files.ts';
-import { markContainerStarting } from './container-admin.ts';
 
 /**
  * Checks the volume, and writes the files that Bitnami's image derives from its variables. Does nothing
@@ -22,7 +21,6 @@ import { markContainerStarting } from './container-admin.ts';
  */
 export async function prepareContainer(config: BrokerConfig, settings: Settings): Promise<void> {
   if (!isImage(environment())) return;
-  markContainerStarting();
   checkDataDirectory(providerSources(), config.metadataLogDir);
   writeClientProperties(settings);
   if (config.get('odradek.auto.format') && !isFormatted(config.metadataLogDir))

@@ -25,7 +25,7 @@ import { notifyReady } from '../../io/process/service-manager.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { withHost } from './bind-host.ts';
-import { containerAdminServer } from './container-admin.ts';
+import { containerAdminServer, markContainerStarting } from './container-admin.ts';
 import { announceContainerReady, prepareContainer } from './container.ts';
 import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
 import { ChildNode } from '../local-cluster/child-node.ts';
@@ -39,6 +39,7 @@ import { type RunningBroker, serve } from './serve.ts';
 /** Starts a broker and resolves when it is ready. The broker then runs until the process is signaled. */
 export async function start(flags: StartFlags): Promise<void> {
   setProcessTitle('odradek');
+  if (flags.check !== true) markContainerStarting();
   const out = lineSink('stdout');
   const err = lineSink('stderr');
   let config: BrokerConfig;
