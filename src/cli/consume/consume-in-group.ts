@@ -46,7 +46,8 @@ export async function consumeInGroup(
   });
   const groups = new GroupAdmin(ports, clientOptions);
   let { topics } = subscription;
-  // An offset of a deleted topic would make the group skip records of its successor.
+  // An offset of a deleted topic would make the group skip records of its successor. Brokers reject it by
+  // its topic ID only from OffsetCommit version 10.
   const isCurrent = ({ topic }: TopicPartition): boolean =>
     !context.ignoresDeletedTopics ||
     [consumer.topicId(topic), subscription.topics.get(topic)?.topicId].every(
@@ -54,7 +55,10 @@ export async function consumeInGroup(
     );
   const commitPrinted = async (): Promise<void> => {
     try {
-      await member.commit(commits === 'none' ? [] : printer.takeOffsetsToCommit().filter(isCurrent));
+      await member.commit(
+        commits === 'none' ? [] : printer.takeOffsetsToCommit().filter(isCurrent),
+        (topic) => topics.get(topic)?.topicId,
+      );
     } catch (error) {
       if (!isIgnoredDeletion(context, error)) throw error;
     }

@@ -50,7 +50,8 @@ export function isIgnoredDeletion({ ignoresDeletedTopics }: ConsumeContext, erro
   return (
     ignoresDeletedTopics &&
     error instanceof ClientError &&
-    error.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    (error.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ||
+      error.errorCode === ErrorCode.UNKNOWN_TOPIC_ID)
   );
 }
 

@@ -12,7 +12,7 @@ import { GroupMember } from './group-member.ts';
 const MAINTENANCE_INTERVALS = { checkpointMs: 60_000, highWatermarkMs: 60_000, retentionMs: 60_000 };
 const OPTIONS = { bootstrap: [`${BROKER_ADDRESS.host}:${BROKER_ADDRESS.port}`], requestTimeoutMs: 500 };
 
-test('a member whose heartbeats failed can commit again after rejoining', async () => {
+async function startMember() {
   const world = new World(new Random(1), {
     print: null,
     isIdempotent: () => false,
@@ -37,6 +37,11 @@ test('a member whose heartbeats failed can commit again after rejoining', async 
     sessionTimeoutMs: 6_000,
     heartbeatIntervalMs: 200,
   });
+  return { clock, node, admin, member };
+}
+
+test('a member whose heartbeats failed can commit again after rejoining', async () => {
+  const { clock, node, admin, member } = await startMember();
   const commit = (offset: number): Promise<boolean> =>
     clock.drive(member.commit([{ topic: 't', partition: 0, offset }]));
   assert.deepEqual(await clock.drive(member.join()), [{ topic: 't', partition: 0 }]);
@@ -50,6 +55,20 @@ test('a member whose heartbeats failed can commit again after rejoining', async 
 
   await clock.drive(member.join());
   assert.equal(await commit(3), true);
+  member.close();
+  admin.close();
+});
+
+test('a re-created topic rejects the offsets of its predecessor', async () => {
+  const { clock, admin, member } = await startMember();
+  const [original] = await clock.drive(admin.describeTopics(['t']));
+  const commit = () =>
+    clock.drive(member.commit([{ topic: 't', partition: 0, offset: 7 }], () => original?.topicId));
+  await clock.drive(member.join());
+  assert.equal(await commit(), true);
+  await clock.drive(admin.deleteTopics(['t']));
+  await clock.drive(admin.createTopics([{ name: 't', numPartitions: 1, replicationFactor: 1 }]));
+  await assert.rejects(commit(), /commit offset of t-0 .*UNKNOWN_TOPIC_ID/);
   member.close();
   admin.close();
 });

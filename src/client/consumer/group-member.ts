@@ -10,6 +10,7 @@
  * | UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION | set `mustRejoin` and reset the member ID  |
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import type { JoinGroupResponse } from '../../protocol/messages/join-group.ts';
 import { responseError, ClientError, type Done } from '../client-error.ts';
@@ -68,8 +69,7 @@ const MAX_HEARTBEAT_INTERVAL_MS = 3000;
  * another rebalance starts.
  */
 const MAX_JOIN_ATTEMPTS = 100;
-/** The last version that identifies topics by name. Later versions require topic IDs. */
-const OFFSET_COMMIT_MAX_VERSION = 9;
+const LAST_COMMIT_VERSION_WITH_NAMES = 9;
 
 export class GroupMember {
   readonly #cluster: Cluster;
@@ -145,13 +145,18 @@ export class GroupMember {
    * Commits offsets.
    * @returns false if the group is rebalancing or the member was removed, in which case other members may now
    * own the partitions.
+   * @param topicIdOf identifies the topics that were read, so that a re-created one rejects the offsets
    * @throws ClientError if the commit fails, or if a heartbeat has failed since the last `join`.
    */
-  async commit(offsets: readonly OffsetToCommit[]): Promise<boolean> {
+  async commit(
+    offsets: readonly OffsetToCommit[],
+    topicIdOf?: (topic: string) => Uuid | undefined,
+  ): Promise<boolean> {
     if (this.#heartbeatError !== null) throw this.#heartbeatError;
     if (offsets.length === 0) return true;
     const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, partitions]) => ({
       name,
+      topicId: topicIdOf?.(name) ?? ZERO_UUID,
       partitions: partitions.map(({ partition, offset, leaderEpoch = -1 }) => ({
         partitionIndex: partition,
         committedOffset: offset,
@@ -159,6 +164,7 @@ export class GroupMember {
         committedMetadata: '',
       })),
     }));
+    const useTopicIds = topics.every(({ topicId }) => topicId !== ZERO_UUID);
     const response = await this.#coordinators.send(this.#groupId, {
       call: OFFSET_COMMIT,
       buildRequest: () => ({
@@ -168,14 +174,15 @@ export class GroupMember {
         topics,
       }),
       errorCodeOf: ({ topics: topicResponses }) => primaryErrorCode(topicResponses),
-      maxVersion: OFFSET_COMMIT_MAX_VERSION,
+      maxVersion: useTopicIds ? OFFSET_COMMIT.maxVersion : LAST_COMMIT_VERSION_WITH_NAMES,
     });
     for (const topic of response.topics) {
       for (const { partitionIndex, errorCode } of topic.partitions) {
         if (errorCode === ErrorCode.NONE) continue;
         if (this.#handleRejoinError(errorCode)) return false;
+        const name = topic.name || topics.find(({ topicId }) => topicId === topic.topicId)?.name;
         throw responseError(
-          `commit offset of ${topic.name}-${partitionIndex} in group ${this.#groupId}`,
+          `commit offset of ${name}-${partitionIndex} in group ${this.#groupId}`,
           errorCode,
         );
       }
