@@ -188,7 +188,8 @@ class Worker {
       'replace',
     ]);
     if (action === 'truncate') {
-      // Truncating to zero leaves the pages that a socket still references intact.
+      // Truncating to zero leaves the pages that a socket still references intact, unless it races with
+      // ext4's writeback (ADR 6).
       this.#file.truncate(0);
       await this.#fill();
     } else if (action === 'resize') {
