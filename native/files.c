@@ -125,6 +125,15 @@ static napi_value file_truncate(napi_env env, napi_callback_info info) {
   return addon_make_number(env, result < 0 ? -errno : 0);
 }
 
+// fileEvict(descriptor, position, size) -> 0
+static napi_value file_evict_tail(napi_env env, napi_callback_info info) {
+  napi_value arguments[3];
+  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  int fd = (int)addon_integer(env, arguments[0]);
+  int64_t position = addon_integer(env, arguments[1]), size = addon_integer(env, arguments[2]);
+  return addon_make_number(env, file_evict(fd, position, size));
+}
+
 // fileNoReadAhead(descriptor). Disables the kernel's read-ahead on the descriptor.
 static napi_value file_no_read_ahead(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
@@ -200,6 +209,7 @@ bool files_define(napi_env env, napi_value exports) {
       {"fileWrite", file_write_one},
       {"fileRead", file_read},
       {"fileTruncate", file_truncate},
+      {"fileEvict", file_evict_tail},
       {"fileLock", file_lock},
       {"pageCacheState", file_get_cache_state},
       {"fileReadCached", file_read_cached},

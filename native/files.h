@@ -33,5 +33,8 @@ static inline bool file_is_cached(int fd, int64_t position, int64_t length, bool
 void file_advise(int fd, int64_t position, int64_t length);
 // Reads a range into the page cache. May block. Returns 0 or a negative errno.
 int file_prefetch(int fd, int64_t position, int64_t length);
+// Drops a file of `size` bytes from the page cache, from at most 2 MiB before `position` to its end. Returns
+// 0, or a negative errno: -EBUSY if a byte from `position` on is still cached.
+int file_evict(int fd, int64_t position, int64_t size);
 
 #endif

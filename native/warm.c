@@ -1,5 +1,6 @@
-// Checks whether file ranges are in the page cache and loads them into it.
+// Checks whether file ranges are in the page cache, loads them into it and evicts them.
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
@@ -84,4 +85,25 @@ int file_prefetch(int fd, int64_t position, int64_t length) {
     if (pread(fd, &byte, 1, offset) < 0 && errno != EINTR) return -errno;
   }
   return file_cache_state(fd, position, length, false) == CACHE_HIT ? 0 : read_through(fd, position, length);
+}
+
+// The kernel evicts only folios that are entirely within the range. This is their limit with 4 KiB pages.
+enum { MAX_FOLIO_BYTES = 2 << 20 };
+
+int file_evict(int fd, int64_t position, int64_t size) {
+  posix_fadvise(fd, position - position % MAX_FOLIO_BYTES, 0, POSIX_FADV_DONTNEED);
+  // cachestat would report every page as missing on overlayfs, and a probing read would load the page.
+  unsigned char resident[4096];
+  int64_t page = sysconf(_SC_PAGESIZE), step = page * (int64_t)sizeof resident;
+  for (int64_t start = position - position % page; start < size; start += step) {
+    int64_t length = size - start < step ? size - start : step;
+    void *mapping = mmap(NULL, (size_t)length, PROT_NONE, MAP_SHARED, fd, start);
+    if (mapping == MAP_FAILED) return -errno;
+    int error = mincore(mapping, (size_t)length, resident) < 0 ? -errno : 0;
+    munmap(mapping, (size_t)length);
+    if (error < 0) return error;
+    for (int64_t i = 0; i * page < length; i++)
+      if (resident[i] & 1) return -EBUSY;
+  }
+  return 0;
 }

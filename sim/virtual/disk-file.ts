@@ -52,6 +52,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   readonly #writer: FileWriter;
   #open = true;
   #cacheMisses = 0;
+  #leasedEnd = 0;
   #lastPath: string;
   readonly #leases = new Set<Lease>();
 
@@ -108,9 +109,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   truncate(sizeBytes: number): void {
     this.#checkUsable(true);
     assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
-    for (const lease of this.#leases) {
-      if (lease.position + lease.lengthBytes > sizeBytes) lease.revoke();
-    }
+    this.revokeLeases(sizeBytes);
     this.#throwOnFault('truncate');
     this.#disk.requireSpace(sizeBytes - this.node.content.sizeBytes, this.path);
     this.node.content.truncate(sizeBytes, this.#disk.nowMs);
@@ -138,12 +137,19 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
     const lease = new Lease(this.#disk.leases, this, position, lengthBytes);
     this.#leases.add(lease);
+    this.#leasedEnd = Math.max(this.#leasedEnd, position + lengthBytes);
     return lease;
   }
 
-  revokeLeases(): void {
+  revokeLeases(position = 0): void {
     this.#checkUsable(false);
-    for (const lease of this.#leases) lease.revoke();
+    for (const lease of this.#leases) if (lease.position + lease.lengthBytes > position) lease.revoke();
+  }
+
+  /** Assumes that a socket still references every byte that was leased through this handle. */
+  evict(position: number): boolean {
+    this.#checkUsable(true);
+    return position >= this.#leasedEnd;
   }
 
   renameTo(path: string): void {

@@ -128,6 +128,7 @@ export type LogEvent =
   | 'log.task_failed'
   | 'log.transactional_batch_corrupt'
   | 'log.truncated'
+  | 'log.truncation_copy_failed'
   | 'log.unexplained_gap_accepted'
   | 'log.unverified_gaps_accepted'
   | 'log_dir.boot_id_delete_failed'

@@ -151,7 +151,8 @@ export interface DiskFile {
   cacheMisses(range: FileRange): number;
   /**
    * Sets the file size. Before shrinking the file, revokes every lease taken through this handle that extends
-   * past the new size. Growing fills with zeros. Must not be called with appends in flight.
+   * past the new size. Growing fills with zeros. Must not be called with appends in flight. May zero removed
+   * bytes that are still queued in a socket; see `evict`.
    * @throws DiskError
    */
   truncate(sizeBytes: number): void;
@@ -170,8 +171,13 @@ export interface DiskFile {
   flush(done: DiskCallback): void;
   /** Takes a lease on a range, which must be within `sizeBytes`. */
   lease(position: number, lengthBytes: number): FileRange;
-  /** Revokes every lease taken through this handle. */
-  revokeLeases(): void;
+  /** Revokes every lease taken through this handle that extends past `position`, by default all of them. */
+  revokeLeases(position?: number): void;
+  /**
+   * Tries to drop the bytes from `position` on from the page cache. Returns true if no socket can see later
+   * changes to them. The kernel keeps pages that are dirty or queued in a socket, and all pages on tmpfs.
+   */
+  evict(position: number): boolean;
   /**
    * Renames the file within the same directory tree. This handle and its leases stay valid.
    * @throws DiskError

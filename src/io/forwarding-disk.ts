@@ -209,8 +209,12 @@ export abstract class ForwardingFile implements DiskFile {
     return this.file.lease(position, lengthBytes);
   }
 
-  revokeLeases(): void {
-    this.file.revokeLeases();
+  evict(position: number): boolean {
+    return this.file.evict(position);
+  }
+
+  revokeLeases(position?: number): void {
+    this.file.revokeLeases(position);
   }
 
   renameTo(path: string): void {

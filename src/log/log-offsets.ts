@@ -25,6 +25,7 @@ export class LogOffsets {
   #end: number;
   #flushedEnd: number;
   #highWatermark: number;
+  #exposedEnd: number;
   #cleaned: number;
   #pendingTruncation: PendingTruncation | null = null;
   /**
@@ -41,6 +42,7 @@ export class LogOffsets {
     this.#end = offsets.end;
     this.#flushedEnd = offsets.flushedEnd;
     this.#highWatermark = offsets.highWatermark;
+    this.#exposedEnd = offsets.end;
     this.checkpointed = checkpointed;
     this.#cleaned = checkpointed.cleaned;
     this.checkInvariants();
@@ -83,6 +85,15 @@ export class LogOffsets {
   set highWatermark(offset: number) {
     if (offset !== this.#highWatermark) this.markChanged();
     this.#highWatermark = offset;
+    if (offset > this.#exposedEnd) this.#exposedEnd = offset;
+  }
+
+  /**
+   * No record at or above this offset has been sent to a consumer. It starts at the log end offset, because
+   * the checkpointed high watermark may be stale and a socket's data outlives the process.
+   */
+  get exposedEnd(): number {
+    return this.#exposedEnd;
   }
 
   /** Everything below this offset has been compacted. */
@@ -144,6 +155,7 @@ export class LogOffsets {
     this.start = Math.min(this.start, offset);
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.highWatermark = Math.min(this.highWatermark, offset);
+    this.#exposedEnd = Math.min(this.#exposedEnd, offset);
     this.cleaned = Math.min(this.cleaned, offset);
     this.setPendingTruncation(null);
   }

@@ -1,5 +1,6 @@
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import { createMemoryBudget } from '../base/memory-budget.ts';
+import { KeyedQueue } from '../io/keyed-queue.ts';
 import { BlockBudget } from '../records/block-budget.ts';
 import { AppendGate } from './append/append-gate.ts';
 import { ValidatorPool } from './append/validator-pool.ts';
@@ -39,6 +40,8 @@ export interface LogResources {
   /** Notified when corruption is found in any log. */
   readonly corruption: { listener: CorruptionListener | null };
   readonly verifications: VerificationQueue;
+  /** Truncations copy one segment at a time per log directory, which bounds the space that they need. */
+  readonly prefixCopies: KeyedQueue;
   readonly quarantine: TaskQuarantine;
   /** Notified of every `LogFailure`. */
   readonly logFailure: { listener: LogFailureListener | null };
@@ -84,6 +87,7 @@ export function createLogResources(
     isShuttingDown: false,
     corruption: { listener: null },
     verifications: new VerificationQueue(environment.clock),
+    prefixCopies: new KeyedQueue(),
     quarantine: new TaskQuarantine(),
     logFailure: { listener: null },
   };

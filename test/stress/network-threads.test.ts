@@ -188,8 +188,7 @@ class Worker {
       'replace',
     ]);
     if (action === 'truncate') {
-      // Truncating to zero leaves the pages that a socket still references intact, unless it races with
-      // ext4's writeback (ADR 6).
+      // Truncating a flushed file to zero leaves the pages that a socket still references intact.
       this.#file.truncate(0);
       await this.#fill();
     } else if (action === 'resize') {
@@ -213,6 +212,8 @@ class Worker {
     fs.writeFileSync(this.#path, this.#content, { flag: 'r+' });
     const error = await new Promise((done) => this.#file.append([this.#content], done));
     assert.equal(error, null);
+    // The log also flushes before it truncates, because ext4's writeback zeroes pages past the end of a file.
+    assert.equal(await new Promise((done) => this.#file.flush(done)), null);
   }
 }
 

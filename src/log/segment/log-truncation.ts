@@ -1,4 +1,4 @@
-import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import { type DiskCallback, DiskError, type DiskFile } from '../../io/disk.ts';
 import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
 import { isOutOfDescriptors } from '../disk-errors.ts';
@@ -11,6 +11,7 @@ import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { markMovedBeforeCut, truncateWithDigest } from './active-digest.ts';
 import { removeGapEvidence } from './gap-marker.ts';
+import { protectQueuedPages } from './queued-pages.ts';
 import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
@@ -61,9 +62,9 @@ export class LogTruncation {
         return done(null);
       }
       if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
-      return this.#truncate({ offset, isFull: false }, done, () => {
+      return this.#truncate({ offset, isFull: false }, done, (prefix) => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
-        this.#isRebuilding = this.#truncateFiles(offset);
+        this.#isRebuilding = this.#truncateFiles(offset, prefix);
         offsets.truncateTo(offset);
         producers.transactions.setHighWatermark(offsets.highWatermark);
         epochs.truncateFromEnd(offset);
@@ -89,7 +90,11 @@ export class LogTruncation {
     });
   }
 
-  #truncate(truncation: PendingTruncation, done: DiskCallback, action: () => void): void {
+  #truncate(
+    truncation: PendingTruncation,
+    done: DiskCallback,
+    action: (prefix: DiskFile | null) => void,
+  ): void {
     const core = this.#core;
     const host = this.#host;
     core.offsets.setPendingTruncation(truncation);
@@ -101,15 +106,18 @@ export class LogTruncation {
       host.pipeline.resume();
       done(failure);
     };
+    const apply = (prefix: DiskFile | null): void => {
+      if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
+      const failure = this.#applyToFiles(() => action(prefix));
+      const flush: DiskCallback = (cause) =>
+        cause === null ? this.#flush(truncation, finish) : finish(cause);
+      return this.#isRebuilding ? this.#rebuildProducers(flush) : flush(failure);
+    };
     this.#prepare(truncation, (error) => {
       if (error !== null) return finish(error);
-      return core.background.whenIdle(() => {
-        if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
-        const failure = this.#applyToFiles(action);
-        const flush: DiskCallback = (cause) =>
-          cause === null ? this.#flush(truncation, finish) : finish(cause);
-        return this.#isRebuilding ? this.#rebuildProducers(flush) : flush(failure);
-      });
+      return core.background.whenIdle(() =>
+        truncation.isFull ? apply(null) : protectQueuedPages(core, truncation.offset, apply),
+      );
     });
   }
 
@@ -182,7 +190,7 @@ export class LogTruncation {
    * @returns whether the producer state must be rebuilt
    * @throws DiskError, leaving the log partially truncated
    */
-  #truncateFiles(offset: number): boolean {
+  #truncateFiles(offset: number, prefix: DiskFile | null): boolean {
     const { segments, producers, snapshots, scanner, gaps } = this.#core;
     const index = segments.floor(offset);
     const active = segments.at(index) as Segment;
@@ -191,7 +199,7 @@ export class LogTruncation {
     const isIntact = truncateWithDigest(this.#core, active, cut, () => {
       if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
       active.indexes.loadLastEntries();
-      active.truncate(position, endOffset, scanner);
+      active.truncate(position, endOffset, scanner, prefix);
     });
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);

@@ -64,7 +64,8 @@ interface TimestampScan {
  */
 export class Segment {
   readonly baseOffset: number;
-  readonly file: DiskFile;
+  /** Only `truncate` may replace it. */
+  file: DiskFile;
   readonly offsetIndex: OffsetIndex;
   readonly timeIndex: TimeIndex;
   readonly txnIndex: TransactionIndex;
@@ -323,19 +324,28 @@ export class Segment {
   /**
    * Truncates the file at `position`, a batch boundary, and the indexes at `offset`. Revokes leases on the
    * removed bytes.
+   * @param prefix a flushed copy of the remaining bytes, which replaces the file and so leaves it unmodified
    * @throws DiskError
    */
-  truncate(position: number, offset: number, scanner: BatchScanner): void {
+  truncate(position: number, offset: number, scanner: BatchScanner, prefix: DiskFile | null = null): void {
     this.indexes.truncateTo(offset);
     // Invalidate the cached positions of the removed batches.
     this.positionCacheId = 0;
     this.trusted.clear(position);
-    this.file.truncate(position);
+    if (prefix?.sizeBytes === position) this.#replaceFile(prefix);
+    else this.file.truncate(position);
     this.restore(position);
     this.rescanTail(scanner);
     this.#fileChanges++;
     this.#indexChanges++;
     if (position === 0) this.firstTimestampMs = Number.NaN;
+  }
+
+  #replaceFile(prefix: DiskFile): void {
+    this.file.revokeLeases(prefix.sizeBytes);
+    prefix.renameTo(this.file.path);
+    this.file.close();
+    this.file = prefix;
   }
 
   /** Durably writes the rebuilt indexes of a sealed segment and frees their memory. */

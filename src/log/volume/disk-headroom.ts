@@ -79,6 +79,11 @@ export class DiskHeadroom {
     return bytes <= this.#creditBytes;
   }
 
+  /** Whether `bytes` leave the headroom free. Unlike `admit`, does not count as a rejected write. */
+  fits(bytes: number): boolean {
+    return this.hasCredit(bytes) || this.#measure() - bytes >= this.headroomBytes;
+  }
+
   /** Returns null if the write may proceed, and otherwise `ENOSPC`. */
   admit(writeClass: WriteClass, bytes: number): DiskError | null {
     if (this.hasCredit(bytes)) return null;

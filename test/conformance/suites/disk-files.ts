@@ -10,6 +10,7 @@ import { awaitCallback, pattern } from '../support/conformance-env.ts';
 export function diskFilesSuite(name: string, factory: DiskFactory): void {
   openSuite(name, factory);
   coldReadSuite(name, factory);
+  evictionSuite(name, factory);
   optionalMethodsSuite(name, factory);
   appendSuite(name, factory);
   appendAndFlushSuite(name, factory);
@@ -64,7 +65,9 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
       env.evict(path);
       assert.equal(file.read(0, target, 0, 8000), 8000, 'an ordinary read blocks instead of throwing');
     }));
+}
 
+function evictionSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: cacheMisses reveals an eviction, even after a read has reloaded the range`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = env.disk.open(`${env.root}/f`, 'create');
@@ -80,6 +83,16 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
         assert.ok(second > first, 'an implementation that cannot detect misses assumes one');
       }
       range.release();
+    }));
+
+  test(`${name} disk: evict succeeds for flushed bytes that were never sent`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(3_000_000));
+      assert.equal(await awaitCallback<DiskError | null>(env, (done) => file.flush(done)), null);
+      // Nothing can be evicted from tmpfs.
+      assert.ok(file.evict(2_500_001) || !env.evict(file.path));
+      assert.deepEqual(env.disk.readFile(file.path), pattern(3_000_000));
     }));
 }
 

@@ -193,6 +193,8 @@ export interface FilesBinding {
     position: number,
   ): number;
   fileTruncate(descriptor: number, sizeBytes: number): number;
+  /** Returns 0 if no byte from `position` to the end of the file remains in the page cache. */
+  fileEvict(descriptor: number, position: number, sizeBytes: number): number;
   /** Disables kernel read-ahead for the descriptor. */
   fileNoReadAhead(descriptor: number): void;
   /** Lists a directory in the format parsed by `directory-listing.ts`. */

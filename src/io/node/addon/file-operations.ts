@@ -170,6 +170,10 @@ export class AddonFileOperations implements FileOperations {
     );
   }
 
+  evict(descriptor: number, position: number, sizeBytes: number): boolean {
+    return this.#binding.fileEvict(descriptor, position, sizeBytes) === 0;
+  }
+
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void {
     const id = this.#addPending({ parts: null, done, queueId });
     const error = this.#binding.fileWarmLater(

@@ -79,6 +79,9 @@ export interface FileOperations {
   /** Whether a range is known to be in the page cache. Only provided if misses can be detected. */
   isCached?(descriptor: number, position: number, lengthBytes: number): boolean;
 
+  /** See `DiskFile.evict`. Only provided if sockets can reference the page cache. */
+  evict?(descriptor: number, position: number, sizeBytes: number): boolean;
+
   /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void;
   /** See `Disk.probe`. */

@@ -211,11 +211,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   truncate(sizeBytes: number): void {
     this.#assertUsable(true);
     assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
-    const affectedLeases = this.#leases.filter(
-      ({ position, lengthBytes, trailingZeroBytes }) =>
-        position + lengthBytes + trailingZeroBytes > sizeBytes,
-    );
-    for (const lease of affectedLeases) lease.revoke();
+    this.revokeLeases(sizeBytes);
     this.#cachedAppendId = NOT_CACHED;
     this.#withDescriptor('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
     this.#writer.resetSize(sizeBytes);
@@ -248,10 +244,21 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     return range;
   }
 
-  revokeLeases(): void {
+  revokeLeases(position = 0): void {
     this.#assertUsable(false);
     // A revoked lease may be released, which reorders the array.
-    for (const lease of this.#leases.slice()) lease.revoke();
+    for (const lease of this.#leases.slice())
+      if (lease.position + lease.lengthBytes + lease.trailingZeroBytes > position) lease.revoke();
+  }
+
+  evict(position: number): boolean {
+    this.#assertUsable(true);
+    try {
+      return this.#owner.operations.evict?.(this.#acquire('evict'), position, this.sizeBytes) ?? true;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return false;
+    }
   }
 
   renameTo(path: string): void {

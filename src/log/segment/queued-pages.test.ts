@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+
+const SEGMENT = '/data/t-0/00000000000000000000.log';
+
+/** A flushed log of 20 records that have all been read. */
+function servedLog({ highWatermark = 20, seed = 1, valueBytes = 100 } = {}) {
+  const harness = new LogHarness({ seed, disk: { latency: SSD_LATENCY } }).open();
+  const log = harness.log();
+  for (let i = 0; i < 20; i++) harness.produce(log, harness.batch(harness.records(1, valueBytes)));
+  harness.flush(log);
+  log.highWatermark = highWatermark;
+  return { harness, log, records: readAll(log) };
+}
+
+/** Returns whether the truncation modified the file that sockets may reference. */
+function truncatesInPlace(harness: LogHarness, offset: number): boolean {
+  const original = harness.disk.open(SEGMENT, 'read');
+  let result: Error | null | undefined;
+  harness.log().truncateTo(offset, (error) => (result = error));
+  harness.clock.runUntilTrue(() => result !== undefined);
+  assert.equal(result, null);
+  harness.log().checkInvariants();
+  assert.equal(harness.disk.exists(`${SEGMENT}.tmp`), false);
+  return original.read(original.sizeBytes - 1, Buffer.alloc(1), 0, 1) === 0;
+}
+
+test('truncating records that consumers were sent replaces the segment durably', () => {
+  for (const offset of [0, 15]) {
+    const { harness, log, records } = servedLog({ valueBytes: 200_000 });
+    assert.equal(truncatesInPlace(harness, offset), false);
+    harness.produce(log, harness.batch(1));
+    harness.flush(log);
+    harness.crash('power');
+    assert.equal(harness.open().log().logEndOffset, offset + 1);
+    assert.deepEqual(readAll(harness.log()).slice(0, offset), records.slice(0, offset));
+  }
+});
+
+test('records above the highest high watermark are truncated in place', () => {
+  const { harness, log } = servedLog({ highWatermark: 15 });
+  assert.equal(truncatesInPlace(harness, 15), true);
+  log.highWatermark = 5;
+  assert.equal(truncatesInPlace(harness, 10), false);
+});
+
+test('after a restart, a segment is copied only if its pages cannot be evicted', () => {
+  const { harness } = servedLog({ highWatermark: 0 });
+  harness.crash('process');
+  assert.equal(truncatesInPlace(harness.open(), 15), true);
+  readAll(harness.log());
+  assert.equal(truncatesInPlace(harness, 10), false);
+});
+
+test('a lease taken during the copy is revoked only if it extends past the cut', () => {
+  const { harness, log } = servedLog();
+  log.truncateTo(10, assert.ifError);
+  assert.ok(harness.clock.runUntilTrue(() => harness.disk.exists(`${SEGMENT}.tmp`)));
+  const ranges = [10, 11].map(
+    (upperBoundOffset) => log.read(0, { maxBytes: 1 << 20, upperBoundOffset, minOneBatch: true }).range,
+  );
+  harness.waitUntilIdle(log);
+  assert.deepEqual(
+    ranges.map((range) => range?.revoked),
+    [false, true],
+  );
+});
+
+test('a segment that cannot be copied is truncated in place', () => {
+  for (const operation of ['open', 'append', 'flush'] as const) {
+    const { harness, log, records } = servedLog();
+    harness.disk.faults.add({ operation, pathPrefix: `${SEGMENT}.tmp`, code: 'ENOSPC' });
+    assert.equal(truncatesInPlace(harness, 10), true, operation);
+    assert.deepEqual(readAll(log), records.slice(0, 10));
+  }
+});
+
+for (const kind of ['process', 'power'] as const)
+  test(`a ${kind} failure at any point of the copy keeps the records before the cut`, () => {
+    for (let seed = 0; seed < 5; seed++)
+      for (let events = 0, isComplete = false; !isComplete; events++) {
+        const { harness, log, records } = servedLog({ seed });
+        const lastEvent = harness.clock.eventsRun + events;
+        log.truncateTo(10, () => (isComplete = true));
+        harness.clock.runUntilTrue(() => harness.clock.eventsRun >= lastEvent);
+        harness.crash(kind);
+        const recovered = readAll(harness.open().log());
+        assert.deepEqual(recovered, isComplete || recovered.length < 20 ? records.slice(0, 10) : records);
+        assert.equal(harness.disk.exists(`${SEGMENT}.tmp`), false);
+      }
+  });

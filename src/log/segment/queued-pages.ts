@@ -1,0 +1,147 @@
+/**
+ * After `sendfile`, a socket references the file's pages until the peer has received them. Truncating the
+ * file zeroes part of those pages, and later appends overwrite it (ADR 6).
+ */
+import { runSteps, type Steps } from '../../base/steps.ts';
+import { DiskError, type DiskFile } from '../../io/disk.ts';
+import { completeDisk, retryOnColdRead } from '../../io/disk-steps.ts';
+import { METADATA_TOPIC } from '../directory/file-names.ts';
+import type { LogCore } from '../log-core.ts';
+import { inspectOffset } from '../read/checked-lookup.ts';
+import type { Segment } from './segment.ts';
+
+const COPY_CHUNK_BYTES = 1 << 20;
+
+/** Receives the copy to pass to `Segment.truncate`, or null to truncate in place. */
+type Truncate = (prefix: DiskFile | null) => void;
+
+interface Cut {
+  readonly segment: Segment;
+  readonly position: number;
+}
+
+/**
+ * Calls `truncate` once truncating at `offset` cannot alter a response that is queued for a consumer, or the
+ * log is offline. The log must be idle with its appends paused, and is idle again during the call.
+ */
+export function protectQueuedPages(core: LogCore, offset: number, truncate: Truncate): void {
+  // Followers and voters verify the CRC and the leader epoch of what they fetch.
+  const mayBeQueued = offset < core.offsets.exposedEnd && core.topic !== METADATA_TOPIC;
+  const cut = mayBeQueued ? findCut(core, offset) : null;
+  if (cut === null) return truncate(null);
+  // Cleaning and deletion may replace the segment between the tasks.
+  const isCurrent = (): boolean => {
+    const current = findCut(core, offset);
+    return current?.segment === cut.segment && current.position === cut.position;
+  };
+  return runTask(core, flush(core, cut.segment), () => {
+    if (!isCurrent()) return protectQueuedPages(core, offset, truncate);
+    cut.segment.file.revokeLeases(cut.position);
+    if (cut.segment.file.evict(cut.position)) return truncate(null);
+    return runTask(core, copyPrefix(core, cut), (prefix) => {
+      const isUsable = isCurrent();
+      if (isUsable) truncate(prefix);
+      if (prefix !== null && prefix !== cut.segment.file) discard(prefix);
+      if (!isUsable) protectQueuedPages(core, offset, truncate);
+    });
+  });
+}
+
+/** Returns null if no segment has to be shortened. */
+function findCut(core: LogCore, offset: number): Cut | null {
+  const segment = core.segments.at(core.segments.floor(offset));
+  if (core.offline || segment === undefined) return null;
+  try {
+    const { position } = inspectOffset(core, segment, offset);
+    return position < segment.sizeBytes ? { segment, position } : null;
+  } catch (error) {
+    // The truncation repeats the read and handles its failure.
+    if (!(error instanceof DiskError)) throw error;
+    return null;
+  }
+}
+
+/** Runs `steps` as a background task, and calls `done` when the log is next idle. */
+function runTask<T>({ background, resources }: LogCore, steps: Steps<T>, done: (result: T) => void): void {
+  let result: T;
+  background.begin();
+  background.whenIdle(() => done(result));
+  runSteps(resources.environment.clock, steps, (error, value) => {
+    if (error !== null) throw error;
+    result = value as T;
+    background.end();
+  });
+}
+
+/** Dirty pages cannot be evicted. */
+function* flush(core: LogCore, { file }: Segment): Steps<void> {
+  try {
+    yield* completeDisk((done) => file.flush(done));
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    core.takeOffline(error);
+  }
+}
+
+/** Returns a flushed copy of the bytes before the cut, or null if none can be written. */
+function* copyPrefix(core: LogCore, cut: Cut): Steps<DiskFile | null> {
+  const { environment, prefixCopies } = core.resources;
+  let startNext!: () => void;
+  yield (resume) =>
+    prefixCopies.run(core.directory.path, (done) => {
+      startNext = done;
+      resume();
+    });
+  let copy: DiskFile | null = null;
+  try {
+    requireSpace(core, cut.position);
+    copy = environment.disk.open(`${cut.segment.file.path}.tmp`, 'open-or-create');
+    yield* writePrefix(core, cut, copy);
+    return copy;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    if (copy !== null) discard(copy);
+    // Waiting instead would let one stalled consumer keep the replica out of the ISR.
+    if (!core.offline)
+      core.logger.warn(
+        'Failed to copy segment; truncating it in place, which may corrupt a fetch response in transit',
+        { event: 'log.truncation_copy_failed', segment: cut.segment.file.path, error },
+      );
+    return null;
+  } finally {
+    environment.clock.defer(startNext);
+  }
+}
+
+/** @throws DiskError */
+function* writePrefix(core: LogCore, { segment: { file }, position }: Cut, copy: DiskFile): Steps<void> {
+  const { disk } = core.resources.environment;
+  const chunk = Buffer.allocUnsafeSlow(Math.min(position, COPY_CHUNK_BYTES));
+  if (copy.sizeBytes > 0) copy.truncate(0);
+  while (copy.sizeBytes < position) {
+    const lengthBytes = Math.min(chunk.length, position - copy.sizeBytes);
+    const readBytes = yield* retryOnColdRead(disk, () => file.read(copy.sizeBytes, chunk, 0, lengthBytes));
+    if (readBytes === 0) throw new DiskError('ESHORT', file.path, 'read');
+    requireSpace(core, readBytes);
+    yield* completeDisk((done) => copy.append([chunk.subarray(0, readBytes)], done));
+    yield;
+  }
+  yield* completeDisk((done) => copy.flush(done));
+}
+
+/** @throws DiskError if the log is offline, or the bytes would not leave the headroom free */
+function requireSpace({ offline, location, resources }: LogCore, bytes: number): void {
+  if (offline) throw new DiskError('EIO', location.path, 'truncate');
+  if (resources.environment.headroomOf?.(location.path)?.fits(bytes) === false)
+    throw new DiskError('ENOSPC', location.path, 'copy a segment of');
+}
+
+function discard(copy: DiskFile): void {
+  try {
+    copy.unlink();
+  } catch (error) {
+    // The next startup deletes the file.
+    if (!(error instanceof DiskError)) throw error;
+    copy.close();
+  }
+}
