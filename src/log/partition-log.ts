@@ -297,7 +297,8 @@ export class PartitionLog extends ReadableLog {
    * @throws DiskError if the new segment cannot be created
    */
   applyRetention(nowMs: number): void {
-    if (this.offline || this.#truncation?.isRebuilding === true) return;
+    // The high watermark does not protect the segment that a truncation is about to cut.
+    if (this.offline || this.#truncation?.isInProgress === true) return;
     this.#logStartDeletion?.retry();
     const { segments } = this.#core;
     const count = countDeletableSegments(this.#core, nowMs);

@@ -67,6 +67,12 @@ export class BackgroundWork {
     this.#wakeWaiters();
   }
 
+  /** Ends a task whose operation continues in `next` once the log is idle, ahead of `whenIdle` callbacks. */
+  endAndContinue(next: () => void): void {
+    this.#idleCallbacks.unshift(next);
+    this.end();
+  }
+
   /** Ends a task. */
   end(): void {
     assert(this.#taskCount > 0, 'end requires a matching begin');

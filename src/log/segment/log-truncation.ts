@@ -40,6 +40,7 @@ export class LogTruncation {
   readonly #core: LogCore;
   readonly #host: TruncationHost;
   #isRebuilding = false;
+  #runningCount = 0;
 
   constructor(core: LogCore, host: TruncationHost) {
     this.#core = core;
@@ -49,6 +50,10 @@ export class LogTruncation {
   /** Whether the producer state is being rebuilt, and may still reflect truncated batches. */
   get isRebuilding(): boolean {
     return this.#isRebuilding;
+  }
+
+  get isInProgress(): boolean {
+    return this.#runningCount > 0;
   }
 
   /** See `PartitionLog.truncateTo`. */
@@ -99,7 +104,9 @@ export class LogTruncation {
     const host = this.#host;
     core.offsets.setPendingTruncation(truncation);
     host.pipeline.pause();
+    this.#runningCount++;
     const finish = (failure: DiskError | null): void => {
+      this.#runningCount--;
       // An offline log may be partly truncated, so its checkpoints must stay low.
       if (!core.offline) core.offsets.setPendingTruncation(null);
       if (failure !== null && !core.offline) core.reportFailure(failure);

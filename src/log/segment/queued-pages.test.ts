@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { runSteps } from '../../base/steps.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 
 const SEGMENT = '/data/t-0/00000000000000000000.log';
@@ -91,3 +92,31 @@ for (const kind of ['process', 'power'] as const)
         assert.equal(harness.disk.exists(`${SEGMENT}.tmp`), false);
       }
   });
+
+test('a second truncation waits for the copy of the first', () => {
+  const { harness, log } = servedLog();
+  const endOffsets: number[] = [];
+  for (const offset of [10, 15]) log.truncateTo(offset, () => endOffsets.push(log.logEndOffset));
+  harness.clock.runUntilTrue(() => endOffsets.length === 2);
+  assert.deepEqual(endOffsets, [10, 10]);
+});
+
+test('retention at any point of a truncation keeps the segment that is being cut', () => {
+  for (let events = 0, isComplete = false; !isComplete; events++) {
+    const { harness } = servedLog();
+    // The truncation then has to lower the checkpoints first.
+    harness.close();
+    const { clock } = harness.open();
+    const log = harness.log();
+    readAll(log);
+    let result: Error | null | undefined;
+    const lastEvent = clock.eventsRun + events;
+    log.truncateTo(10, (error) => (result = error));
+    clock.runUntilTrue(() => clock.eventsRun >= lastEvent);
+    isComplete = result !== undefined;
+    runSteps(clock, log.applyRetentionInSteps(clock.wallMs() + 2 * log.config.retentionMs), assert.ifError);
+    clock.runUntilTrue(() => result !== undefined);
+    assert.deepEqual([result, log.logEndOffset], [null, 10]);
+    if (isComplete) assert.equal(log.logStartOffset, 10);
+  }
+});

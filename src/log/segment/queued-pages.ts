@@ -63,13 +63,10 @@ function findCut(core: LogCore, offset: number): Cut | null {
 
 /** Runs `steps` as a background task, and calls `done` when the log is next idle. */
 function runTask<T>({ background, resources }: LogCore, steps: Steps<T>, done: (result: T) => void): void {
-  let result: T;
   background.begin();
-  background.whenIdle(() => done(result));
   runSteps(resources.environment.clock, steps, (error, value) => {
     if (error !== null) throw error;
-    result = value as T;
-    background.end();
+    background.endAndContinue(() => done(value as T));
   });
 }
 
