@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { runSteps } from '../../base/steps.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 
@@ -119,4 +120,19 @@ test('retention at any point of a truncation keeps the segment that is being cut
     assert.deepEqual([result, log.logEndOffset], [null, 10]);
     if (isComplete) assert.equal(log.logStartOffset, 10);
   }
+});
+
+test('the copy in a failed log directory is left for the next startup to delete', () => {
+  expectErrors('log_dir.failed');
+  const { harness, log, records } = servedLog();
+  let result: Error | null | undefined;
+  log.truncateTo(10, (error) => (result = error));
+  harness.clock.runUntilTrue(() => harness.disk.exists(`${SEGMENT}.tmp`));
+  log.directory.fail(new Error('the disk is hung'));
+  harness.clock.runUntilTrue(() => result !== undefined);
+  assert.ok(result instanceof Error);
+  assert.equal(harness.disk.exists(`${SEGMENT}.tmp`), true);
+  harness.crash('process');
+  assert.deepEqual(readAll(harness.open().log()), records);
+  assert.equal(harness.disk.exists(`${SEGMENT}.tmp`), false);
 });

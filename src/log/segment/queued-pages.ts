@@ -41,7 +41,7 @@ export function protectQueuedPages(core: LogCore, offset: number, truncate: Trun
     return runTask(core, copyPrefix(core, cut), (prefix) => {
       const isUsable = isCurrent();
       if (isUsable) truncate(prefix);
-      if (prefix !== null && prefix !== cut.segment.file) discard(prefix);
+      if (prefix !== null && prefix !== cut.segment.file) discard(core, prefix);
       if (!isUsable) protectQueuedPages(core, offset, truncate);
     });
   });
@@ -97,7 +97,7 @@ function* copyPrefix(core: LogCore, cut: Cut): Steps<DiskFile | null> {
     return copy;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    if (copy !== null) discard(copy);
+    if (copy !== null) discard(core, copy);
     // Waiting instead would let one stalled consumer keep the replica out of the ISR.
     if (!core.offline)
       core.logger.warn(
@@ -133,11 +133,13 @@ function requireSpace({ offline, location, resources }: LogCore, bytes: number):
     throw new DiskError('ENOSPC', location.path, 'copy a segment of');
 }
 
-function discard(copy: DiskFile): void {
+/** The next startup deletes a copy that is left behind. */
+function discard({ directory }: LogCore, copy: DiskFile): void {
+  // On a hung disk, the unlink would block the event loop.
+  if (directory.offline) return copy.close();
   try {
     copy.unlink();
   } catch (error) {
-    // The next startup deletes the file.
     if (!(error instanceof DiskError)) throw error;
     copy.close();
   }
