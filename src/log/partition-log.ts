@@ -215,10 +215,11 @@ export class PartitionLog extends ReadableLog {
    * `offset`. Appends made during the truncation are applied after it.
    *
    * A failure before the files are modified changes nothing. A later failure takes the log offline.
+   * @param isCanceled stops a segment copy (ADR 6) and fails with `ECANCELED`. Once true, it must stay true.
    */
-  truncateTo(offset: number, done: DiskCallback): void {
+  truncateTo(offset: number, done: DiskCallback, isCanceled?: () => boolean): void {
     assert(offset >= 0, 'the truncation offset must not be negative');
-    this.#getTruncation().truncateTo(offset, done);
+    this.#getTruncation().truncateTo(offset, done, isCanceled);
   }
 
   /**

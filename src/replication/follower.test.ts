@@ -324,3 +324,36 @@ test('an out-of-range response that requires no truncation returns an error, so 
   );
   assert.deepEqual(results, ['OFFSET_OUT_OF_RANGE']);
 });
+
+test('the end of an epoch waits for neither a running nor a queued segment copy', () => {
+  for (const index of [0, 1]) {
+    const latency = { ...SSD_LATENCY, appendMs: [200, 200], inlineAppends: 0 } as const;
+    const harness = new LogHarness({ disk: { latency } }).open();
+    const logs = [harness.log('t', 0), harness.log('t', 1)];
+    for (const log of logs) {
+      for (let i = 0; i < 10; i++) harness.produce(log, harness.batchOf(500_000));
+      log.highWatermark = 10;
+      readAll(log);
+    }
+    const divergingEpoch = { epoch: 0, endOffset: 9 };
+    const fetched = { highWatermark: 9, logStartOffset: 0, divergingEpoch, records: Buffer.alloc(0) };
+    const followers = logs.map((log) => {
+      const follower = new Follower(log, { leaderId: 1, leaderEpoch: 1, beganInSync: false });
+      follower.processResponse(fetched, 0, () => {});
+      harness.clock.runFor(50);
+      return follower;
+    });
+    const endOffsets = () => logs.map((log) => log.logEndOffset);
+    let hasEnded = false;
+    followers[index]?.end(() => (hasEnded = true));
+    harness.clock.runUntilTrue(() => hasEnded);
+    assert.deepEqual(endOffsets(), [10, 10]);
+
+    for (const log of logs) harness.waitUntilIdle(log);
+    assert.deepEqual(endOffsets(), [9, 9].with(index, 10));
+    assert.ok(logs.every((log) => !harness.disk.exists(`${log.segments[0]?.file.path}.tmp`)));
+    for (const log of logs) log.truncateTo(8, assert.ifError);
+    harness.clock.runFor(10_000);
+    assert.deepEqual(endOffsets(), [8, 8]);
+  }
+});

@@ -18,8 +18,8 @@ const MAX_GAP_REFETCHES = 8;
  * divergent suffix. Truncation is based on the leader's epochs, never on the high watermark (KIP-101,
  * KIP-279, KIP-320).
  *
- * Responses are processed one at a time. When the epoch ends, the current operation completes and no new one
- * starts.
+ * Responses are processed one at a time. When the epoch ends, the current operation completes or is
+ * canceled, and no new one starts.
  */
 export class Follower {
   readonly topic: string;
@@ -150,6 +150,8 @@ export class Follower {
       return this.#log.truncateTo(
         this.#truncationOffset(fetched.divergingEpoch),
         this.#afterTruncation(finish),
+        // The next leader reports any divergence again.
+        () => this.#ended,
       );
     // A repair's fetch may have admitted the replica to the ISR, which rules out a truncation below it.
     if (this.fetchOffset >= fetched.highWatermark && this.fetchOffset > (unverifiedGaps?.offset ?? Infinity))
@@ -211,6 +213,7 @@ export class Follower {
       return this.#log.truncateTo(
         Math.min(leader.endOffset, this.#log.refetchOffset ?? Infinity),
         onTruncated,
+        () => this.#ended,
       );
     // The follower is so far behind that the leader has deleted the records it needs next.
     if (leader.startOffset > logEndOffset)

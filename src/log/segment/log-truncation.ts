@@ -57,7 +57,7 @@ export class LogTruncation {
   }
 
   /** See `PartitionLog.truncateTo`. */
-  truncateTo(offset: number, done: DiskCallback): void {
+  truncateTo(offset: number, done: DiskCallback, isCanceled?: () => boolean): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
       if (offset >= offsets.end) {
@@ -67,7 +67,7 @@ export class LogTruncation {
         return done(null);
       }
       if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
-      return this.#truncate({ offset, isFull: false }, done, (prefix) => {
+      return this.#truncate({ offset, isFull: false, isCanceled }, done, (prefix) => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
         offsets.truncateTo(offset);
@@ -96,7 +96,7 @@ export class LogTruncation {
   }
 
   #truncate(
-    truncation: PendingTruncation,
+    truncation: PendingTruncation & { readonly isCanceled?: (() => boolean) | undefined },
     done: DiskCallback,
     action: (prefix: DiskFile | null) => void,
   ): void {
@@ -109,7 +109,7 @@ export class LogTruncation {
       this.#runningCount--;
       // An offline log may be partly truncated, so its checkpoints must stay low.
       if (!core.offline) core.offsets.setPendingTruncation(null);
-      if (failure !== null && !core.offline) core.reportFailure(failure);
+      if (failure !== null && failure.code !== 'ECANCELED' && !core.offline) core.reportFailure(failure);
       host.pipeline.resume();
       done(failure);
     };
@@ -120,10 +120,12 @@ export class LogTruncation {
         cause === null ? this.#flush(truncation, finish) : finish(cause);
       return this.#isRebuilding ? this.#rebuildProducers(flush) : flush(failure);
     };
+    const { offset, isFull, isCanceled = () => false } = truncation;
+    const onCanceled = (): void => finish(new DiskError('ECANCELED', core.location.path, 'truncate'));
     this.#prepare(truncation, (error) => {
       if (error !== null) return finish(error);
       return core.background.whenIdle(() =>
-        truncation.isFull ? apply(null) : protectQueuedPages(core, truncation.offset, apply),
+        isFull ? apply(null) : protectQueuedPages(core, { offset, truncate: apply, isCanceled, onCanceled }),
       );
     });
   }

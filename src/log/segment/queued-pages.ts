@@ -11,9 +11,18 @@ import { inspectOffset } from '../read/checked-lookup.ts';
 import type { Segment } from './segment.ts';
 
 const COPY_CHUNK_BYTES = 1 << 20;
+/** How often a queued copy checks whether it is still needed. */
+const QUEUE_CHECK_INTERVAL_MS = 100;
 
-/** Receives the copy to pass to `Segment.truncate`, or null to truncate in place. */
-type Truncate = (prefix: DiskFile | null) => void;
+interface Truncation {
+  readonly offset: number;
+  /** Receives the copy to pass to `Segment.truncate`, or null to truncate in place. */
+  readonly truncate: (prefix: DiskFile | null) => void;
+  /** See `PartitionLog.truncateTo`. */
+  readonly isCanceled: () => boolean;
+  /** Called instead of `truncate` if the copy was canceled. */
+  readonly onCanceled: () => void;
+}
 
 interface Cut {
   readonly segment: Segment;
@@ -24,7 +33,8 @@ interface Cut {
  * Calls `truncate` once truncating at `offset` cannot alter a response that is queued for a consumer, or the
  * log is offline. The log must be idle with its appends paused, and is idle again during the call.
  */
-export function protectQueuedPages(core: LogCore, offset: number, truncate: Truncate): void {
+export function protectQueuedPages(core: LogCore, truncation: Truncation): void {
+  const { offset, truncate, isCanceled, onCanceled } = truncation;
   // Followers and voters verify the CRC and the leader epoch of what they fetch.
   const mayBeQueued = offset < core.offsets.exposedEnd && core.topic !== METADATA_TOPIC;
   const cut = mayBeQueued ? findCut(core, offset) : null;
@@ -35,14 +45,16 @@ export function protectQueuedPages(core: LogCore, offset: number, truncate: Trun
     return current?.segment === cut.segment && current.position === cut.position;
   };
   return runTask(core, flush(core, cut.segment), () => {
-    if (!isCurrent()) return protectQueuedPages(core, offset, truncate);
+    if (!isCurrent()) return protectQueuedPages(core, truncation);
     cut.segment.file.revokeLeases(cut.position);
     if (cut.segment.file.evict(cut.position)) return truncate(null);
-    return runTask(core, copyPrefix(core, cut), (prefix) => {
+    const shouldStop = (): boolean => core.offline || isCanceled();
+    return runTask(core, copyPrefix(core, cut, shouldStop), (prefix) => {
+      if (prefix === null && isCanceled()) return onCanceled();
       const isUsable = isCurrent();
       if (isUsable) truncate(prefix);
       if (prefix !== null && prefix !== cut.segment.file) discard(core, prefix);
-      if (!isUsable) protectQueuedPages(core, offset, truncate);
+      if (!isUsable) protectQueuedPages(core, truncation);
     });
   });
 }
@@ -81,25 +93,21 @@ function* flush(core: LogCore, { file }: Segment): Steps<void> {
 }
 
 /** Returns a flushed copy of the bytes before the cut, or null if none can be written. */
-function* copyPrefix(core: LogCore, cut: Cut): Steps<DiskFile | null> {
-  const { environment, prefixCopies } = core.resources;
-  let startNext!: () => void;
-  yield (resume) =>
-    prefixCopies.run(core.directory.path, (done) => {
-      startNext = done;
-      resume();
-    });
+function* copyPrefix(core: LogCore, cut: Cut, shouldStop: () => boolean): Steps<DiskFile | null> {
+  const { environment } = core.resources;
+  const startNext = yield* awaitEarlierCopies(core, shouldStop);
+  if (startNext === null) return null;
   let copy: DiskFile | null = null;
   try {
     requireSpace(core, cut.position);
     copy = environment.disk.open(`${cut.segment.file.path}.tmp`, 'open-or-create');
-    yield* writePrefix(core, cut, copy);
+    yield* writePrefix(core, cut, copy, shouldStop);
     return copy;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     if (copy !== null) discard(core, copy);
     // Waiting instead would let one stalled consumer keep the replica out of the ISR.
-    if (!core.offline)
+    if (!shouldStop())
       core.logger.warn(
         'Failed to copy segment; truncating it in place, which may corrupt a fetch response in transit',
         { event: 'log.truncation_copy_failed', segment: cut.segment.file.path, error },
@@ -110,8 +118,33 @@ function* copyPrefix(core: LogCore, cut: Cut): Steps<DiskFile | null> {
   }
 }
 
+/** Returns the function that starts the log directory's next copy, or null if this one should stop. */
+function* awaitEarlierCopies(core: LogCore, shouldStop: () => boolean): Steps<(() => void) | null> {
+  const { environment, prefixCopies } = core.resources;
+  const { clock } = environment;
+  let startNext: (() => void) | null = null;
+  let wake = (): void => {};
+  prefixCopies.run(core.directory.path, (done) => {
+    if (shouldStop()) clock.defer(done);
+    else startNext = done;
+    wake();
+  });
+  while (startNext === null && !shouldStop()) {
+    const timer = clock.schedule(clock.monotonicMs() + QUEUE_CHECK_INTERVAL_MS, () => wake());
+    yield (resume) => (wake = resume);
+    wake = () => {};
+    clock.cancel(timer);
+  }
+  return startNext;
+}
+
 /** @throws DiskError */
-function* writePrefix(core: LogCore, { segment: { file }, position }: Cut, copy: DiskFile): Steps<void> {
+function* writePrefix(
+  core: LogCore,
+  { segment: { file }, position }: Cut,
+  copy: DiskFile,
+  shouldStop: () => boolean,
+): Steps<void> {
   const { disk } = core.resources.environment;
   const chunk = Buffer.allocUnsafeSlow(Math.min(position, COPY_CHUNK_BYTES));
   if (copy.sizeBytes > 0) copy.truncate(0);
@@ -119,6 +152,7 @@ function* writePrefix(core: LogCore, { segment: { file }, position }: Cut, copy:
     const lengthBytes = Math.min(chunk.length, position - copy.sizeBytes);
     const readBytes = yield* retryOnColdRead(disk, () => file.read(copy.sizeBytes, chunk, 0, lengthBytes));
     if (readBytes === 0) throw new DiskError('ESHORT', file.path, 'read');
+    if (shouldStop()) throw new DiskError('ECANCELED', file.path, 'copy');
     requireSpace(core, readBytes);
     yield* completeDisk((done) => copy.append([chunk.subarray(0, readBytes)], done));
     yield;
@@ -126,9 +160,8 @@ function* writePrefix(core: LogCore, { segment: { file }, position }: Cut, copy:
   yield* completeDisk((done) => copy.flush(done));
 }
 
-/** @throws DiskError if the log is offline, or the bytes would not leave the headroom free */
-function requireSpace({ offline, location, resources }: LogCore, bytes: number): void {
-  if (offline) throw new DiskError('EIO', location.path, 'truncate');
+/** @throws DiskError if the bytes would not leave the headroom free */
+function requireSpace({ location, resources }: LogCore, bytes: number): void {
   if (resources.environment.headroomOf?.(location.path)?.fits(bytes) === false)
     throw new DiskError('ENOSPC', location.path, 'copy a segment of');
 }
