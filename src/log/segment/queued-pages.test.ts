@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { runSteps } from '../../base/steps.ts';
+import { nullLogger } from '../../base/logger.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { DiskHeadroom } from '../volume/disk-headroom.ts';
 
 const SEGMENT = '/data/t-0/00000000000000000000.log';
 
@@ -68,6 +70,17 @@ test('a lease taken during the copy is revoked only if it extends past the cut',
     ranges.map((range) => range?.revoked),
     [false, true],
   );
+});
+
+test('a copy leaves the headroom free, and one that does not fit rejects no writes', () => {
+  const { harness } = servedLog({ valueBytes: 100_000 });
+  const { disk, clock } = harness;
+  disk.capacityBytes = 4_000_000;
+  const options = { disk, clock, logger: nullLogger, path: '/data', configuredBytes: 1_000_000 };
+  harness.headroom = new DiskHeadroom(options);
+  assert.equal(truncatesInPlace(harness, 15), true);
+  assert.deepEqual([harness.headroom.isFull, harness.headroom.rejectedWrites], [false, 0]);
+  assert.equal(truncatesInPlace(harness, 5), false);
 });
 
 test('a segment that cannot be copied is truncated in place', () => {

@@ -20,6 +20,7 @@ import type { LogDirectory } from '../directory/log-directory.ts';
 import { LogManager, type LogManagerOptions } from '../log-manager.ts';
 import { openLogDirectories } from '../directory/open-directories.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { DiskHeadroom } from '../volume/disk-headroom.ts';
 
 export const TOPIC_ID = 'AQIDBAUGBwgJCgsMDQ4PEA';
 
@@ -36,6 +37,7 @@ export class LogHarness {
   /** The clock of the current incarnation. Stopping it cancels the timers of a closed or crashed manager. */
   #hostClock: HostClock;
   managerOptions: Partial<LogManagerOptions> = {};
+  headroom: DiskHeadroom | undefined;
 
   constructor(
     options: { seed?: number; disk?: VirtualDiskOptions; config?: Partial<LogConfig>; paths?: string[] } = {},
@@ -61,6 +63,7 @@ export class LogHarness {
       compute: this.compute,
       logger: nullLogger,
       random: this.random.fork(),
+      headroomOf: () => this.headroom,
     };
     let failure: Error | null = null;
     openLogDirectories(
