@@ -1,5 +1,5 @@
 // Installs the package into an empty project as a user would: from a tarball with install scripts disabled
-// and from git.
+// and, in a full run, from git.
 import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,11 +27,6 @@ const NPM_VERSIONS = ['10', '11'];
 const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
 /** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
-
-/** Only a full run tries each installation route with every npm version. */
-function npmVersions(usual: string): string[] {
-  return IS_FULL ? NPM_VERSIONS : [usual];
-}
 
 /** Returns the entry point of an npm version installed by the `before` hook. */
 function npmScript(version: string): string {
@@ -125,7 +120,7 @@ suite('npm package', () => {
     writeFileSync(join(workDirectory.path, 'package.json'), '{ "private": true }');
     const versions = NPM_VERSIONS.map((version) => `npm${version}@npm:npm@${version}`);
     await runIn(workDirectory.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
-    repository = await createRepository();
+    if (IS_FULL) repository = await createRepository();
     tarball = await createTarball();
   });
   after(workDirectory.remove);
@@ -153,7 +148,7 @@ suite('npm package', () => {
     assert.deepEqual({ name, scripts }, { name: 'odradek', scripts: undefined });
   });
 
-  for (const npm of npmVersions('11')) {
+  for (const npm of IS_FULL ? NPM_VERSIONS : ['11']) {
     test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
       await checkBrokerAndCli(directory, npm, 'addon');
@@ -162,7 +157,7 @@ suite('npm package', () => {
     });
   }
 
-  for (const npm of npmVersions('10')) {
+  for (const npm of IS_FULL ? NPM_VERSIONS : []) {
     test(`works when npm ${npm} installs it from git without a C compiler`, async () => {
       const directory = await install(`git-${npm}`, npm, repository, { CC: '/nowhere/cc' });
       await checkBrokerAndCli(directory, npm, 'portable');
