@@ -1,10 +1,10 @@
 // A broker that loses its storage must exit so that its supervisor notices the failure.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { loseDirectory } from '../harness/faults/lost-directory.ts';
 import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
@@ -18,7 +18,7 @@ test('the process logs the reason and exits with status 1 when its data director
   const broker = await prepareOdradek(join(directory.path, 'data'));
   t.after(() => broker.process.dispose());
   await broker.process.start();
-  rmSync(broker.dataDirectory, { recursive: true });
+  loseDirectory(broker.dataDirectory);
   assert.deepEqual(await broker.process.waitForExit(EXIT_TIMEOUT_MS), { code: 1, signal: null });
   assert.match(broker.process.lines.join('\n'), /All log directories have failed.*"node\.storage_failed"/);
 });
@@ -31,11 +31,11 @@ test('the broker survives losing one of two log directories, but not the metadat
   const broker = await prepareOdradek(`${first},${second}`, settings);
   t.after(() => broker.process.dispose());
   await broker.process.start();
-  rmSync(first as string, { recursive: true });
+  loseDirectory(first as string);
   // The broker must keep running. waitForExit kills it on timeout, so it is started again afterward.
   await assert.rejects(broker.process.waitForExit(1500), /did not exit within/);
   await broker.process.start();
-  rmSync(metadata as string, { recursive: true });
+  loseDirectory(metadata as string);
   assert.deepEqual(await broker.process.waitForExit(EXIT_TIMEOUT_MS), { code: 1, signal: null });
   assert.match(broker.process.lines.join('\n'), /The metadata log directory has failed/);
 });
@@ -45,7 +45,7 @@ test('an embedded broker shuts itself down and reports the reason', async (t) =>
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');
   const broker = await Broker.start({ dataDirectory, keepAlive: true });
-  rmSync(dataDirectory, { recursive: true });
+  loseDirectory(dataDirectory);
   const error = await broker.failed;
   assert.equal(error.code, 'STORAGE_LOST');
   assert.match(error.message, /All log directories have failed/);

@@ -1,7 +1,6 @@
 // Tests brokers with two log directories each (JBOD). The controller tracks the directory of every replica,
 // and a directory failure affects only the replicas in that directory.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -10,6 +9,7 @@ import { AcknowledgedLoad } from '../harness/cluster/acknowledged-load.ts';
 import { DirectoryCluster } from '../harness/cluster/directory-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { loseDirectory } from '../harness/faults/lost-directory.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { withClient } from '../harness/brokers/metadata-fixtures.ts';
@@ -49,7 +49,7 @@ test('a failed directory moves leadership only for its own partitions, and is re
 
   const lost = before.filter(({ partition }) => cluster.directoryOnDisk(2, `orders-${partition}`) === 'a');
   assert.ok(lost.length > 0 && lost.length < PARTITIONS);
-  rmSync(cluster.pathOf(2, 'a'), { recursive: true });
+  loseDirectory(cluster.pathOf(2, 'a'));
   const affected = new Set(lost.map(({ partition }) => partition));
   const after = await eventually(
     'the lost replicas have left the ISR',
@@ -185,7 +185,7 @@ async function checkDirectoryRemoval(cluster: DirectoryCluster): Promise<void> {
 async function checkLossOfBothDirectories(cluster: DirectoryCluster): Promise<void> {
   for (const name of ['a', 'b'] as const) {
     assert.equal(cluster.nodes.node(1).process.running, true);
-    rmSync(cluster.pathOf(1, name), { recursive: true });
+    loseDirectory(cluster.pathOf(1, name));
     if (name === 'a')
       await eventually(
         'the first directory is offline',

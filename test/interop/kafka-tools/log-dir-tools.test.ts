@@ -1,7 +1,7 @@
 // Compares the output of LogDirsCommand, and of ReassignPartitionsCommand with log directories, on Odradek
 // and Apache Kafka clusters that have two log directories per node.
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Producer } from '../../../src/client/producer/producer.ts';
@@ -13,6 +13,7 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 import { formatDiff, READ_ONLY_STEP, toolOutput } from '../../harness/tables/tool-output.ts';
 import { eventually } from '../../harness/wait.ts';
 import { expectErrors } from '../../harness/error-guard.ts';
+import { loseDirectory } from '../../harness/faults/lost-directory.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const NODES = [1, 2, 3];
@@ -234,7 +235,7 @@ class TestCluster {
 
   /** Deletes a log directory of broker 3 and waits until the failure is detected. */
   async failDirectory(): Promise<void> {
-    rmSync(this.#cluster.pathOf(3, 'a'), { recursive: true });
+    loseDirectory(this.#cluster.pathOf(3, 'a'));
     await this.#waitFor('the replica in the failed directory has left the ISR', async () => {
       const partitions = await this.#cluster.partitions('placed');
       return partitions.some(({ isr }) => !isr.includes(3)) && partitions.every(({ leader }) => leader > 0);

@@ -1,6 +1,5 @@
 // Checks that Odradek brokers report their log directory assignments to an Apache Kafka controller.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../src/base/errors.ts';
 import { AlterReplicaLogDirs } from '../../broker/helpers/apis.ts';
@@ -11,6 +10,7 @@ import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { withClient } from '../../harness/brokers/metadata-fixtures.ts';
 import { eventually } from '../../harness/wait.ts';
 import { expectErrors } from '../../harness/error-guard.ts';
+import { loseDirectory } from '../../harness/faults/lost-directory.ts';
 
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 const BROKERS = [2, 3];
@@ -59,7 +59,7 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
   );
   await load.waitForMore(5);
 
-  rmSync(cluster.pathOf(2, 'b'), { recursive: true });
+  loseDirectory(cluster.pathOf(2, 'b'));
   await eventually(
     'broker 3 leads the affected partitions and partition 0 keeps its full ISR',
     async () =>
