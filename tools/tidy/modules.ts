@@ -112,7 +112,8 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'broker/api',
   ],
   schema: [],
-  gateway: ['config', 'io', 'protocol', 'records', 'security', 'client', 'schema'],
+  'topic-data': ['io', 'protocol', 'records', 'client', 'schema'],
+  gateway: ['config', 'io', 'protocol', 'records', 'security', 'client', 'schema', 'topic-data'],
   embedded: ['config', 'io', 'protocol', 'records', 'security', 'server', 'client', 'node', 'gateway'],
   cli: [
     'config',
@@ -125,6 +126,7 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'client',
     'node',
     'schema',
+    'topic-data',
     'gateway',
     'embedded',
   ],
