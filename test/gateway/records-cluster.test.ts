@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
-import { ProduceResponse } from '../../src/gateway/api/records/model.ts';
+import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { operationByName } from '../../src/security/acl/acl-names.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { parseJsonRecord } from '../../src/cli/produce/json-record.ts';
-import { ProduceResponse, TopicRecord } from '../../src/gateway/api/records/model.ts';
+import { TopicRecord } from '../../src/gateway/api/records/model.ts';
+import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker } from '../../src/index.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
 import { idOf, LARGE_RECORDS, RecordsFixture, valuesOf } from '../harness/gateway/records.ts';

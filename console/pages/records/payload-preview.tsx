@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Payload } from '../../../src/gateway/api/records/model.ts';
+import type { Payload } from '../../../src/gateway/api/records/payload-model.ts';
 import { Badge } from '../../ui/badge.tsx';
 import type { Token } from './text/document.ts';
 import { tokenizeJson } from './text/json-tokens.ts';

@@ -1,7 +1,7 @@
 /** A complete key, value or header value as JSON, text or hex. */
 import type { VNode } from 'preact';
 import { useCallback, useMemo, useState } from 'preact/hooks';
-import type { Payload } from '../../../src/gateway/api/records/model.ts';
+import type { Payload } from '../../../src/gateway/api/records/payload-model.ts';
 import { useQueryChoice } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { CopyButton, IconButton } from '../../ui/button.tsx';

@@ -1,6 +1,10 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { PayloadInput, ProduceRecord, ProduceResponse } from '../../../src/gateway/api/records/model.ts';
+import type {
+  PayloadInput,
+  ProduceRecord,
+  ProduceResponse,
+} from '../../../src/gateway/api/records/produce/model.ts';
 import type { SubjectList } from '../../../src/gateway/api/schemas/model.ts';
 import { useSession } from '../../shell/session.ts';
 import { Button, IconButton } from '../../ui/button.tsx';

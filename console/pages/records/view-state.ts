@@ -1,5 +1,6 @@
 /** What the records tab shows. All of it is stored in the URL. */
-import type { Format, TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type { TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type { Format } from '../../../src/gateway/api/records/payload-model.ts';
 import type { QueryParams } from '../../shell/paths.ts';
 import { navigate, useLocation } from '../../shell/router.ts';
 import { literalPattern } from './text/highlight.ts';

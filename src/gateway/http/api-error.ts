@@ -1,6 +1,7 @@
 /** Errors of the HTTP API, and the HTTP status of each Kafka error. */
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
+import { TopicDataError } from '../../topic-data/topic-data-error.ts';
 
 export type ErrorStatus =
   | 400
@@ -48,6 +49,14 @@ const STATUS_BY_ERROR_NAME: readonly (readonly [RegExp, ErrorStatus])[] = [
   [/^INVALID_|^(POLICY_VIOLATION|UNACCEPTABLE_CREDENTIAL|DUPLICATE_RESOURCE|OFFSET_OUT_OF_RANGE)$/, 400],
 ];
 
+const STATUS_BY_KIND = {
+  invalid: 400,
+  conflict: 409,
+  'too-large': 413,
+  unprocessable: 422,
+  unavailable: 503,
+} as const;
+
 /** Converts a Kafka error code in a response. `detail` is the broker's error message, if it sent one. */
 export function kafkaError(errorCode: ErrorCode, detail?: string | null): ApiError {
   const name = errorName(errorCode);
@@ -58,6 +67,8 @@ export function kafkaError(errorCode: ErrorCode, detail?: string | null): ApiErr
 /** Returns null for an unexpected error, which is a bug. */
 export function toApiError(error: unknown): ApiError | null {
   if (error instanceof ApiError) return error;
+  if (error instanceof TopicDataError)
+    return new ApiError(STATUS_BY_KIND[error.kind], error.code, error.message);
   if (!(error instanceof ClientError)) return null;
   const { reason, errorCode, message } = error;
   if (errorCode !== ErrorCode.NONE) return kafkaError(errorCode, message);

@@ -4,8 +4,8 @@ import { SchemaSerde } from '../../../schema/serde.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import type { RouteContext } from '../../http/route.ts';
-import { describeTopic, type ReaderOptions, TopicReader } from './read/topic-reader.ts';
-import { SchemaLookup } from './schema-lookup.ts';
+import { describeTopic, type ReaderOptions, TopicReader } from '../../../topic-data/scan/topic-reader.ts';
+import { SchemaLookup } from '../../../topic-data/codec/schema-lookup.ts';
 
 export type ReadContext<Query = unknown> = RouteContext<
   { readonly topic: string },

@@ -1,15 +1,16 @@
 /** Exports records without loss, in the JSON Lines format of `odradek consume --json`. */
+import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { isUtf8 } from 'node:buffer';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import type { StreamBody } from '../../http/route.ts';
 import { type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
-import { filterOf } from './filter/record-filter.ts';
-import { type ExportQuery, MAX_READ_PARTITIONS } from './model.ts';
+import { filterOf } from '../../../topic-data/filter/record-filter.ts';
+import { type ExportQuery } from './model.ts';
 import { problemOf } from './problem.ts';
-import { fieldsOf, headersOf, type LogRecord } from './read/log-record.ts';
-import { RangeScan } from './read/range-scan.ts';
-import { cursorOf, planRead } from './read/read-plan.ts';
+import { fieldsOf, headersOf, type LogRecord } from '../../../topic-data/scan/log-record.ts';
+import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
+import { cursorOf, planRead } from '../../../topic-data/scan/read-plan.ts';
 
 /** With JSON escapes, a larger record could exceed the maximum length of a string. */
 export const MAX_EXPORT_RECORD_BYTES = 64 * 1024 * 1024;

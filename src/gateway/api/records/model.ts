@@ -9,58 +9,49 @@
  *     GET  /records/search                    SearchQuery   → JSON Lines of SearchEvent
  *     POST /records/search                    SearchQuery   → JSON Lines of SearchEvent
  *     GET  /records/export                    ExportQuery   → JSON Lines of ExportedRecord
- *     POST /records                           ProduceRequest → ProduceResponse
+ *     GET  /records/latest                    LatestQuery   → LatestRecord
  *
  * In a query string, an array is a repeated parameter (`partition=0&partition=2`).
  */
 import { z } from 'zod';
+import {
+  MAX_EXPRESSION_LENGTH,
+  MAX_FIELDS,
+  MAX_KEY_LENGTH,
+  MAX_PATTERN_LENGTH,
+  MAX_READ_PARTITIONS,
+} from '../../../topic-data/query-limits.ts';
+import { OMISSION_REASONS } from '../../../topic-data/scan/omissions.ts';
 import { Int64 } from '../common.ts';
+import { formats, Payload } from './payload-model.ts';
 
 export const MAX_PAGE_RECORDS = 1000;
 export const MAX_SEARCH_MATCHES = 10_000;
-export const MAX_PATTERN_LENGTH = 1000;
-export const MAX_PRODUCE_RECORDS = 10_000;
-export const MAX_PRODUCE_HEADERS = 1000;
-/** Maximum number of partitions that one request reads. */
-export const MAX_READ_PARTITIONS = 10_000;
 const MAX_CURSOR_LENGTH = 256 * 1024;
-const MAX_INT32 = 2_147_483_647;
+export const MAX_INT32 = 2_147_483_647;
 
 /** An integer from a query string or a JSON body. */
 function integer(min: number, max: number): z.ZodCoercedNumber<string | number> {
   return z.coerce.number<string | number>().int().min(min).max(max);
 }
 
-const NonNegativeInt64 = z
+export const NonNegativeInt64 = z
   .string()
   .regex(/^\d{1,19}$/, 'expected a non-negative integer as a decimal string');
 const Cursor = z.string().min(1).max(MAX_CURSOR_LENGTH);
-const Problem = z.object({ code: z.string(), message: z.string() });
+export const Problem = z.object({ code: z.string(), message: z.string() });
 
 // Records
 
-export const Format = z
-  .enum(['auto', 'text', 'json', 'hex', 'base64', 'schema'])
-  .describe('`auto` tries the schema registry, JSON and text, in that order, and falls back to base64');
-export type Format = z.infer<typeof Format>;
-
-export const Payload = z.object({
-  encoding: z
-    .enum(['text', 'json', 'hex', 'base64', 'avro', 'protobuf', 'json-schema'])
-    .describe('How `data` represents the bytes. With `json` and the schema formats, it is JSON text.'),
-  data: z.string().describe('JSON is carried as text, so that large integers stay exact'),
-  sizeBytes: z.int().describe('The size of the complete payload in the log'),
-  isTruncated: z.boolean().describe('Whether `data` is only a prefix. Get the single record for all of it.'),
-  schemaId: z.int().nullable(),
-  error: z
-    .string()
-    .nullable()
-    .describe('Why the requested format could not be applied. `data` then holds a fallback encoding.'),
-});
-export type Payload = z.infer<typeof Payload>;
-
 export const RecordHeader = z.object({ key: z.string(), value: Payload.nullable() });
 export type RecordHeader = z.infer<typeof RecordHeader>;
+
+export const FieldValue = z.object({
+  type: z.enum(['string', 'number', 'boolean', 'null', 'json', 'missing', 'error']),
+  text: z.string().describe('Strings are unquoted and numbers exact. For `missing` and `error`, the cause.'),
+  isTruncated: z.boolean(),
+});
+export type FieldValue = z.infer<typeof FieldValue>;
 
 export const TopicRecord = z.object({
   partition: z.int(),
@@ -74,11 +65,25 @@ export const TopicRecord = z.object({
   compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
   isTransactional: z.boolean(),
   producerId: Int64.nullable(),
+  fields: z.array(FieldValue).optional().describe('One for each `field` of the request, in its order'),
 });
 export type TopicRecord = z.infer<typeof TopicRecord>;
 
 export const PartitionError = Problem.extend({ partition: z.int() });
 export type PartitionError = z.infer<typeof PartitionError>;
+
+export const Omission = z.object({
+  reason: z.enum(OMISSION_REASONS),
+  count: z.int().describe('Offsets for `open-transaction`, `deleted` and `truncated`, and otherwise records'),
+  partition: z.int(),
+  offset: Int64,
+  message: z.string().describe('Like `partition` and `offset`, describes the first occurrence'),
+});
+export type Omission = z.infer<typeof Omission>;
+
+const omitted = z
+  .array(Omission)
+  .describe('What this request has left out so far, with one entry per reason');
 
 // Query fields that several routes share
 
@@ -89,7 +94,6 @@ export const RecordParams = TopicParams.extend({
 });
 
 const isolation = z.enum(['read_committed', 'read_uncommitted']).default('read_committed');
-const formats = { keyFormat: Format.default('auto'), valueFormat: Format.default('auto') };
 
 const start = {
   partition: z.array(integer(0, MAX_INT32)).max(MAX_READ_PARTITIONS).optional().describe('Defaults to all'),
@@ -123,8 +127,26 @@ const end = {
 };
 
 const pattern = z.string().min(1).max(MAX_PATTERN_LENGTH);
+const expression = z.string().min(1).max(MAX_EXPRESSION_LENGTH);
+const field = z
+  .array(expression)
+  .max(MAX_FIELDS)
+  .optional()
+  .describe('CEL expressions such as `value.customer.id`, evaluated on the complete record');
+const key = z
+  .string()
+  .max(MAX_KEY_LENGTH)
+  .describe('An entire key as `keyFormat` displays it. JSON is compared by value.');
 const filter = {
-  q: pattern.optional().describe('Includes only the records that match'),
+  filter: expression
+    .optional()
+    .describe('A CEL condition on `key`, `value`, `headers`, `timestamp`, `partition` and `offset`'),
+  key: key.optional(),
+  since: NonNegativeInt64.optional().describe('Includes only the records with this timestamp or a later one'),
+  until: NonNegativeInt64.optional().describe(
+    'Includes only the records with an earlier timestamp, even if they follow later ones in the log',
+  ),
+  q: pattern.optional().describe('Includes only the records that contain this text'),
   match: z
     .enum(['substring', 'case-insensitive', 'regex'])
     .default('substring')
@@ -135,6 +157,14 @@ const filter = {
     .describe('Where to look for `q`. Defaults to all three.'),
 };
 
+const order = z
+  .enum(['oldest-first', 'newest-first'])
+  .default('oldest-first')
+  .describe('Both orders cover the same range. Partitions are merged by timestamp.');
+
+/** The query fields that select records for a search, an export or a copy. All conditions must hold. */
+export const selection = { ...start, ...end, ...filter, ...formats };
+
 // Pages and single records
 
 export const PageQuery = z.object({
@@ -144,6 +174,7 @@ export const PageQuery = z.object({
     .optional()
     .describe('`backward` lists the newest record first. It is the default for `from=end` without `last`.'),
   limit: integer(1, MAX_PAGE_RECORDS).default(50),
+  field,
   ...formats,
 });
 export type PageQuery = z.infer<typeof PageQuery>;
@@ -165,6 +196,7 @@ export const RecordPage = z.object({
   errors: z
     .array(PartitionError)
     .describe('Partitions that could not be read. The cursors keep their positions, so nothing is skipped.'),
+  omitted,
 });
 export type RecordPage = z.infer<typeof RecordPage>;
 
@@ -174,9 +206,25 @@ export type RecordQuery = z.infer<typeof RecordQuery>;
 export const RawQuery = z.object({ isolation, part: z.enum(['key', 'value']).default('value') });
 export type RawQuery = z.infer<typeof RawQuery>;
 
+export const LatestQuery = z.object({ key, partition: start.partition, isolation, field, ...formats });
+export type LatestQuery = z.infer<typeof LatestQuery>;
+
+export const LatestRecord = z.object({
+  record: TopicRecord.nullable().describe('Null if none was found. A tombstone has a null `value`.'),
+  isComplete: z
+    .boolean()
+    .describe(
+      'If false, a later record may exist: the time limit was reached, or see `errors` and `omitted`',
+    ),
+  scannedRecords: z.int(),
+  errors: z.array(PartitionError),
+  omitted,
+});
+export type LatestRecord = z.infer<typeof LatestRecord>;
+
 // Live tail
 
-export const TailQuery = z.object({ ...start, ...filter, ...formats });
+export const TailQuery = z.object({ ...start, ...filter, field, ...formats });
 export type TailQuery = z.infer<typeof TailQuery>;
 
 /** The event's name is its `type`. Its ID is a cursor, which `Last-Event-ID` or `cursor` resumes from. */
@@ -189,6 +237,7 @@ export const TailEvent = z.discriminatedUnion('type', [
       scannedRecords: z.int().describe('Includes the records that the filter excluded'),
       lag: Int64.describe('The number of offsets that the tail has yet to read'),
       errors: z.array(PartitionError).describe('Unavailable partitions, which the tail keeps retrying'),
+      omitted,
     })
     .describe('The first event, which is repeated as a heartbeat and when `partitions` or `errors` changes'),
   z
@@ -200,13 +249,11 @@ export type TailEvent = z.infer<typeof TailEvent>;
 // Search and export
 
 export const SearchQuery = z.object({
-  ...start,
-  ...end,
-  ...filter,
-  q: pattern,
+  ...selection,
+  order,
+  field,
   limit: integer(1, MAX_SEARCH_MATCHES).default(100).describe('Stops after this many matches'),
   maxScanBytes: integer(1, Number.MAX_SAFE_INTEGER).optional().describe('Lowers the scan limit'),
-  ...formats,
 });
 export type SearchQuery = z.infer<typeof SearchQuery>;
 
@@ -219,6 +266,7 @@ const progress = {
   undecodedRecords: z
     .int()
     .describe('Records whose schema could not be applied, so that only their bytes were searched'),
+  omitted,
   cursor: z.string().nullable().describe('Continues the search from here. Null if it is complete.'),
 };
 
@@ -238,9 +286,17 @@ export const SearchEvent = z.discriminatedUnion('type', [
 export type SearchEvent = z.infer<typeof SearchEvent>;
 
 export const ExportQuery = z.object({
-  ...start,
-  ...end,
-  ...filter,
+  ...selection,
+  order,
+  format: z
+    .enum(['raw', 'jsonl', 'csv'])
+    .default('raw')
+    .describe('`raw` is JSON Lines with the original bytes. `jsonl` and `csv` are decoded.'),
+  field,
+  onError: z
+    .enum(['fail', 'skip'])
+    .default('fail')
+    .describe('What to do with a record that cannot be decoded or on which the filter fails'),
   limit: integer(1, Number.MAX_SAFE_INTEGER).optional().describe('Defaults to every record in the range'),
 });
 export type ExportQuery = z.infer<typeof ExportQuery>;
@@ -260,67 +316,3 @@ export const ExportedRecord = z
   })
   .describe('The format that `odradek consume --json` prints and `odradek produce --json` reads');
 export type ExportedRecord = z.infer<typeof ExportedRecord>;
-
-// Produce
-
-const PlainInput = z.strictObject({
-  encoding: z.enum(['text', 'json', 'hex', 'base64']).describe('`json` is validated and sent unchanged'),
-  data: z.string(),
-});
-
-const SchemaInput = z.strictObject({
-  encoding: z.literal('schema'),
-  data: z.string().describe('JSON text'),
-  schemaId: z.int().min(0).max(MAX_INT32).optional().describe('An alternative to `subject` and `version`'),
-  subject: z.string().min(1).optional().describe('Defaults to `TOPIC-key` or `TOPIC-value`'),
-  version: z.int().min(1).max(MAX_INT32).optional().describe('Defaults to the latest'),
-  messageName: z.string().min(1).optional().describe('The Protobuf message. Defaults to the first.'),
-});
-
-export const PayloadInput = z
-  .union([z.string(), PlainInput, SchemaInput])
-  .nullable()
-  .describe('A string is UTF-8 text');
-export type PayloadInput = z.infer<typeof PayloadInput>;
-
-const NestedJson = z
-  .union([z.looseObject({ encoding: z.never().optional() }), z.array(z.unknown())])
-  .describe('An array, or an object without an `encoding` property, is sent as compact JSON');
-
-const KeyOrValue = z.union([PayloadInput, NestedJson], {
-  error: 'expected a string, null, an array or an object; send JSON that has its own "encoding" as a string',
-});
-
-export const ProduceRecord = z.strictObject({
-  key: KeyOrValue.optional(),
-  value: KeyOrValue.describe(
-    'A string is UTF-8 text, an array or an object without `encoding` is JSON, and null is a tombstone',
-  ),
-  headers: z
-    .array(z.strictObject({ key: z.string(), value: z.union([z.string(), PlainInput]).nullable() }))
-    .max(MAX_PRODUCE_HEADERS)
-    .optional(),
-  partition: z.int().min(0).max(MAX_INT32).optional().describe("Defaults to the Java client's partitioner"),
-  timestamp: NonNegativeInt64.optional().describe('Milliseconds since the epoch. Defaults to now.'),
-});
-export type ProduceRecord = z.infer<typeof ProduceRecord>;
-
-export const ProduceRequest = z.strictObject({
-  records: z.array(ProduceRecord).min(1).max(MAX_PRODUCE_RECORDS),
-  compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']).optional(),
-});
-export type ProduceRequest = z.infer<typeof ProduceRequest>;
-
-export const ProduceResult = z.object({
-  partition: z.int().nullable(),
-  offset: Int64.nullable(),
-  timestamp: Int64.nullable(),
-  error: Problem.nullable().describe('If set, the other fields are null'),
-});
-export type ProduceResult = z.infer<typeof ProduceResult>;
-
-export const ProduceResponse = z.object({
-  results: z.array(ProduceResult).describe('In request order'),
-  failed: z.int().describe('The number of results with an error. If all records fail, so does the request.'),
-});
-export type ProduceResponse = z.infer<typeof ProduceResponse>;

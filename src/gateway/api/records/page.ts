@@ -1,14 +1,15 @@
 /** Pages of records, and single records. */
+import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { type ReadContext, schemaLookupOf, withSharedReader } from './clients.ts';
-import { MAX_READ_PARTITIONS, type PageQuery, type RecordPage, type TopicRecord } from './model.ts';
-import { Pacer } from './pacer.ts';
+import { type PageQuery, type RecordPage, type TopicRecord } from './model.ts';
+import { Pacer } from '../../../topic-data/pacer.ts';
 import { partitionErrors } from './problem.ts';
-import { encodeCursor } from './read/cursor.ts';
-import type { LogRecord } from './read/log-record.ts';
-import { PageReader } from './read/page-reader.ts';
-import { RangeScan } from './read/range-scan.ts';
-import { cursorOf, planRead, type ReadPlan, toSafeInteger } from './read/read-plan.ts';
+import { encodeCursor } from '../../../topic-data/scan/cursor.ts';
+import type { LogRecord } from '../../../topic-data/scan/log-record.ts';
+import { PageReader } from '../../../topic-data/scan/page-reader.ts';
+import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
+import { cursorOf, planRead, type ReadPlan, toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
 import { LIST_LIMITS, RecordRenderer, renderedLength } from './render.ts';
 
 /** A page ends with the record that takes its JSON beyond this size. */
@@ -40,6 +41,7 @@ export function readPage(context: ReadContext<PageQuery>): Promise<RecordPage> {
         endOffset: String(endOffset),
       })),
       errors: partitionErrors(page.errors),
+      omitted: [],
     };
   });
 }

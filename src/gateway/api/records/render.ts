@@ -1,9 +1,10 @@
 /** Converts records to their representation in responses. */
 import { isUtf8 } from 'node:buffer';
 import { schemaIdOf } from '../../../schema/serde.ts';
-import type { Format, Payload, RecordHeader, RecordQuery, TopicRecord } from './model.ts';
-import { fieldsOf, headersOf, type LogRecord, type RawHeader } from './read/log-record.ts';
-import type { Part, SchemaLookup } from './schema-lookup.ts';
+import type { RecordHeader, RecordQuery, TopicRecord } from './model.ts';
+import type { Format, Payload } from './payload-model.ts';
+import { fieldsOf, headersOf, type LogRecord, type RawHeader } from '../../../topic-data/scan/log-record.ts';
+import type { Part, SchemaLookup } from '../../../topic-data/codec/schema-lookup.ts';
 
 export interface RenderLimits {
   /** Applies to the key and the value separately, and to all headers together. */

@@ -1,21 +1,16 @@
 /** The routes that read, tail, search, export and produce records. */
+import { MAX_PATTERN_LENGTH, MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
 import { MAX_CONCURRENT_READS, PAGE_RETRY_MS, schemaLookupOf } from './clients.ts';
 import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
-import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from './filter/pattern.ts';
+import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from '../../../topic-data/filter/pattern.ts';
 import {
   ExportedRecord,
   ExportQuery,
   MAX_PAGE_RECORDS,
-  MAX_PATTERN_LENGTH,
-  MAX_PRODUCE_HEADERS,
-  MAX_PRODUCE_RECORDS,
-  MAX_READ_PARTITIONS,
   MAX_SEARCH_MATCHES,
   PageQuery,
-  ProduceRequest,
-  ProduceResponse,
   RawQuery,
   RecordPage,
   RecordParams,
@@ -28,14 +23,13 @@ import {
   TopicRecord,
 } from './model.ts';
 import { MAX_PAGE_RESPONSE_BYTES, readPage, readRecord } from './page.ts';
-import { MAX_REQUEST_SCHEMAS } from './produce/payload-encoder.ts';
-import { MAX_PRODUCE_BODY_BYTES, produce } from './produce/produce.ts';
-import { DELIVERY_TIMEOUT_MS, MAX_PENDING_BYTES, MAX_PENDING_REQUESTS } from './produce/producer-pool.ts';
-import { fieldsOf } from './read/log-record.ts';
-import { MAX_PAGE_READ_BYTES } from './read/page-reader.ts';
-import { MAX_PAGE_RECORD_BYTES } from './read/page-selection.ts';
-import { MAX_TAIL_PARTITIONS } from './read/topic-follower.ts';
+import { PRODUCE_ROUTES } from './produce/routes.ts';
+import { fieldsOf } from '../../../topic-data/scan/log-record.ts';
+import { MAX_PAGE_READ_BYTES } from '../../../topic-data/scan/page-reader.ts';
+import { MAX_PAGE_RECORD_BYTES } from '../../../topic-data/scan/page-selection.ts';
+import { MAX_TAIL_PARTITIONS } from '../../../topic-data/scan/topic-follower.ts';
 import { LIST_LIMITS, RecordRenderer, SINGLE_RECORD_LIMITS } from './render.ts';
+import { mebibytes } from './route-text.ts';
 import { MAX_SCAN_BYTES, MAX_SCAN_MS, openSearch } from './search.ts';
 import { HEARTBEAT_INTERVAL_MS, MAX_EVENT_RECORDS, openTail } from './tail.ts';
 
@@ -44,7 +38,6 @@ const MAX_TAILS = { total: 64, perUser: 16 };
 const MAX_SCANS = { total: 8, perUser: 4 };
 const MAX_DOWNLOADS = { total: 16, perUser: 8 };
 
-const mebibytes = (bytes: number): string => `${bytes / 1024 ** 2} MiB`;
 const concurrency = ({ total, perUser }: typeof MAX_TAILS): string =>
   `At most ${total} may run concurrently, ${perUser} per user.`;
 
@@ -194,25 +187,7 @@ export const RECORD_ROUTES: readonly Route[] = [
       return { chunks: singleChunk(bytes), fileName: `${topic}-${partition}-${offset}-${part}.bin` };
     },
   }),
-  jsonRoute({
-    ...topicRoute,
-    id: 'produceRecords',
-    method: 'POST',
-    path: '/topics/{topic}/records',
-    summary: 'Produce records',
-    description:
-      'Produces idempotently with `acks=all`, and never creates the topic. If a record cannot be ' +
-      'encoded, nothing is written. The broker may still reject some batches, so check `failed`. A ' +
-      `request has at most ${mebibytes(MAX_PRODUCE_BODY_BYTES)}, ${MAX_PRODUCE_RECORDS} records, ` +
-      `${MAX_PRODUCE_HEADERS} headers per record and ${MAX_REQUEST_SCHEMAS} schemas, and the topic's ` +
-      `\`max.message.bytes\` applies. Delivery is retried for ${DELIVERY_TIMEOUT_MS / 1000} s; a record ` +
-      `that times out may have been written. A user may have ${MAX_PENDING_REQUESTS} requests or ` +
-      `${mebibytes(MAX_PENDING_BYTES)} awaiting acknowledgment.`,
-    body: ProduceRequest,
-    maxBodyBytes: MAX_PRODUCE_BODY_BYTES,
-    response: ProduceResponse,
-    handle: produce,
-  }),
+  ...PRODUCE_ROUTES,
 ];
 
 async function* singleChunk(bytes: Buffer): AsyncGenerator<Buffer, void, void> {

@@ -1,12 +1,13 @@
 /** Searches a range of records and streams the matches and the progress as JSON Lines. */
+import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import type { StreamBody } from '../../http/route.ts';
 import { type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
-import { filterOf, type RecordFilter } from './filter/record-filter.ts';
-import { MAX_READ_PARTITIONS, type SearchEvent, type SearchQuery } from './model.ts';
+import { filterOf, type RecordFilter } from '../../../topic-data/filter/record-filter.ts';
+import { type SearchEvent, type SearchQuery } from './model.ts';
 import { partitionErrors, type Problem, problemOf } from './problem.ts';
-import { RangeScan } from './read/range-scan.ts';
-import { cursorOf, planRead } from './read/read-plan.ts';
+import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
+import { cursorOf, planRead } from '../../../topic-data/scan/read-plan.ts';
 import { LIST_LIMITS, RecordRenderer } from './render.ts';
 
 /** The scan limits of one request. Its cursor continues the search. */
@@ -46,6 +47,7 @@ async function* searchLines(
     totalOffsets: String(scan.totalOffsets),
     matches,
     undecodedRecords: filter?.undecodedRecords ?? 0,
+    omitted: [],
     cursor: scan.isComplete ? null : scan.cursor,
   });
 

@@ -1,14 +1,14 @@
 /** Streams new records as server-sent events. */
 import type { StreamBody } from '../../http/route.ts';
 import { PAGE_RETRY_MS, type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
-import { filterOf } from './filter/record-filter.ts';
+import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import type { TailEvent, TailQuery, TopicRecord } from './model.ts';
 import { partitionErrors, problemOf } from './problem.ts';
-import type { Chunk } from './read/chunk.ts';
-import { cursorOf, planRead, type StartQuery } from './read/read-plan.ts';
-import { Scanner } from './read/scanner.ts';
-import { MAX_TAIL_PARTITIONS, TopicFollower } from './read/topic-follower.ts';
-import type { TopicReader } from './read/topic-reader.ts';
+import type { Chunk } from '../../../topic-data/scan/chunk.ts';
+import { cursorOf, planRead, type StartQuery } from '../../../topic-data/scan/read-plan.ts';
+import { Scanner } from '../../../topic-data/scan/scanner.ts';
+import { MAX_TAIL_PARTITIONS, TopicFollower } from '../../../topic-data/scan/topic-follower.ts';
+import type { TopicReader } from '../../../topic-data/scan/topic-reader.ts';
 import { LIST_LIMITS, RecordRenderer, renderedLength } from './render.ts';
 
 export const HEARTBEAT_INTERVAL_MS = 2000;
@@ -98,6 +98,7 @@ class Tail {
       scannedRecords: this.#scanner.scannedRecords,
       lag: String(this.#follower.lag),
       errors: partitionErrors(errors),
+      omitted: [],
     });
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { Locator, Page } from 'playwright-core';
-import type { ProduceRecord } from '../../../../src/gateway/api/records/model.ts';
+import type { ProduceRecord } from '../../../../src/gateway/api/records/produce/model.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 import { eventually } from '../../../harness/wait.ts';
 

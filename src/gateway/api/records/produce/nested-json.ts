@@ -1,7 +1,7 @@
 /** Keys and values that a produce request gives as JSON objects or arrays. */
 import { SchemaError } from '../../../../schema/format.ts';
 import { type JsonObject, parseJson, printJson } from '../../../../schema/json-tree.ts';
-import type { PayloadInput, ProduceRecord } from '../model.ts';
+import type { PayloadInput, ProduceRecord } from './model.ts';
 import { invalidRecord } from './payload-encoder.ts';
 
 export type FlatRecord = Omit<ProduceRecord, 'key' | 'value'> & Record<'key' | 'value', PayloadInput>;

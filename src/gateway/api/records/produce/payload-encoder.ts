@@ -2,7 +2,7 @@
 import { SchemaError } from '../../../../schema/format.ts';
 import type { SchemaSerde, Serializer } from '../../../../schema/serde.ts';
 import { ApiError } from '../../../http/api-error.ts';
-import type { PayloadInput } from '../model.ts';
+import type { PayloadInput } from './model.ts';
 import { jsonSyntaxError } from '../render.ts';
 
 /** Maximum number of distinct schemas in one request. */

@@ -7,10 +7,10 @@ import type { Producer, ProducerRecord } from '../../../../client/producer/produ
 import type { CompressionCodec } from '../../../../io/compute.ts';
 import type { RouteContext } from '../../../http/route.ts';
 import { PAGE_RETRY_MS, serdeOf, sharedCluster } from '../clients.ts';
-import type { ProduceRequest, ProduceResponse, ProduceResult } from '../model.ts';
-import { Pacer } from '../pacer.ts';
+import type { ProduceRequest, ProduceResponse, ProduceResult } from './model.ts';
+import { Pacer } from '../../../../topic-data/pacer.ts';
 import { problemOf } from '../problem.ts';
-import { describeTopic } from '../read/topic-reader.ts';
+import { describeTopic } from '../../../../topic-data/scan/topic-reader.ts';
 import { COMPRESSION_NAMES } from '../render.ts';
 import { type FlatRecord, flattenRecords } from './nested-json.ts';
 import { encodePlain, invalidRecord, PayloadEncoder } from './payload-encoder.ts';

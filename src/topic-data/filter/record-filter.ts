@@ -2,17 +2,19 @@
  * Matches a pattern against keys, values and headers. A key or value in the schema registry's wire format is
  * matched on its decoded JSON, and anything else on its bytes.
  */
-import type { RecordBlock } from '../../../../records/reader.ts';
-import type { RecordCursor } from '../../../../records/record-cursor.ts';
-import type { Format, TailQuery } from '../model.ts';
-import { headersOf } from '../read/log-record.ts';
-import type { Part, SchemaLookup } from '../schema-lookup.ts';
-import { Pattern } from './pattern.ts';
+import type { RecordBlock } from '../../records/reader.ts';
+import type { RecordCursor } from '../../records/record-cursor.ts';
+import { headersOf } from '../scan/log-record.ts';
+import type { Part, SchemaLookup } from '../codec/schema-lookup.ts';
+import { type MatchMode, Pattern } from './pattern.ts';
 
-export type FilterQuery = Pick<TailQuery, 'q' | 'match' | 'in'> & {
-  readonly keyFormat?: Format;
-  readonly valueFormat?: Format;
-};
+export interface FilterQuery {
+  readonly q?: string | undefined;
+  readonly match: MatchMode;
+  readonly in?: readonly ('key' | 'value' | 'headers')[] | undefined;
+  readonly keyFormat?: string;
+  readonly valueFormat?: string;
+}
 
 /** The magic byte and the schema ID. */
 const WIRE_HEADER_BYTES = 5;
@@ -36,7 +38,7 @@ export class RecordFilter {
   constructor(pattern: Pattern, query: FilterQuery, schemas: SchemaLookup | null) {
     const searches = (field: 'key' | 'value' | 'headers'): boolean =>
       query.in === undefined || query.in.length === 0 || query.in.includes(field);
-    const decodes = (format: Format = 'auto'): boolean =>
+    const decodes = (format = 'auto'): boolean =>
       schemas !== null && (format === 'auto' || format === 'schema');
     this.#pattern = pattern;
     this.#schemas = schemas;

@@ -8,10 +8,10 @@
  *
  * Everything after the topic ID is a varlong. A cursor grants nothing, so it is validated but not signed.
  */
-import { UUID_BYTES, type Uuid, uuidFromBytes, writeUuid } from '../../../../base/uuid.ts';
-import { MAX_VARLONG_BYTES, readVarlong, varintEnd, writeVarlong } from '../../../../base/varint.ts';
-import { ApiError } from '../../../http/api-error.ts';
-import { MAX_READ_PARTITIONS } from '../model.ts';
+import { UUID_BYTES, type Uuid, uuidFromBytes, writeUuid } from '../../base/uuid.ts';
+import { MAX_VARLONG_BYTES, readVarlong, varintEnd, writeVarlong } from '../../base/varint.ts';
+import { MAX_READ_PARTITIONS } from '../query-limits.ts';
+import { TopicDataError } from '../topic-data-error.ts';
 
 const START_KINDS = ['offset', 'timestamp', 'last'] as const;
 
@@ -60,7 +60,7 @@ export function encodeCursor(cursor: Cursor): string {
   return buffer.toString('base64url', 0, end);
 }
 
-/** @throws ApiError `INVALID_CURSOR` */
+/** @throws TopicDataError `INVALID_CURSOR` */
 export function decodeCursor(text: string): Cursor {
   const buffer = Buffer.from(text, 'base64url');
   let position = UUID_BYTES;
@@ -91,6 +91,10 @@ export function decodeCursor(text: string): Cursor {
   };
 }
 
-function invalidCursor(): ApiError {
-  return new ApiError(400, 'INVALID_CURSOR', 'The cursor is malformed. Pass it exactly as it was returned.');
+function invalidCursor(): TopicDataError {
+  return new TopicDataError(
+    'invalid',
+    'INVALID_CURSOR',
+    'The cursor is malformed. Pass it exactly as it was returned.',
+  );
 }

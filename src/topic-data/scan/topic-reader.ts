@@ -5,16 +5,16 @@
  * An error that affects one partition is returned in place of that partition's result. An error that affects
  * the topic, such as a missing ACL or its deletion, is thrown.
  */
-import { ErrorCode } from '../../../../base/errors.ts';
-import { type Uuid, ZERO_UUID } from '../../../../base/uuid.ts';
-import { FETCH } from '../../../../client/apis.ts';
-import { ClientError, responseError, toPromise } from '../../../../client/client-error.ts';
-import type { ClientPorts, Cluster } from '../../../../client/cluster.ts';
-import { IsolationLevel, listOffsets, OffsetSpec } from '../../../../client/list-offsets.ts';
-import type { TopicInfo } from '../../../../client/metadata-cache.ts';
-import { withRetries } from '../../../../client/retry.ts';
-import type { FetchResponse } from '../../../../protocol/messages/fetch.ts';
-import { ApiError, kafkaError } from '../../../http/api-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { FETCH } from '../../client/apis.ts';
+import { ClientError, responseError, toPromise } from '../../client/client-error.ts';
+import type { ClientPorts, Cluster } from '../../client/cluster.ts';
+import { IsolationLevel, listOffsets, OffsetSpec } from '../../client/list-offsets.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { withRetries } from '../../client/retry.ts';
+import type { FetchResponse } from '../../protocol/messages/fetch.ts';
+import { TopicDataError } from '../topic-data-error.ts';
 import { sleep } from '../pacer.ts';
 import { type Chunk, toChunk } from './chunk.ts';
 
@@ -93,10 +93,15 @@ export class TopicReader {
     try {
       const info = await describeTopic(this.#cluster, this.topic, 0);
       if (info.topicId !== this.topicId)
-        throw new ApiError(409, 'TOPIC_RECREATED', `Topic ${this.topic} was deleted and created again`);
+        throw new TopicDataError(
+          'conflict',
+          'TOPIC_RECREATED',
+          `Topic ${this.topic} was deleted and created again`,
+        );
       this.partitionCount = Math.max(this.partitionCount, info.partitions.length);
     } catch (error) {
       if (!(error instanceof ClientError && error.retriable)) throw error;
+      if (error.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw error;
     }
   }
 
@@ -244,7 +249,9 @@ export class TopicReader {
     for (const result of results.values()) {
       if (!(result instanceof ClientError) || !DENIALS.has(result.errorCode)) continue;
       if (result.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw result;
-      throw kafkaError(result.errorCode, `Not authorized to read topic ${this.topic}`);
+      throw new ClientError('BROKER_ANSWER', `Not authorized to read topic ${this.topic}`, {
+        errorCode: result.errorCode,
+      });
     }
     this.throwIfCancelled();
     return results;
@@ -278,7 +285,7 @@ const UNKNOWN_TOPIC_RETRY_MS = 350;
 
 /**
  * Fetches a topic's metadata without creating the topic.
- * @throws ApiError if the topic does not exist or the caller may not describe it
+ * @throws ClientError if the topic does not exist or the caller may not describe it
  * @throws ClientError if the cluster is unreachable for `retryMs`
  */
 export async function describeTopic(cluster: Cluster, topic: string, retryMs: number): Promise<TopicInfo> {
@@ -300,8 +307,8 @@ export async function describeTopic(cluster: Cluster, topic: string, retryMs: nu
   cluster.metadata.evict(topic);
   const errorCode = info?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    throw kafkaError(errorCode, `Topic ${topic} does not exist`);
+    throw new ClientError('BROKER_ANSWER', `Topic ${topic} does not exist`, { errorCode });
   if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    throw kafkaError(errorCode, `Not authorized to access topic ${topic}`);
+    throw new ClientError('BROKER_ANSWER', `Not authorized to access topic ${topic}`, { errorCode });
   throw responseError(`topic ${topic}`, errorCode || ErrorCode.LEADER_NOT_AVAILABLE);
 }

@@ -1,5 +1,5 @@
 /** Waiting and time slicing for requests that run for a long time. */
-import type { Clock } from '../../../io/clock.ts';
+import type { Clock } from '../io/clock.ts';
 
 /** How long a request may occupy the event loop before it yields to the others. */
 const TIME_SLICE_MS = 10;

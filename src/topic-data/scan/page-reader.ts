@@ -1,6 +1,6 @@
 /** Reads the records on one side of a cut into a `PageSelection`, and computes the cut beyond them. */
-import { ClientError } from '../../../../client/client-error.ts';
-import { BatchView } from '../../../../records/batch.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { BatchView } from '../../records/batch.ts';
 import type { Chunk } from './chunk.ts';
 import type { LogRecord } from './log-record.ts';
 import { PageSelection } from './page-selection.ts';

@@ -1,5 +1,5 @@
 /** Reads a fixed range of offsets forward, a few partitions at a time, with one fetch of read-ahead. */
-import { ClientError } from '../../../../client/client-error.ts';
+import { ClientError } from '../../client/client-error.ts';
 import type { RecordFilter } from '../filter/record-filter.ts';
 import { encodeCursor } from './cursor.ts';
 import type { LogRecord } from './log-record.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClientError } from '../../../../client/client-error.ts';
-import { BatchAttribute, BatchField } from '../../../../records/batch.ts';
-import { buildBatch } from '../../../../records/builder.ts';
-import { PausableCompute } from '../../../../records/testing/pausable-compute.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { BatchAttribute, BatchField } from '../../records/batch.ts';
+import { buildBatch } from '../../records/builder.ts';
+import { PausableCompute } from '../../records/testing/pausable-compute.ts';
 import { toChunk } from './chunk.ts';
 
 const compute = new PausableCompute();

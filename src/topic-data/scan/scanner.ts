@@ -1,8 +1,8 @@
 /** Finds the records of fetched chunks. Only one batch is decompressed at a time. */
-import type { ClientPorts } from '../../../../client/cluster.ts';
-import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../../../records/batch.ts';
-import { openBlock, type RecordBlock } from '../../../../records/reader.ts';
-import { RecordCursor } from '../../../../records/record-cursor.ts';
+import type { ClientPorts } from '../../client/cluster.ts';
+import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.ts';
+import { openBlock, type RecordBlock } from '../../records/reader.ts';
+import { RecordCursor } from '../../records/record-cursor.ts';
 import type { RecordFilter } from '../filter/record-filter.ts';
 import { Pacer } from '../pacer.ts';
 import { type Chunk, malformedBatch } from './chunk.ts';

@@ -1,9 +1,11 @@
 /** A search pattern. It is data for a linear-time engine and is never evaluated as code. */
 import { RE2JS } from 're2js';
-import { compileBoundedPattern } from '../../../../base/bounded-pattern.ts';
-import { ApiError } from '../../../http/api-error.ts';
-import { MAX_PATTERN_LENGTH, type SearchQuery } from '../model.ts';
+import { compileBoundedPattern } from '../../base/bounded-pattern.ts';
+import { MAX_PATTERN_LENGTH } from '../query-limits.ts';
+import { TopicDataError } from '../topic-data-error.ts';
 import { MAX_PROBE_BYTES, probesOf } from './probes.ts';
+
+export type MatchMode = 'substring' | 'case-insensitive' | 'regex';
 
 export const MAX_REGEX_INSTRUCTIONS = 2000;
 /** Limits a regex's instructions times the bytes of one field, because a single match cannot be paused. */
@@ -15,12 +17,12 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 export class Pattern {
   readonly #text: string;
   readonly #bytes: Buffer;
-  readonly #mode: SearchQuery['match'];
+  readonly #mode: MatchMode;
   readonly #regex: RE2JS;
   readonly #probes: ProbeScan[];
 
-  /** @throws ApiError `INVALID_PATTERN` */
-  constructor(text: string, mode: SearchQuery['match']) {
+  /** @throws TopicDataError `INVALID_PATTERN` */
+  constructor(text: string, mode: MatchMode) {
     this.#text = text;
     this.#bytes = Buffer.from(text);
     this.#mode = mode;
@@ -50,7 +52,7 @@ export class Pattern {
 
   /**
    * @param field UTF-8 bytes, which may be invalid, or a string
-   * @throws ApiError `PATTERN_TOO_COMPLEX`
+   * @throws TopicDataError `PATTERN_TOO_COMPLEX`
    */
   test(field: Buffer | string): boolean {
     if (this.#mode === 'substring')
@@ -58,14 +60,15 @@ export class Pattern {
     // The automaton of a literal is small, so only a regex can take many steps per byte.
     if (this.#mode === 'regex' && field.length * this.#regex.programSize() > MAX_REGEX_STEPS) {
       const message = `The regex is too complex for a field of ${field.length} bytes. Use a shorter one.`;
-      throw new ApiError(400, 'PATTERN_TOO_COMPLEX', message);
+      throw new TopicDataError('invalid', 'PATTERN_TOO_COMPLEX', message);
     }
     return this.#regex.test(field);
   }
 }
 
-function compile(text: string, mode: SearchQuery['match']): RE2JS {
-  const invalid = (message: string): ApiError => new ApiError(400, 'INVALID_PATTERN', message);
+function compile(text: string, mode: MatchMode): RE2JS {
+  const invalid = (message: string): TopicDataError =>
+    new TopicDataError('invalid', 'INVALID_PATTERN', message);
   if (!text.isWellFormed()) throw invalid('The pattern contains an unpaired surrogate');
   if (mode !== 'regex')
     return RE2JS.compile(RE2JS.quote(text), mode === 'case-insensitive' ? RE2JS.CASE_INSENSITIVE : 0);

@@ -1,17 +1,26 @@
 /** Resolves the range parameters of a request to offsets. */
-import { ErrorCode } from '../../../../base/errors.ts';
-import { ClientError } from '../../../../client/client-error.ts';
-import { OffsetSpec } from '../../../../client/list-offsets.ts';
-import { ApiError, kafkaError } from '../../../http/api-error.ts';
-import type { ExportQuery, PageQuery } from '../model.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { OffsetSpec } from '../../client/list-offsets.ts';
+import { TopicDataError } from '../topic-data-error.ts';
 import { type Cursor, decodeCursor, type Start, UNRESOLVED } from './cursor.ts';
 import type { ByPartition, TopicReader } from './topic-reader.ts';
 
-export type StartQuery = Pick<
-  PageQuery,
-  'partition' | 'from' | 'offset' | 'timestamp' | 'last' | 'cursor' | 'direction'
->;
-export type EndQuery = Pick<ExportQuery, 'endOffset' | 'endTimestamp'>;
+/** Offsets and times are decimal strings. */
+export interface StartQuery {
+  readonly partition?: readonly number[] | undefined;
+  readonly from?: 'beginning' | 'end' | 'offset' | 'timestamp' | undefined;
+  readonly offset?: string | undefined;
+  readonly timestamp?: string | undefined;
+  readonly last?: number | undefined;
+  readonly cursor?: string | undefined;
+  readonly direction?: 'forward' | 'backward' | undefined;
+}
+
+export interface EndQuery {
+  readonly endOffset?: string | undefined;
+  readonly endTimestamp?: string | undefined;
+}
 
 export interface Bounds {
   readonly startOffset: number;
@@ -40,13 +49,13 @@ export async function cursorOf(
   const cursor = query.cursor === undefined ? newCursor(reader, query) : decodeCursor(query.cursor);
   if (cursor.topicId !== reader.topicId) {
     const message = `The cursor belongs to another topic, or ${reader.topic} was deleted and created again`;
-    throw new ApiError(409, 'STALE_CURSOR', message);
+    throw new TopicDataError('conflict', 'STALE_CURSOR', message);
   }
   const highest = Math.max(...cursor.positions.keys());
   if (highest >= reader.partitionCount) await reader.refresh();
   if (highest >= reader.partitionCount) {
     const message = `Topic ${reader.topic} has no partition ${highest}`;
-    throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
+    throw new ClientError('BROKER_ANSWER', message, { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
   }
   const positions = new Map(cursor.positions);
   // All records of a partition that was added since the cursor was created come after the cut.
@@ -58,7 +67,7 @@ export async function cursorOf(
 export function checkPartitionCount(count: number, maxPartitions: number): void {
   if (count <= maxPartitions) return;
   const message = `Cannot read ${count} partitions in one request. Select at most ${maxPartitions}.`;
-  throw new ApiError(400, 'TOO_MANY_PARTITIONS', message);
+  throw new TopicDataError('invalid', 'TOO_MANY_PARTITIONS', message);
 }
 
 function newCursor(reader: TopicReader, query: StartQuery): Cursor {
@@ -84,11 +93,15 @@ function startOf({ from, offset, timestamp, last, direction }: StartQuery): Star
     ...(last === undefined ? [] : ['end']),
   ];
   if (new Set(from === undefined ? implied : [from, ...implied]).size > 1)
-    throw new ApiError(400, 'INVALID_REQUEST', 'from, offset, timestamp and last specify conflicting starts');
+    throw new TopicDataError(
+      'invalid',
+      'INVALID_REQUEST',
+      'from, offset, timestamp and last specify conflicting starts',
+    );
   if (offset !== undefined) return { kind: 'offset', value: toSafeInteger(offset) };
   if (timestamp !== undefined) return { kind: 'timestamp', value: toSafeInteger(timestamp) };
   if (from === 'offset' || from === 'timestamp')
-    throw new ApiError(400, 'INVALID_REQUEST', `from=${from} requires the ${from} parameter`);
+    throw new TopicDataError('invalid', 'INVALID_REQUEST', `from=${from} requires the ${from} parameter`);
   const isFromEnd = from === undefined ? last !== undefined || direction === 'backward' : from === 'end';
   return isFromEnd ? { kind: 'last', value: last ?? 0 } : { kind: 'offset', value: 0 };
 }

@@ -2,9 +2,9 @@
  * Follows the end of a topic with one long-polling fetch per leader. A partition is fetched again only after
  * its chunk has been processed, so a slow reader holds at most one response per broker.
  */
-import { ErrorCode } from '../../../../base/errors.ts';
-import { ClientError } from '../../../../client/client-error.ts';
-import { OffsetSpec } from '../../../../client/list-offsets.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { OffsetSpec } from '../../client/list-offsets.ts';
 import { type Cursor, encodeCursor, UNRESOLVED } from './cursor.ts';
 import { checkPartitionCount, planRead, type ReadPlan } from './read-plan.ts';
 import type { Fetched, TopicReader } from './topic-reader.ts';
@@ -73,7 +73,7 @@ export class TopicFollower {
 
   /**
    * Returns the chunks that arrive within a short time, which must be processed before the next call.
-   * @throws ApiError or ClientError if the topic can no longer be followed
+   * @throws TopicDataError or ClientError if the topic can no longer be followed
    */
   async poll(): Promise<Fetched[]> {
     if (this.#ready.length === 0 && this.#fatal === null) {

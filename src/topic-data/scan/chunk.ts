@@ -1,17 +1,17 @@
 /** The record batches of one partition in a Fetch response. Their records are not decoded here. */
-import { ClientError } from '../../../../client/client-error.ts';
+import { ClientError } from '../../client/client-error.ts';
 import {
   type AbortedTransaction,
   AbortedTransactionFilter,
-} from '../../../../client/consumer/aborted-transaction-filter.ts';
-import type { Compute } from '../../../../io/compute.ts';
+} from '../../client/consumer/aborted-transaction-filter.ts';
+import type { Compute } from '../../io/compute.ts';
 import {
   BATCH_HEADER_BYTES,
   BatchView,
   CURRENT_MAGIC,
   HEADER_BYTES_TO_MAGIC,
   isCrcValid,
-} from '../../../../records/batch.ts';
+} from '../../records/batch.ts';
 
 export interface Chunk {
   readonly partition: number;

@@ -1,8 +1,8 @@
 /** One request's view of the schema registry. It bounds the lookups that arbitrary binary data can cause. */
-import type { Clock } from '../../../io/clock.ts';
-import { type ParsedSchema, SchemaError } from '../../../schema/format.ts';
-import { RegistryError } from '../../../schema/registry-client.ts';
-import { payloadOf, type SchemaSerde } from '../../../schema/serde.ts';
+import type { Clock } from '../../io/clock.ts';
+import { type ParsedSchema, SchemaError } from '../../schema/format.ts';
+import { RegistryError } from '../../schema/registry-client.ts';
+import { payloadOf, type SchemaSerde } from '../../schema/serde.ts';
 
 export type Decoded = { readonly schema: ParsedSchema; readonly json: string } | { readonly error: string };
 

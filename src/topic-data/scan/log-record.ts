@@ -1,7 +1,7 @@
 /** A record that is still in its wire format, with the attributes of its batch. */
-import { readVarint, varintEnd } from '../../../../base/varint.ts';
-import { BatchField, type BatchView } from '../../../../records/batch.ts';
-import { RecordCursor } from '../../../../records/record-cursor.ts';
+import { readVarint, varintEnd } from '../../base/varint.ts';
+import { BatchField, type BatchView } from '../../records/batch.ts';
+import { RecordCursor } from '../../records/record-cursor.ts';
 
 export interface LogRecord {
   readonly partition: number;

@@ -5,7 +5,7 @@
  * backward). That merges the partitions by time and keeps each one in offset order even if its timestamps are
  * not, so the selection always holds a contiguous run of each partition that starts at the cut.
  */
-import { assert } from '../../../../base/assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { LogRecord } from './log-record.ts';
 
 /** Limit on the total size of a page's records in the log, after decompression. */
