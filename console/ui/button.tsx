@@ -1,6 +1,7 @@
 import type { ButtonHTMLAttributes, ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sessionStore } from '../shell/session.ts';
+import { type Requirement, useDenial } from './data/permissions.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 type Variant = 'default' | 'primary' | 'danger' | 'ghost';
@@ -13,23 +14,40 @@ interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'cla
   readonly busy?: boolean | undefined;
   /** Hides the button in read-only mode. */
   readonly mutating?: boolean;
+  /** Disables the button, with an explanation, if the user lacks one of these permissions. */
+  readonly requires?: Requirement;
   readonly onClick?: ((event: MouseEvent) => void) | undefined;
 }
 
 const COPIED_MS = 1_500;
 
 export function Button(props: ButtonProps): VNode | null {
-  const { variant = 'default', small, icon, busy, mutating, onClick, children, ...attributes } = props;
-  if (mutating && sessionStore.value?.readOnly) return null;
+  const {
+    variant = 'default',
+    small,
+    icon,
+    busy,
+    mutating,
+    requires,
+    onClick,
+    children,
+    ...attributes
+  } = props;
+  const isHidden = mutating && sessionStore.value?.readOnly;
+  const denial = useDenial(isHidden ? undefined : requires);
+  if (isHidden) return null;
+  const isInert = busy || denial !== null;
+  const shownIcon = denial !== null && children !== undefined ? 'lock' : icon;
   return (
     <button
       type="button"
       {...attributes}
       class={`button ${variant}${small ? ' small' : ''}${children === undefined ? ' icon-only' : ''}`}
-      aria-disabled={busy || undefined}
-      onClick={(event) => (busy ? event.preventDefault() : onClick?.(event))}
+      {...(denial !== null && { title: denial, 'data-denial': denial })}
+      aria-disabled={isInert || undefined}
+      onClick={(event) => (isInert ? event.preventDefault() : onClick?.(event))}
     >
-      {busy ? <span class="spinner" /> : icon && <Icon name={icon} />}
+      {busy ? <span class="spinner" /> : shownIcon && <Icon name={shownIcon} />}
       {children}
     </button>
   );
@@ -53,12 +71,20 @@ interface LinkButtonProps {
   readonly download?: boolean;
   /** Hides the link in read-only mode. */
   readonly mutating?: boolean;
+  readonly requires?: Requirement;
   readonly children: ComponentChildren;
 }
 
 export function LinkButton(props: LinkButtonProps): VNode | null {
-  const { href, variant = 'default', small, icon, download, mutating, children } = props;
+  const { href, variant = 'default', small = false, icon, download, mutating, requires, children } = props;
+  const denial = useDenial(requires);
   if (mutating && sessionStore.value?.readOnly) return null;
+  if (denial !== null)
+    return (
+      <Button variant={variant} small={small} requires={requires}>
+        {children}
+      </Button>
+    );
   return (
     <a class={`button ${variant}${small ? ' small' : ''}`} href={href} download={download ? '' : undefined}>
       {icon && <Icon name={icon} />}

@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button, IconButton } from './button.tsx';
 import { asApiError } from './data/api.ts';
+import { type Requirement, useDenial } from './data/permissions.ts';
 import { useMutation } from './data/query.ts';
 import { Form, TextField } from './form.tsx';
 import { Notice } from './states.tsx';
@@ -76,11 +77,14 @@ interface FormDialogProps extends Pick<DialogProps, 'title' | 'onClose' | 'wide'
   /** The dialog closes when this resolves, and shows the error if it rejects. */
   readonly onSubmit: () => Promise<unknown>;
   readonly canSubmit?: boolean;
+  /** Prevents submitting, with an explanation, if the user lacks one of these permissions. */
+  readonly requires?: Requirement;
   readonly danger?: boolean;
 }
 
 export function FormDialog(props: FormDialogProps): VNode {
-  const { submitLabel, onSubmit, canSubmit = true, danger, children, ...dialog } = props;
+  const { submitLabel, onSubmit, canSubmit = true, requires, danger, children, ...dialog } = props;
+  const denial = useDenial(requires);
   const isOpen = useRef(true);
   useLayoutEffect(() => () => void (isOpen.current = false), []);
   // Closing the dialog does not cancel its request, and another dialog may be open when that ends.
@@ -95,13 +99,14 @@ export function FormDialog(props: FormDialogProps): VNode {
   });
   const footer = (
     <>
+      {denial !== null && <Notice tone="warning">{denial}</Notice>}
       {submit.error && <Notice tone="danger">{submit.error.message}</Notice>}
       <Button onClick={dialog.onClose}>Cancel</Button>
       <Button
         type="submit"
         variant={danger ? 'danger' : 'primary'}
         busy={submit.isPending}
-        disabled={!canSubmit}
+        disabled={!canSubmit || denial !== null}
       >
         {submitLabel}
       </Button>

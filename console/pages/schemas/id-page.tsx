@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { SchemaById } from '../../../src/gateway/api/schemas/model.ts';
+import { subjectLink } from '../../shell/links.ts';
 import type { PageProps } from '../../shell/page-definition.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { CopyButton } from '../../ui/button.tsx';
@@ -7,7 +8,7 @@ import { Card, Properties } from '../../ui/card.tsx';
 import { useQuery } from '../../ui/data/query.ts';
 import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
-import { SCHEMAS_CRUMB, subjectLink, TYPE_LABELS } from './links.ts';
+import { SCHEMAS_CRUMB, TYPE_LABELS } from './links.ts';
 import { formatSchema, References, SchemaText } from './schema-text.tsx';
 
 export function IdPage({ params: { id = '' } }: PageProps): VNode {

@@ -1,5 +1,4 @@
 import type { SchemaType } from '../../../src/gateway/api/schemas/model.ts';
-import { withQuery } from '../../shell/paths.ts';
 
 export const TYPE_LABELS: Readonly<Record<SchemaType, string>> = {
   AVRO: 'Avro',
@@ -7,7 +6,3 @@ export const TYPE_LABELS: Readonly<Record<SchemaType, string>> = {
   JSON: 'JSON Schema',
 };
 export const SCHEMAS_CRUMB = { label: 'Schemas', href: 'schemas' };
-
-export function subjectLink(subject: string, version?: number): string {
-  return withQuery('schemas/subject', { subject, version });
-}

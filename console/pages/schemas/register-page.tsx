@@ -10,6 +10,7 @@ import type {
   SchemaVersion,
   SubjectList,
 } from '../../../src/gateway/api/schemas/model.ts';
+import { subjectLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { navigate, useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
@@ -21,7 +22,7 @@ import { Checkbox, Form, Select, TextArea, TextField } from '../../ui/form.tsx';
 import { Page } from '../../ui/page.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
-import { SCHEMAS_CRUMB, subjectLink, TYPE_LABELS } from './links.ts';
+import { SCHEMAS_CRUMB, TYPE_LABELS } from './links.ts';
 import { readableReasons } from './reasons.ts';
 import { formatSchema } from './schema-text.tsx';
 

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useCallback, useMemo } from 'preact/hooks';
 import type { SchemaById, SchemaReference, SchemaType } from '../../../src/gateway/api/schemas/model.ts';
+import { subjectLink } from '../../shell/links.ts';
 import { formatCount } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
 import type { Layout, TextDocument, Token, TokenKind } from '../records/text/document.ts';
@@ -10,7 +11,6 @@ import { layOutText } from '../records/text/plain-document.ts';
 import { TextViewer } from '../records/text/text-viewer.tsx';
 import { VisibleText } from '../records/text/tokens.tsx';
 import { collapseUnchanged, diffLines } from './line-diff.ts';
-import { subjectLink } from './links.ts';
 import './schemas.css';
 
 type Schema = Pick<SchemaById, 'type' | 'schema' | 'references'>;

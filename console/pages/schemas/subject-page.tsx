@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { SchemaSettings, SchemaVersion, SubjectDetail } from '../../../src/gateway/api/schemas/model.ts';
+import { subjectLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { navigate, setQueryParams, useQueryParam } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
@@ -11,7 +12,7 @@ import { Select } from '../../ui/form.tsx';
 import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import { DeleteDialog } from './delete-dialog.tsx';
-import { SCHEMAS_CRUMB, subjectLink, TYPE_LABELS } from './links.ts';
+import { SCHEMAS_CRUMB, TYPE_LABELS } from './links.ts';
 import { formatSchema, References, SchemaDiff, SchemaText } from './schema-text.tsx';
 import { Setting, SettingsDialog, useSettings } from './settings.tsx';
 

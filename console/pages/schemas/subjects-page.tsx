@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { SubjectLevels, SubjectList, SubjectSummary } from '../../../src/gateway/api/schemas/model.ts';
+import { subjectLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { navigate, useQueryFlag } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
@@ -12,7 +13,7 @@ import { Page } from '../../ui/page.tsx';
 import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
-import { subjectLink, TYPE_LABELS } from './links.ts';
+import { TYPE_LABELS } from './links.ts';
 import { Setting, SettingsDialog, useSettings } from './settings.tsx';
 
 /** The API's limit, which exceeds the number of rows that a table renders. */

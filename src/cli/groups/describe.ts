@@ -168,7 +168,12 @@ function formatAssignment(assignment: readonly TopicPartition[]): string {
 }
 
 function toJson({ group, offsets }: GroupWithOffsets) {
-  const { error: _error, protocolType: _protocolType, ...described } = group;
+  const {
+    error: _error,
+    protocolType: _protocolType,
+    authorizedOperations: _operations,
+    ...described
+  } = group;
   return {
     ...described,
     offsets: offsets.map(({ member, ...offset }) => ({ ...offset, memberId: member?.memberId ?? null })),

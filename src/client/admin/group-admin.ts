@@ -52,6 +52,11 @@ export interface CommittedOffset extends TopicPartition {
   readonly metadata: string;
 }
 
+interface GroupQuery {
+  readonly groupId: string;
+  readonly includeAuthorizedOperations: boolean;
+}
+
 /** The last versions that identify topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_MAX_VERSION = 9;
 export const OFFSET_FETCH_MAX_VERSION = 9;
@@ -95,8 +100,13 @@ export class GroupAdmin {
    */
   async describeGroups(groupIds: readonly string[]): Promise<GroupDescription[]> {
     const descriptions: GroupDescription[] = [];
-    for (const groupId of groupIds) descriptions.push(await this.#describe(groupId));
+    for (const groupId of groupIds) descriptions.push(await this.#describe(groupId, false));
     return descriptions;
+  }
+
+  /** Like `describeGroups`, and fills in `authorizedOperations`. */
+  describeWithOperations(groupId: string): Promise<GroupDescription> {
+    return this.#describe(groupId, true);
   }
 
   /**
@@ -208,21 +218,22 @@ export class GroupAdmin {
   }
 
   /** Each API reports the groups of other types as not found. */
-  async #describe(groupId: string): Promise<GroupDescription> {
+  async #describe(groupId: string, includeAuthorizedOperations: boolean): Promise<GroupDescription> {
+    const query = { groupId, includeAuthorizedOperations };
     const group =
-      (await this.#describeWith(groupId, CONSUMER_GROUP_DESCRIBE, fromConsumerGroup)) ??
-      (await this.#describeClassic(groupId));
+      (await this.#describeWith(query, CONSUMER_GROUP_DESCRIBE, fromConsumerGroup)) ??
+      (await this.#describeClassic(query));
     if (group.error?.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) return group;
     return (
-      (await this.#describeWith(groupId, SHARE_GROUP_DESCRIBE, fromShareGroup)) ??
-      (await this.#describeWith(groupId, STREAMS_GROUP_DESCRIBE, fromStreamsGroup)) ??
+      (await this.#describeWith(query, SHARE_GROUP_DESCRIBE, fromShareGroup)) ??
+      (await this.#describeWith(query, STREAMS_GROUP_DESCRIBE, fromStreamsGroup)) ??
       group
     );
   }
 
   /** Returns null if the group is not of the API's type, or the broker does not support that type. */
   async #describeWith<Group extends { readonly errorCode: ErrorCode }>(
-    groupId: string,
+    { groupId, includeAuthorizedOperations }: GroupQuery,
     call: Call<
       { groupIds: string[]; includeAuthorizedOperations: boolean },
       { readonly groups: readonly Group[] }
@@ -232,7 +243,7 @@ export class GroupAdmin {
     try {
       const { groups } = await this.#coordinators.send(groupId, {
         call,
-        buildRequest: () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
+        buildRequest: () => ({ groupIds: [groupId], includeAuthorizedOperations }),
         errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
       });
       const [group] = groups;
@@ -244,10 +255,10 @@ export class GroupAdmin {
     }
   }
 
-  async #describeClassic(groupId: string): Promise<GroupDescription> {
+  async #describeClassic({ groupId, includeAuthorizedOperations }: GroupQuery): Promise<GroupDescription> {
     const { groups } = await this.#coordinators.send(groupId, {
       call: DESCRIBE_GROUPS,
-      buildRequest: () => ({ groups: [groupId], includeAuthorizedOperations: false }),
+      buildRequest: () => ({ groups: [groupId], includeAuthorizedOperations }),
       errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
     });
     return groups[0] === undefined ? unknownGroup(groupId) : fromClassicGroup(groups[0]);

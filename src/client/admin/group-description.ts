@@ -51,6 +51,8 @@ export interface GroupDescription {
   readonly epoch: number | null;
   readonly assignmentEpoch: number | null;
   readonly members: readonly MemberDescription[];
+  /** A bit field of ACL operations. Meaningful only if it was requested. */
+  readonly authorizedOperations?: number;
   /** Null on success. */
   readonly error: ClientError | null;
 }
@@ -88,6 +90,7 @@ export function fromClassicGroup(group: ClassicGroup): GroupDescription {
       target: null,
       epoch: null,
     })),
+    authorizedOperations: group.authorizedOperations,
     error: errorOf(groupId, errorCode, errorMessage),
   };
 }
@@ -122,6 +125,7 @@ export function fromConsumerGroup(group: ConsumerGroup): GroupDescription {
       target: partitionsOf(member.targetAssignment),
       epoch: member.memberEpoch,
     })),
+    authorizedOperations: group.authorizedOperations,
     error: errorOf(groupId, errorCode, errorMessage),
   };
 }
@@ -146,6 +150,7 @@ export function fromShareGroup(group: ShareGroup): GroupDescription {
       target: null,
       epoch: member.memberEpoch,
     })),
+    authorizedOperations: group.authorizedOperations,
     error: errorOf(groupId, errorCode, errorMessage),
   };
 }
@@ -189,6 +194,7 @@ export function fromStreamsGroup(group: StreamsGroup): GroupDescription {
         targetTasks: tasksOf(member.targetAssignment),
       },
     })),
+    authorizedOperations: group.authorizedOperations,
     error: errorOf(groupId, errorCode, errorMessage),
   };
 }

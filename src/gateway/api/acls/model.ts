@@ -72,3 +72,27 @@ export type AclList = z.infer<typeof AclList>;
 
 export const CreateAclsRequest = z.strictObject({ acls: z.array(Acl).min(1).max(MAX_ACLS_PER_REQUEST) });
 export type CreateAclsRequest = z.infer<typeof CreateAclsRequest>;
+
+export const Permission = z.object({
+  operation: AclOperation.extract([
+    'READ',
+    'WRITE',
+    'CREATE',
+    'DELETE',
+    'ALTER',
+    'DESCRIBE',
+    'DESCRIBE_CONFIGS',
+    'ALTER_CONFIGS',
+  ]),
+  resourceType: z
+    .enum(['TOPIC', 'GROUP', 'CLUSTER', 'TRANSACTIONAL_ID', 'SUBJECT'])
+    .describe("A schema registry subject is governed by its topic's ACLs"),
+  resourceName: z.string().max(8_000).optional().describe('Omitted for the cluster'),
+});
+export type Permission = z.infer<typeof Permission>;
+
+export const PermissionCheck = z.object({
+  isAllowed: z.boolean().nullable().describe('Null if the cluster does not reveal it'),
+  description: z.string().describe('The permission, such as "Write on topic orders"'),
+});
+export type PermissionCheck = z.infer<typeof PermissionCheck>;

@@ -18,7 +18,17 @@ import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
 import { awaitPropagation } from '../propagation.ts';
-import { Acl, type AclFilter, AclList, AclsQuery, CreateAclsRequest, type ListedAcl } from './model.ts';
+import {
+  Acl,
+  type AclFilter,
+  AclList,
+  AclsQuery,
+  CreateAclsRequest,
+  type ListedAcl,
+  Permission,
+  PermissionCheck,
+} from './model.ts';
+import { checkPermission } from './permissions.ts';
 
 const tag = 'ACLs';
 const PERMISSIONS = { ALLOW: 'allow', DENY: 'deny' } as const;
@@ -80,6 +90,17 @@ export const ACL_ROUTES: readonly Route[] = [
       await awaitPropagation(caller, async () => (await describeAcls(caller.admin, binding)).length === 0);
       return {};
     },
+  }),
+  jsonRoute({
+    id: 'checkPermission',
+    method: 'GET',
+    path: '/permissions',
+    tag,
+    summary: 'Check whether the caller may perform an operation',
+    description: 'Needs no permission itself.',
+    query: Permission,
+    response: PermissionCheck,
+    handle: checkPermission,
   }),
 ];
 
