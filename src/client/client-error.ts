@@ -62,6 +62,13 @@ export class NotReadyError extends ClientError {
   }
 }
 
+/** A record's delivery failed, but the broker may have appended it. */
+export class UnknownOutcomeError extends ClientError {
+  constructor({ reason, message, errorCode, cause }: ClientError) {
+    super(reason, message, { errorCode, cause });
+  }
+}
+
 /** Retriable, because another cluster may have taken the address of a broker that is about to be fenced. */
 export class WrongClusterError extends ClientError {
   constructor(address: string) {

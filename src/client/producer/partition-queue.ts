@@ -25,13 +25,13 @@ export type RecordCallback<E> = (error: E | null, offset: number, timestampMs: n
 
 /** Records that are sent as one record batch. */
 export class ProducerBatch<E> {
-  /** The batch's index in the partition's creation order. */
+  /** The index of the batch's first record among all records queued for the partition. */
   readonly ordinal: number;
   /** When the first record was added, on the monotonic clock. */
   readonly createdMs: number;
-  readonly records: RecordInput[] = [];
-  readonly callbacks: RecordCallback<E>[] = [];
-  /** Upper bound on the encoded size. */
+  records: RecordInput[] = [];
+  callbacks: RecordCallback<E>[] = [];
+  /** Upper bound on the encoded size, maintained while the batch is open. */
   sizeBytes = 0;
   /** The encoded batch, or null if it needs to be built or rebuilt. */
   bytes: Buffer | null = null;
@@ -46,6 +46,16 @@ export class ProducerBatch<E> {
   constructor(ordinal: number, createdMs: number) {
     this.ordinal = ordinal;
     this.createdMs = createdMs;
+  }
+
+  /** Returns a batch of the records in `[start, end)`, which keep their sequences and delivery deadline. */
+  slice(start: number, end: number): ProducerBatch<E> {
+    const part = new ProducerBatch<E>(this.ordinal + start, this.createdMs);
+    part.records = this.records.slice(start, end);
+    part.callbacks = this.callbacks.slice(start, end);
+    part.baseSequence = this.baseSequence < 0 ? -1 : addToSequence(this.baseSequence, start);
+    part.outcomeUnknown = this.outcomeUnknown;
+    return part;
   }
 }
 
@@ -99,10 +109,11 @@ export class PartitionQueue<E> {
     let batch = this.#openBatch;
     const isFull = batch !== null && batch.sizeBytes + sizeBytes > this.#limits.batchBytes;
     if (batch === null || isFull) {
-      batch = new ProducerBatch(this.#nextOrdinal++, nowMs);
+      batch = new ProducerBatch(this.#nextOrdinal, nowMs);
       this.#openBatch = batch;
       this.#queued.push(batch);
     }
+    this.#nextOrdinal++;
     batch.records.push(record);
     batch.callbacks.push(done);
     batch.sizeBytes += sizeBytes;
@@ -157,13 +168,15 @@ export class PartitionQueue<E> {
 
   /** Requeues an in-flight batch for a retry no earlier than `retryAtMs`. */
   requeue(batch: ProducerBatch<E>, retryAtMs: number, outcomeUnknown: boolean): void {
-    this.#removeInFlight(batch);
     batch.retryAtMs = retryAtMs;
     batch.outcomeUnknown ||= outcomeUnknown;
-    const index = this.#queued.findIndex((other) => other.ordinal > batch.ordinal);
-    this.#queued.splice(index < 0 ? this.#queued.length : index, 0, batch);
-    this.#draining = true;
-    this.#maybeFinishDraining();
+    this.#requeueAs(batch, [batch]);
+  }
+
+  /** Requeues an in-flight batch of at least two records as two halves (KIP-126). */
+  split(batch: ProducerBatch<E>): void {
+    const count = batch.records.length;
+    this.#requeueAs(batch, [batch.slice(0, count >> 1), batch.slice(count >> 1, count)]);
   }
 
   /**
@@ -215,6 +228,14 @@ export class PartitionQueue<E> {
     this.#nextSequence = 0;
     this.#rejected = null;
     this.#draining = false;
+  }
+
+  #requeueAs(batch: ProducerBatch<E>, replacements: readonly ProducerBatch<E>[]): void {
+    this.#removeInFlight(batch);
+    const index = this.#queued.findIndex((other) => other.ordinal > batch.ordinal);
+    this.#queued.splice(index < 0 ? this.#queued.length : index, 0, ...replacements);
+    this.#draining = true;
+    this.#maybeFinishDraining();
   }
 
   #removeInFlight(batch: ProducerBatch<E>): void {

@@ -300,6 +300,10 @@ export class ProducerSender {
       this.#complete(entry, -1, -1);
       return;
     }
+    if (errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.records.length > 1) {
+      queue.split(batch);
+      return;
+    }
     if (invalidatesMetadata(errorCode)) this.#callbacks.requestMetadataRefresh(queue.topic);
     // A sequence error is retried if its cause is known: an earlier batch is missing, or the producer ID is
     // about to be replaced. In both cases a later attempt will have the expected sequence.
@@ -340,10 +344,18 @@ export class ProducerSender {
    * needed.
    */
   #fail({ queue, batch }: QueuedBatch, error: ClientError): void {
+    if (queue.isInFlight(batch) && leavesOutcomeUnknown(error)) batch.outcomeUnknown = true;
     queue.drop(batch);
     if (batch.outcomeUnknown && this.#identity.idempotent) this.#identity.invalidate(error.message);
     this.#callbacks.onBatchComplete(batch, error, -1, -1);
   }
+}
+
+/** Whether an error that is not retried can occur after the batch was appended. */
+function leavesOutcomeUnknown({ reason, errorCode }: ClientError): boolean {
+  return (
+    reason === 'CLOSED' || reason === 'MALFORMED_RESPONSE' || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR
+  );
 }
 
 function invalidatesProducerId(errorCode: ErrorCode): boolean {

@@ -14,7 +14,7 @@ import type { InitProducerIdRequest } from '../../protocol/messages/init-produce
 import type { ProduceRequest } from '../../protocol/messages/produce.ts';
 import { BatchView } from '../../records/batch.ts';
 import { readRecords } from '../../records/reader.ts';
-import type { ClientError } from '../client-error.ts';
+import { type ClientError, UnknownOutcomeError } from '../client-error.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 
 function createProducer(fixture: ClientFixture, options: Partial<ProducerOptions> = {}): Producer {
@@ -151,17 +151,61 @@ test('an idempotent producer never loses, duplicates or reorders records when re
 test('a permanently rejected batch fails alone, and later batches are written without a sequence gap', () => {
   const fixture = createClientFixture();
   const producer = createProducer(fixture, { batchBytes: 100 });
-  injectFaults(fixture, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
+  injectFaults(fixture, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.INVALID_RECORD }]);
   const results = produceNumbers(producer, 60);
   fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   const failed = results.flatMap(({ error }, i) => (error === null ? [] : [String(i)]));
   assert.ok(failed.length > 0 && failed.length < 10);
-  assert.equal(results.find(({ error }) => error !== null)?.error?.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
+  assert.equal(results.find(({ error }) => error !== null)?.error?.errorCode, ErrorCode.INVALID_RECORD);
+  assert.ok(!results.some(({ error }) => error instanceof UnknownOutcomeError));
   assert.deepEqual(
     valuesIn(fixture),
     numbers(60).filter((number) => !failed.includes(number)),
   );
   assert.equal(producer.producerId, 100, 'the producer ID is unchanged');
+});
+
+/** Rejects batches above `maxBytes`, and applies the scripted faults to the other Produce requests. */
+function limitBatchSize(fixture: ClientFixture, maxBytes: number, script: InjectedFault[] = []): void {
+  fixture.broker.injectFault = ({ apiKey, body }) => {
+    if (apiKey !== ApiKey.PRODUCE) return null;
+    const batch = (body as ProduceRequest).topicData[0]?.partitionData[0]?.records as Buffer;
+    return batch.length > maxBytes ? { errorCode: ErrorCode.MESSAGE_TOO_LARGE } : (script.shift() ?? null);
+  };
+}
+
+test('splits oversized batches without losing, duplicating or reordering records', () => {
+  const faults = fc.array(fc.constantFrom<InjectedFault>(null, 'lose-request', 'lose-response'));
+  fc.assert(
+    fc.property(faults, fc.integer({ min: 70, max: 150 }), (script, maxBytes) => {
+      const fixture = createClientFixture();
+      const producer = createProducer(fixture, { batchBytes: 400 });
+      limitBatchSize(fixture, maxBytes, [...script]);
+      const results = produceNumbers(producer, 60);
+      fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+      assert.deepEqual(valuesIn(fixture), numbers(60));
+      assert.deepEqual(
+        results.map(({ offset }) => String(offset)),
+        numbers(60),
+      );
+    }),
+    { numRuns: 25 },
+  );
+});
+
+test('an oversized record fails without the other records of its batch', () => {
+  for (const idempotent of [true, false]) {
+    const fixture = createClientFixture();
+    const producer = createProducer(fixture, { idempotent });
+    limitBatchSize(fixture, 200);
+    const errorCodes: unknown[] = [];
+    produceNumbers(producer, 9);
+    producer.produce({ topic: 't', value: 'x'.repeat(200) }, (error) => errorCodes.push(error?.errorCode));
+    produceNumbers(producer, 30);
+    fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+    assert.deepEqual(errorCodes, [ErrorCode.MESSAGE_TOO_LARGE]);
+    assert.deepEqual(valuesIn(fixture), [...numbers(9), ...numbers(30)]);
+  }
 });
 
 test('fails records after the delivery timeout and gets a new producer ID before sending more', () => {
@@ -174,6 +218,7 @@ test('fails records after the delivery timeout and gets a new producer ID before
     results.map(({ error }) => error?.reason),
     Array(5).fill('DELIVERY_TIMEOUT'),
   );
+  assert.ok(results.every(({ error }) => error instanceof UnknownOutcomeError));
   fixture.broker.injectFault = () => null;
   const later = produceNumbers(producer, 3);
   fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);

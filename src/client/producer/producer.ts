@@ -9,7 +9,7 @@ import { partitionKey } from '../../base/partition-key.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
 import type { RecordInput } from '../../records/builder.ts';
-import { responseError, ClientError } from '../client-error.ts';
+import { responseError, ClientError, UnknownOutcomeError } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from '../cluster.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import { PartitionQueue, type QueueLimits } from './partition-queue.ts';
@@ -68,7 +68,7 @@ export interface RecordMetadata {
 
 /**
  * Called asynchronously, once per record. `error` is null on success. `partition` is -1 if the record failed
- * before it was assigned to one.
+ * before it was assigned to one. A failed record is not in the log unless `error` is an `UnknownOutcomeError`.
  */
 export type DeliveryCallback = (
   error: ClientError | null,
@@ -288,12 +288,7 @@ export class Producer {
     this.#timer = null;
     this.#cluster.close();
     const error = new ClientError('CLOSED', 'the producer was closed');
-    for (const queue of this.#queues.values()) {
-      for (const batch of queue.all()) {
-        queue.drop(batch);
-        this.#onBatchComplete(batch, error, -1, -1);
-      }
-    }
+    this.#failAllBatches(error);
     for (const topic of this.#awaitingMetadata.keys()) this.#failAwaitingMetadata(topic, error);
   }
 
@@ -372,7 +367,8 @@ export class Producer {
     done(error, offset, timestampMs, partition);
   }
 
-  #onBatchComplete(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void {
+  #onBatchComplete(batch: Batch, cause: ClientError | null, offset: number, logAppendTimeMs: number): void {
+    const error = cause !== null && batch.outcomeUnknown ? new UnknownOutcomeError(cause) : cause;
     for (let i = 0; i < batch.callbacks.length; i++) {
       const timestampMs = logAppendTimeMs >= 0 ? logAppendTimeMs : (batch.records[i]?.timestampMs ?? -1);
       batch.callbacks[i]?.(error, offset < 0 ? -1 : offset + i, timestampMs);
@@ -508,6 +504,7 @@ export class Producer {
   #failAllBatches(error: ClientError): void {
     for (const queue of this.#queues.values()) {
       for (const batch of queue.all()) {
+        batch.outcomeUnknown ||= queue.isInFlight(batch);
         queue.drop(batch);
         this.#onBatchComplete(batch, error, -1, -1);
       }

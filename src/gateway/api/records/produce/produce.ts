@@ -26,7 +26,7 @@ interface EncodedRecord extends ProducerRecord {
 export async function produce(
   context: RouteContext<{ readonly topic: string }, unknown, ProduceRequest>,
 ): Promise<ProduceResponse> {
-  const { caller, params, body, bodyText } = context;
+  const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
   const encoder = new PayloadEncoder(serdeOf(context));
   const pacer = new Pacer(caller.ports.clock);
@@ -43,7 +43,7 @@ export async function produce(
   let results: ProduceResult[] = [];
   await caller
     .shared(createProducerPool)
-    .withProducer({ topic, compression, sizeBytes }, async (producer) => {
+    .withProducer({ topic, compression, sizeBytes, signal }, async (producer) => {
       results = await Promise.all(records.map((record) => send(producer, record, errors)));
       return errors.length === 0;
     });

@@ -23,6 +23,8 @@ export interface ProducerNeeds {
   readonly topic: TopicInfo;
   readonly compression: CompressionCodec;
   readonly sizeBytes: number;
+  /** Once it is aborted, no further record of the request is sent. */
+  readonly signal: AbortSignal;
 }
 
 interface PooledProducer {
@@ -65,13 +67,16 @@ export class ProducerPool {
     const pooled = this.#take(needs);
     this.#leased.add(pooled);
     let isReusable = false;
+    // A closed producer drops its queued batches and rejects every record.
+    const cancel = (): void => pooled.producer.close();
+    needs.signal.addEventListener('abort', cancel);
     try {
-      // A closed producer rejects every record, which ends the requests that were waiting.
-      if (this.#caller.signal.aborted) pooled.producer.close();
+      if (needs.signal.aborted || this.#caller.signal.aborted) cancel();
       isReusable = (await use(pooled.producer)) && pooled.topics.size < MAX_TOPICS_PER_PRODUCER;
     } finally {
+      needs.signal.removeEventListener('abort', cancel);
       this.#leased.delete(pooled);
-      if (isReusable) this.#idle.push(pooled);
+      if (isReusable && !needs.signal.aborted) this.#idle.push(pooled);
       else pooled.producer.close();
       this.#pendingRequests--;
       this.#pendingBytes -= needs.sizeBytes;
