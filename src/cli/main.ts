@@ -6,7 +6,7 @@ import { Command, CommanderError } from 'commander';
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import { VERSION } from '../base/version.ts';
-import { nearestName } from '../config/validation/nearest-name.ts';
+import { nearestName } from '../base/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import { commandArguments } from '../io/process/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';

@@ -1,5 +1,5 @@
 import type { ConfigReader } from './config-reader.ts';
-import { nearestName } from './validation/nearest-name.ts';
+import { nearestName } from '../base/nearest-name.ts';
 
 const JAVA_PACKAGE = 'org.apache.kafka.common.replica';
 /** The selector that directs consumers to a replica in their own rack. */

@@ -1,7 +1,7 @@
 /** Fault injection API for tests. */
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
-import { nearestName } from '../config/validation/nearest-name.ts';
+import { nearestName } from '../base/nearest-name.ts';
 import type { Broker as Node } from '../node/broker.ts';
 import { API_KEYS } from '../protocol/api-keys.ts';
 import { mentionsTopic } from '../server/faults/error-response.ts';

@@ -1,6 +1,6 @@
 /** Options of `Broker.start` and their conversion to Kafka configs. */
 import type { BrokerError } from '../base/broker-error.ts';
-import { nearestName } from '../config/validation/nearest-name.ts';
+import { nearestName } from '../base/nearest-name.ts';
 import { unknownSettingMessages } from '../config/validation/parse-settings.ts';
 import { configError, settingsFrom } from '../config/settings.ts';
 import { topicConfigs } from '../config/tables/topic.ts';

@@ -1,5 +1,5 @@
 /** Detects unknown options passed by JavaScript callers. */
-import { nearestName } from '../config/validation/nearest-name.ts';
+import { nearestName } from '../base/nearest-name.ts';
 import { emitWarning } from '../io/process/process.ts';
 
 /** Lists a type's option names at run time. The compiler checks that the list is complete. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { parseJsonRecord } from '../../src/cli/produce/json-record.ts';
+import { parseJsonRecord } from '../../src/topic-data/write/file/json-record.ts';
 import { TopicRecord } from '../../src/gateway/api/records/model.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker } from '../../src/index.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../security/acl/acl-names.ts';
 import { type AclBindingFilter, type AclBinding, AclPattern, describeAcls } from '../../client/admin/acls.ts';
 import type { Admin } from '../../client/admin/admin.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { type Cell, formatTable } from '../output/table.ts';
 

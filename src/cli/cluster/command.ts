@@ -1,6 +1,6 @@
 /** Defines `odradek cluster` and its subcommands. */
 import { Command } from 'commander';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import {
   collectValues,
   type ConnectionFlags,

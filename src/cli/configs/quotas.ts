@@ -7,7 +7,7 @@ import {
   type QuotaEntity,
 } from '../../client/admin/client-quotas.ts';
 import { type ConfigChange, ConfigOperation } from '../../client/admin/configs.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../../config/tables/client-quota.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';

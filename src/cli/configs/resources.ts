@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { type ConfigResource, listConfigResources, ResourceType } from '../../client/admin/configs.ts';
 import { ConfigSource } from '../../config/dynamic/config-synonyms.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { visibleTopics } from '../topics/matching.ts';

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import type { Session } from '../session.ts';
 
 /** Appends a "did you mean" suggestion to the error if one of the known names is close to `name`. */

@@ -2,9 +2,9 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { isOperationalError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import { showProgress } from '../output/progress.ts';
-import { InvalidLineError } from './invalid-line-error.ts';
-import { type InputFormat, type InputRecord, RecordReader } from './record-reader.ts';
-import { minBatchBytes, type RecordTemplate } from './record-template.ts';
+import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
+import { type InputFormat, type InputRecord, RecordReader } from '../../topic-data/write/file/record-reader.ts';
+import { minBatchBytes, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {

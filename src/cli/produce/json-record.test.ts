@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { formatJsonLine } from '../consume/format.ts';
-import { parseJsonRecord } from './json-record.ts';
-import { InvalidLineError } from './invalid-line-error.ts';
-import type { RecordTemplate } from './record-template.ts';
+import { parseJsonRecord } from '../../topic-data/write/file/json-record.ts';
+import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
+import type { RecordTemplate } from '../../topic-data/write/file/record-template.ts';
 
 const TEMPLATE: RecordTemplate = {
   topic: 'to',

@@ -13,11 +13,11 @@ import { showProgress } from '../output/progress.ts';
 import { withSession, type Session } from '../session.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
-import type { InputFormat } from './record-reader.ts';
-import { type LineParser, minBatchBytes, type RecordTemplate } from './record-template.ts';
+import type { InputFormat } from '../../topic-data/write/file/record-reader.ts';
+import { type LineParser, minBatchBytes, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
 import { DeliveryTracker, type TargetTopic } from './delivery-tracker.ts';
 import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
-import { parseEncoding } from './text-encoding.ts';
+import { parseEncoding } from '../encoding-option.ts';
 
 export interface ProduceFlags extends SchemaFlags {
   readonly file?: string;

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { formatProperties } from '../../config/sources/properties.ts';
 import {
   deleteUserFile,

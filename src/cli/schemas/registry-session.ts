@@ -1,4 +1,4 @@
-import { nearestName } from '../../config/validation/nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { type RegistryClient, RegistryError, RegistryErrorCode } from '../../schema/registry-client.ts';
 import { connectRegistry } from './registry-connection.ts';

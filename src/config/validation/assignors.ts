@@ -1,5 +1,5 @@
 import type { ConfigReader } from '../config-reader.ts';
-import { nearestName } from './nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 
 const JAVA_PACKAGE = 'org.apache.kafka.coordinator.group.assignor';
 

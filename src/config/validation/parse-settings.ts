@@ -5,7 +5,7 @@ import { parseConfigValue, type ConfigDefinition } from '../definition.ts';
 import { ignoredConfigWarnings } from './ignored-configs.ts';
 import { variableNameFor } from '../sources/environment.ts';
 import { conflictWarnings, suspiciousValueWarning, removalNotice, valueHint } from './common-mistakes.ts';
-import { nearestName } from './nearest-name.ts';
+import { nearestName } from '../../base/nearest-name.ts';
 import { unresolvedVariables } from '../sources/providers.ts';
 import { formatProblem, type Setting, type Settings } from '../settings.ts';
 import { topicConfigs } from '../tables/topic.ts';

@@ -1,5 +1,5 @@
-import { InvalidLineError } from '../../produce/invalid-line-error.ts';
-import type { LineParser } from '../../produce/record-template.ts';
+import { InvalidLineError } from '../../../topic-data/write/file/invalid-line-error.ts';
+import type { LineParser } from '../../../topic-data/write/file/record-template.ts';
 import { UsageError } from '../../command-options.ts';
 import { isEnabled, type Properties } from './properties.ts';
 

@@ -1,5 +1,4 @@
 /** Streaming conversion of the input to UTF-8. */
-import { UsageError } from '../command-options.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 
 const BYTE_ORDER_MARKS: readonly (readonly [string, Buffer])[] = [
@@ -21,18 +20,15 @@ const MIN_SAMPLE_BYTES = 4;
  */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
-/**
- * Returns the canonical name of an encoding.
- * @throws UsageError
- */
-export function parseEncoding(option: string, name: string): string {
+export const EXPECTED_ENCODING =
+  'expected an encoding such as windows-1252, iso-8859-2, shift_jis or utf-16le';
+
+/** Returns the canonical name of an encoding, or null if it is unknown. */
+export function findEncoding(name: string): string | null {
   try {
     return new TextDecoder(name.trim()).encoding;
   } catch {
-    throw new UsageError(
-      `unknown ${option} "${name}": expected an encoding such as windows-1252, iso-8859-2, shift_jis ` +
-        'or utf-16le',
-    );
+    return null;
   }
 }
 

@@ -1,6 +1,6 @@
 /** Converts input bytes to records, tracking the line number of each. */
 import { isUtf8 } from 'node:buffer';
-import type { ProducerRecord } from '../../client/producer/producer.ts';
+import type { ProducerRecord } from '../../../client/producer/producer.ts';
 import { parseJsonRecord } from './json-record.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { LineSplitter, splitAtCarriageReturns } from './line-splitter.ts';

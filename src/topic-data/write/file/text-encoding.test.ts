@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { parseEncoding, Utf8Converter } from './text-encoding.ts';
+import { findEncoding, Utf8Converter } from './text-encoding.ts';
 
 const LINES = 'größe;€ 5\r\n\n“日本”;😀 followed by some plain ASCII text\n';
 
@@ -54,9 +54,9 @@ test('passes both valid and invalid UTF-8 through unchanged', () => {
 
 test('converts from an explicitly named code page', () => {
   const windows = Buffer.from([0x80, 0x20, 0x93, 0xe9, 0x94, 0x9f, 0x0a]);
-  assert.equal(convert(windows, 1, parseEncoding('--encoding', 'cp1252')), '€ “é”Ÿ\n');
-  assert.equal(convert(Buffer.from([0xe4]), 1, parseEncoding('--encoding', 'windows-1251')), 'д');
-  assert.throws(() => parseEncoding('--encoding', 'cp850'), /unknown --encoding "cp850"/);
+  assert.equal(convert(windows, 1, findEncoding('cp1252')), '€ “é”Ÿ\n');
+  assert.equal(convert(Buffer.from([0xe4]), 1, findEncoding('windows-1251')), 'д');
+  assert.equal(findEncoding('cp850'), null);
 });
 
 test('rejects bytes that are invalid in the encoding', () => {

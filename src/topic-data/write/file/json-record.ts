@@ -3,11 +3,11 @@
  * misinterpreted.
  */
 import { isUtf8 } from 'node:buffer';
-import type { ProducerRecord } from '../../client/producer/producer.ts';
-import { nearestName } from '../../config/validation/nearest-name.ts';
-import { printable } from '../../base/printable.ts';
-import { SchemaError } from '../../schema/format.ts';
-import { type JsonObject, parseJson, printJson } from '../../schema/json-tree.ts';
+import type { ProducerRecord } from '../../../client/producer/producer.ts';
+import { nearestName } from '../../../base/nearest-name.ts';
+import { printable } from '../../../base/printable.ts';
+import { SchemaError } from '../../../schema/format.ts';
+import { type JsonObject, parseJson, printJson } from '../../../schema/json-tree.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import type { RecordTemplate } from './record-template.ts';
 import { findDuplicateKey } from './duplicate-key.ts';

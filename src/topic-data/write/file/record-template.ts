@@ -1,4 +1,4 @@
-import type { ProducerRecord } from '../../client/producer/producer.ts';
+import type { ProducerRecord } from '../../../client/producer/producer.ts';
 
 /** Command-line options that apply to every produced record. */
 export interface RecordTemplate {

@@ -1,0 +1,12 @@
+import { EXPECTED_ENCODING, findEncoding } from '../topic-data/write/file/text-encoding.ts';
+import { UsageError } from './command-options.ts';
+
+/**
+ * Returns the canonical name of an encoding.
+ * @throws UsageError
+ */
+export function parseEncoding(option: string, name: string): string {
+  const encoding = findEncoding(name);
+  if (encoding === null) throw new UsageError(`unknown ${option} "${name}": ${EXPECTED_ENCODING}`);
+  return encoding;
+}
