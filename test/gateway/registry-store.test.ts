@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
 import { Broker } from '../../src/index.ts';
-import { avroRecord, startTestRegistry, type TestRegistry } from '../harness/gateway/registry.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+import {
+  avroRecord,
+  type RegistryApi,
+  type SchemaJson,
+  startTestRegistry,
+  type TestRegistry,
+} from '../harness/gateway/registry.ts';
 import { registerConcurrently } from '../harness/gateway/registry-scenarios.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
@@ -18,6 +25,7 @@ const broker = await Broker.start({
     existing: { configs: COMPACTED },
     spellings: { configs: COMPACTED },
     purged: { configs: COMPACTED },
+    copy: { configs: COMPACTED },
     legacy: { configs: COMPACTED },
     small: { configs: { ...COMPACTED, 'max.message.bytes': '2000' } },
     partitioned: { partitions: 2, configs: COMPACTED },
@@ -54,6 +62,17 @@ async function dump(topic: string): Promise<string[]> {
   return records
     .map(({ key, value }) => `${String(key)} ${String(value)}`)
     .filter((line) => !line.includes('NOOP'));
+}
+
+async function listSchemas(api: RegistryApi): Promise<unknown[][]> {
+  const schemas = await api.ok<SchemaJson[]>('GET /schemas?deleted=true&subjectPrefix=:*:');
+  return schemas.map(({ subject, version, id, schema, deleted }) => [
+    subject,
+    version,
+    id,
+    schema,
+    !!deleted,
+  ]);
 }
 
 /** Compacts the topic until only tombstones mention `text`. */
@@ -207,13 +226,86 @@ test('a read-only registry neither creates the topic nor changes it', async (t) 
   assert.equal(await api.code('DELETE /subjects/a'), 40301);
 });
 
-test('a recreated topic is loaded from the start', async (t) => {
-  const { api, admin, logs } = open(t, 'recreated');
+test('after its topic is deleted, the registry is read-only until it is restored', async (t) => {
+  expectErrors('registry.schemas_lost');
+  const { api, admin, logs } = open(t, 'deleted');
+  const peer = open(t, 'deleted').api;
+  const large = (name: string) =>
+    JSON.stringify({ ...JSON.parse(avroRecord(name)), doc: 'x'.repeat(200_000) });
   await api.register('a', A);
-  await admin.deleteTopics(['recreated']);
-  await eventually('the registry reloads', () => logs.some(isEvent('registry.reloading')), WAIT);
-  await api.register('b', B);
-  assert.deepEqual(await api.ok('GET /subjects'), ['b']);
+  await api.register(':.c:b', large('B'));
+  await api.register('soft', large('C'));
+  await api.ok('DELETE /subjects/soft');
+  await api.ok('PUT /config/a', { compatibility: 'FULL' });
+  await api.ok('PUT /mode/:.c:', { mode: 'READONLY' });
+  const before = await listSchemas(peer);
+  await admin.deleteTopics(['deleted']);
+  await eventually('the loss is reported', () => logs.some(isEvent('registry.schemas_lost')), WAIT);
+  assert.equal((await api.ok('GET /schemas/ids/1')).schema, A);
+  assert.equal((await api.register('a', A)).id, 1);
+  for (const instance of [api, peer])
+    assert.equal(await instance.code('POST /subjects/b/versions', { schema: B }), 42205);
+  assert.match(JSON.stringify(await api.ok('GET /mode')), /READONLY.*missing from deleted: the topic was/);
+
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 3 });
+  const restarted = open(t, 'deleted').api;
+  assert.deepEqual(await listSchemas(restarted), before);
+  assert.deepEqual(await restarted.ok('GET /config/a'), { compatibilityLevel: 'FULL' });
+  assert.deepEqual(await restarted.ok('GET /mode/:.c:'), { mode: 'READONLY' });
+  assert.equal((await peer.register('b', B)).id, 3);
+});
+
+test('an instance that starts after a deletion reuses no ID, and a restore overwrites nothing', async (t) => {
+  expectErrors('registry.schemas_lost');
+  const { api, admin, logs } = open(t, 'abandoned');
+  await api.register('a', A);
+  await admin.deleteTopics(['abandoned']);
+  await eventually('the loss is reported', () => logs.some(isEvent('registry.schemas_lost')), WAIT);
+  await eventually('the IDs are reserved', async () => (await broker.records('abandoned')).length > 0, WAIT);
+  const restarted = open(t, 'abandoned').api;
+  assert.equal((await restarted.register('a', B)).id, 2);
+  assert.equal(await api.code('POST /restore'), 42205);
+  assert.equal((await restarted.ok('GET /subjects/a/versions/1')).schema, B);
+});
+
+test('a stale write that is accepted after producer expiry has no effect, even after compaction', async (t) => {
+  const settings = { 'producer.id.expiration.ms': '1', 'producer.id.expiration.check.interval.ms': '10' };
+  const forgetful = await Broker.start({ settings });
+  t.after(() => forgetful.close());
+  const start = (clientId: string) => startTestRegistry(t, forgetful.bootstrapServers, { clientId }).api;
+  const [slow, fast] = [start('slow'), start('fast')];
+  const schemas = [avroRecord('R'), avroRecord('R', 'fast?'), avroRecord('R', 'slow?')] as const;
+  await slow.register('a', schemas[0]);
+  await fast.register('other', schemas[0]);
+  const fault = forgetful.failNext('Produce', { delayMs: 1_000, clientId: 'slow' });
+  const delayed = slow.register('a', schemas[2]);
+  await eventually('the write is in flight', () => fault.struck === 1, WAIT);
+  assert.deepEqual([(await fast.register('a', schemas[1])).id, (await delayed).id], [2, 3]);
+
+  const countCopies = async () =>
+    (await forgetful.records('_schemas')).filter(({ value }) => String(value).includes('slow')).length;
+  assert.equal(await countCopies(), 2);
+  const isCompacted = () => forgetful.compact('_schemas').then(async () => (await countCopies()) === 1);
+  await eventually('the stale record is compacted away', isCompacted, WAIT);
+  for (const api of [slow, fast, start('restarted')])
+    assert.deepEqual(
+      (await listSchemas(api)).filter(([subject]) => subject === 'a'),
+      schemas.map((schema, index) => ['a', index + 1, index + 1, schema, false]),
+    );
+});
+
+test('a copy of the topic at other offsets loads completely, and is flushed on every write', async (t) => {
+  await open(t, 'original').api.register('a', A);
+  await append('copy', [[{ keytype: 'NOOP', magic: 0 }, null]]);
+  const records = await broker.records('original');
+  await broker.produce(
+    'copy',
+    records.map(({ key, value }) => ({ key, value })),
+  );
+  const { api, admin } = open(t, 'copy');
+  assert.deepEqual(await api.ok('GET /subjects'), ['a']);
+  for (const { configs } of await admin.describeTopicConfigs(['original', 'copy']))
+    assert.equal(configs.find(({ name }) => name === 'flush.messages')?.value, '1');
 });
 
 test('lookups by ID outlive the cluster, and closing ends the requests that wait for it', async (t) => {

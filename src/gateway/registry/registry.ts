@@ -19,7 +19,7 @@ export function startRegistry(options: RegistryOptions): RegistryService {
     { reader, writer, parser: new SchemaParser(), access: new AccessControl(lifetime) },
     options,
   );
-  const polling = reader.poll();
+  const polling = reader.poll(() => (options.readOnly ? Promise.resolve() : writer.repair()));
   return {
     handle: async (request, caller) => await app.fetch(request, { caller }),
     close: async () => {

@@ -152,6 +152,10 @@ export class Call {
   write<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
     return this.#parts.writer.write(decide);
   }
+
+  restore(): Promise<number> {
+    return this.#parts.writer.restore();
+  }
 }
 
 export function followAlias(state: RegistryState, subject: string): string {

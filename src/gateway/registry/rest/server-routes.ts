@@ -1,4 +1,4 @@
-/** The root resource, `/contexts` and `/v1/metadata`. */
+/** The root resource, `/contexts`, `/restore` and `/v1/metadata`. */
 import { VERSION } from '../../../base/version.ts';
 import { deleteContext } from '../state/deletion.ts';
 import { type Call, contextName, type RestRoute } from './call.ts';
@@ -11,6 +11,7 @@ export const SERVER_ROUTES: readonly RestRoute[] = [
   { method: 'POST', path: '/', isReadOnly: true, handle: () => Promise.resolve({}) },
   { method: 'GET', path: '/contexts', handle: listContexts },
   { method: 'DELETE', path: '/contexts/:context', handle: removeContext },
+  { method: 'POST', path: '/restore', handle: restoreSchemas },
   { method: 'GET', path: '/v1/metadata/id', handle: getClusterIds },
   {
     method: 'GET',
@@ -29,6 +30,11 @@ async function listContexts(call: Call): Promise<string[]> {
 async function removeContext(call: Call): Promise<null> {
   await call.requireAdmin();
   return await call.write((state) => deleteContext(state, contextName(call.param('context') ?? '')));
+}
+
+async function restoreSchemas(call: Call): Promise<object> {
+  await call.requireAdmin();
+  return { restoredVersions: await call.restore() };
 }
 
 async function getClusterIds(call: Call): Promise<object> {

@@ -70,7 +70,8 @@ async function getMode(call: Call): Promise<object> {
   const mode = call.flag('defaultToGlobal') ? state.effectiveMode(scope) : ownMode(state, scope);
   if (mode === undefined)
     throw registryError('MODE_NOT_FOUND', `Subject '${scope}' does not have subject-level mode configured`);
-  return { mode };
+  const reason = call.reader.readOnlyReason;
+  return reason === null ? { mode } : { mode: 'READONLY', reason };
 }
 
 async function putMode(call: Call): Promise<object> {

@@ -111,6 +111,11 @@ export class RegistryState {
     return this.#maxIds.get(context) ?? 0;
   }
 
+  /** Includes deleted contexts. */
+  contextsWithIds(): string[] {
+    return [...this.#maxIds.view().keys()];
+  }
+
   /** Returns the default context, followed by the others in order. */
   contexts(): string[] {
     return [...new Set([DEFAULT_CONTEXT, ...[...this.#contexts.view().keys()].sort()])];
@@ -118,6 +123,10 @@ export class RegistryState {
 
   config(scope: Scope): Config | undefined {
     return this.#configs.get(scope ?? '');
+  }
+
+  scopesWithConfig(): Scope[] {
+    return [...this.#configs.view().keys()].map((scope) => scope || null);
   }
 
   /** Each field comes from the nearest scope that sets it. An alias is not inherited. */

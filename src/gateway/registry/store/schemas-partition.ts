@@ -9,6 +9,7 @@ import { listOffsets, OffsetSpec } from '../../../client/list-offsets.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { addToSequence, BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
 import { buildBatch } from '../../../records/builder.ts';
+import type { RecordView } from '../../../records/reader.ts';
 import type { StoreRecord } from '../state/records.ts';
 
 /**
@@ -21,9 +22,15 @@ const ATTEMPT_TIMEOUT_MS = 3_000;
 const MAX_FETCH_BYTES = 1024 * 1024;
 const FIRST_FETCH_VERSION_WITH_DIVERGENCE = 12;
 
-export interface FetchedRecords extends DecodedRecords {
-  /** The sequence number that follows the registry's last batch, or null if none was fetched. */
+export interface FetchedBatch {
+  readonly baseOffset: number;
+  /** The sequence number that follows this batch, or null if another producer wrote it. */
   readonly nextSequence: number | null;
+  readonly records: readonly RecordView[];
+}
+
+export interface FetchedRecords extends Omit<DecodedRecords, 'records'> {
+  readonly batches: readonly FetchedBatch[];
 }
 
 export class SchemasPartition {
@@ -91,7 +98,7 @@ export class SchemasPartition {
       compute: ports.compute,
     };
     const decoded = await toPromise((done: Done<DecodedRecords>) => decodeFetched(request, done));
-    return { ...decoded, nextSequence: sequenceAfter(bytes) };
+    return { ...decoded, batches: groupByBatch(bytes, decoded) };
   }
 
   /** Success proves only that some batch with this sequence number is committed, not that it is this one. */
@@ -136,13 +143,20 @@ export class SchemasPartition {
   }
 }
 
-function sequenceAfter(bytes: Buffer): number | null {
+function groupByBatch(bytes: Buffer, { records, nextOffset }: DecodedRecords): FetchedBatch[] {
   const batch = new BatchView();
-  let sequence: number | null = null;
+  const batches: FetchedBatch[] = [];
+  let end = 0;
   for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += batch.sizeBytes) {
     batch.moveTo(bytes, position);
-    if (batch.sizeBytes < BATCH_HEADER_BYTES || position + batch.sizeBytes > bytes.length) break;
-    if (batch.producerId === REGISTRY_PRODUCER_ID) sequence = addToSequence(batch.lastSequence, 1);
+    if (batch.sizeBytes < BATCH_HEADER_BYTES || batch.endOffset > nextOffset) break;
+    const start = end;
+    while ((records[end]?.offset ?? nextOffset) < batch.endOffset) end++;
+    batches.push({
+      baseOffset: batch.baseOffset,
+      nextSequence: batch.producerId === REGISTRY_PRODUCER_ID ? addToSequence(batch.lastSequence, 1) : null,
+      records: records.slice(start, end),
+    });
   }
-  return sequence;
+  return batches;
 }

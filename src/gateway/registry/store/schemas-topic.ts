@@ -3,7 +3,12 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
-import { describeConfigs, ResourceType } from '../../../client/admin/configs.ts';
+import {
+  alterConfigs,
+  ConfigOperation,
+  describeConfigs,
+  ResourceType,
+} from '../../../client/admin/configs.ts';
 import { describeQuorum } from '../../../client/admin/quorum-admin.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
@@ -19,16 +24,20 @@ const OFFSETS_REPLICATION = 'offsets.topic.replication.factor';
 const ADMIN_TIMEOUT_MS = 5_000;
 /** Leaves room for a schema of the maximum size after JSON escaping. */
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
+/** An ID must be on disk before it is returned, because records that use it may outlive a power failure. */
+const FLUSH_EVERY_WRITE = { name: 'flush.messages', operation: ConfigOperation.SET, value: '1' };
 
 export class SchemasTopic {
   readonly #name: string;
+  readonly #isReadOnly: boolean;
   readonly #admin: Admin;
   readonly #clock: Clock;
   readonly #logger: Logger;
   #brokerDeadlineMs: number | null = null;
   #hasLoggedWait = false;
 
-  constructor({ ports, clientOptions, topic, logger }: RegistryOptions) {
+  constructor({ ports, clientOptions, topic, readOnly, logger }: RegistryOptions) {
+    this.#isReadOnly = readOnly;
     this.#name = topic;
     this.#admin = new Admin(ports, { ...clientOptions, timeoutMs: ADMIN_TIMEOUT_MS });
     this.#clock = ports.clock;
@@ -41,6 +50,7 @@ export class SchemasTopic {
     const configs = {
       'cleanup.policy': 'compact',
       'min.insync.replicas': replicationFactor < REPLICATION_FACTOR ? '1' : '2',
+      [FLUSH_EVERY_WRITE.name]: FLUSH_EVERY_WRITE.value,
       'unclean.leader.election.enable': 'false',
       'max.message.bytes': String(MAX_MESSAGE_BYTES),
     };
@@ -60,7 +70,7 @@ export class SchemasTopic {
   }
 
   /** @throws RegistryError if the topic could lose or reorder schemas */
-  async validate({ partitions }: TopicInfo): Promise<void> {
+  async prepare({ partitions }: TopicInfo): Promise<void> {
     const topic = this.#name;
     if (partitions.length !== 1)
       throw registryError(
@@ -69,15 +79,37 @@ export class SchemasTopic {
       );
     const [result] = await this.#admin.describeTopicConfigs([topic]);
     if (result?.error) throw result.error;
-    const policy = result?.configs.find(({ name }) => name === 'cleanup.policy')?.value;
+    const configs = new Map(result?.configs.map(({ name, value }) => [name, value]));
+    const policy = configs.get('cleanup.policy');
     if (policy !== 'compact') {
       const message = `Topic ${topic} has cleanup.policy=${policy}, which deletes schemas. Set it to compact.`;
       throw registryError('STORE_ERROR', message);
     }
+    if (!this.#isReadOnly && configs.get(FLUSH_EVERY_WRITE.name) !== FLUSH_EVERY_WRITE.value)
+      await this.#enableFlushing();
   }
 
   close(): void {
     this.#admin.close();
+  }
+
+  /** A failure does not stop the registry, because it may lack the ACL and managed clusters may forbid this. */
+  async #enableFlushing(): Promise<void> {
+    const topic = { type: ResourceType.TOPIC, name: this.#name };
+    try {
+      const [result] = await alterConfigs(this.#admin, [topic], [FLUSH_EVERY_WRITE]);
+      if (result?.error) throw result.error;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      this.#logger.warn(
+        'Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas',
+        {
+          event: 'registry.flush_not_enabled',
+          topic: this.#name,
+          reason: error.message,
+        },
+      );
+    }
   }
 
   async #chooseReplicationFactor(): Promise<number> {

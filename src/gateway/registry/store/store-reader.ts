@@ -3,14 +3,15 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
-import type { RecordView } from '../../../records/reader.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
 import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
-import { RegistryState } from '../state/registry-state.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
+import { lostVersions } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
 import { SchemasTopic } from './schemas-topic.ts';
+import { StoreImage } from './store-image.ts';
 
 /** How long a request may wait for the topic. */
 export const STORE_TIMEOUT_MS = 30_000;
@@ -19,20 +20,15 @@ export const RETRY_BACKOFF_MS = 100;
 const POLL_INTERVAL_MS = 1_000;
 /** Retriable failures are normal during startup and leader changes, and are not logged before this time. */
 const QUIET_PERIOD_MS = 20_000;
-/** Further skipped records are only counted. */
-const MAX_LOGGED_SKIPS = 100;
 
 type Failure = ClientError | RegistryError;
 
-/** What has been read from one incarnation of the topic. */
-interface Progress {
-  readonly topicId: Uuid | null;
-  readonly state: RegistryState;
-  offset: number;
-  lastEpoch: number;
-  nextSequence: number;
-  skipped: number;
-  isLoaded: boolean;
+/** The topic no longer contains schemas that this instance has read from it. */
+interface Loss {
+  readonly retained: RegistryState;
+  readonly reason: string;
+  /** The offset at which the topic was last compared with `retained`. */
+  comparedOffset: number | null;
 }
 
 export class StoreReader {
@@ -43,7 +39,8 @@ export class StoreReader {
   readonly #partition: SchemasPartition;
   readonly #topic: SchemasTopic;
   readonly #lifetime: Lifetime;
-  #progress = startAt(null, 0);
+  #image: StoreImage;
+  #loss: Loss | null = null;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<Failure | null> | null = null;
   #outage: { readonly sinceMs: number; failure: Failure; isLogged: boolean } | null = null;
@@ -54,21 +51,33 @@ export class StoreReader {
     this.#partition = partition;
     this.#topic = new SchemasTopic(options);
     this.#lifetime = lifetime;
+    this.#image = new StoreImage(null, 0, this.#logger);
   }
 
+  /** The state to serve. After a loss, it is the state before the loss. */
   get state(): RegistryState {
-    return this.#progress.state;
+    return this.#loss?.retained ?? this.#image.state;
   }
 
-  /** The sequence number that the partition accepts next, if `state` is still current. */
-  get nextSequence(): number {
-    return this.#progress.nextSequence;
+  /** The topic's actual contents. */
+  get image(): StoreImage {
+    return this.#image;
+  }
+
+  /** Why the registry is read-only after a loss, or null if there is none. */
+  get readOnlyReason(): string | null {
+    if (this.#loss === null) return null;
+    return (
+      `The registry is read-only because schemas are missing from ${this.#options.topic}: ` +
+      `${this.#loss.reason}. It serves them from memory. Send POST /restore to the registry to write them ` +
+      'back; restarting it discards them.'
+    );
   }
 
   /** Runs until the registry is closed. */
-  async poll(): Promise<void> {
+  async poll(onCaughtUp: () => Promise<void>): Promise<void> {
     while (!this.#lifetime.isClosed) {
-      await this.#nextRound();
+      if ((await this.#nextRound()) === null) await onCaughtUp();
       await this.#lifetime.sleep(POLL_INTERVAL_MS);
     }
   }
@@ -83,7 +92,7 @@ export class StoreReader {
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadlineMs - lifetime.clock.monotonicMs()) {
       const failure = await lifetime.within(leftMs, this.#nextRound());
       lifetime.requireOpen();
-      if (failure === null && this.#progress.isLoaded) return this.state;
+      if (failure === null && this.#image.isLoaded) return this.state;
       if (failure && !isTransient(failure)) throw storeError(failure);
       await lifetime.sleep(RETRY_BACKOFF_MS);
     }
@@ -97,7 +106,7 @@ export class StoreReader {
     const isDown =
       this.#outage !== null && this.#lifetime.clock.monotonicMs() - this.#outage.sinceMs > waitMs;
     await this.#lifetime.within(isDown ? waitMs / 10 : waitMs, round);
-    return this.#progress.isLoaded ? this.state : null;
+    return this.#image.isLoaded || this.#loss !== null ? this.state : null;
   }
 
   close(): void {
@@ -131,55 +140,73 @@ export class StoreReader {
   }
 
   async #readToEnd(): Promise<void> {
-    const partition = this.#partition;
-    const topic = await partition.describe();
-    if (topic === null && this.#options.readOnly && this.#progress.topicId === null) {
-      this.#progress.isLoaded = true;
-      return;
-    }
+    const topic = await this.#partition.describe();
     if (topic === null) {
-      if (!this.#options.readOnly) await this.#topic.create();
-      throw responseError(`read ${this.#options.topic}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      if (this.#image.topicId !== null) this.#startOver(null, 0, 'the topic was deleted');
+      if (!this.#options.readOnly) {
+        await this.#topic.create();
+        throw responseError(`read ${this.#options.topic}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      }
+    } else {
+      if (topic.topicId !== this.#image.topicId) {
+        await this.#topic.prepare(topic);
+        this.#startOver(topic.topicId, await this.#partition.offset('EARLIEST'), 'the topic was recreated');
+      }
+      await this.#fetchToEnd(this.#image);
     }
-    if (topic.topicId !== this.#progress.topicId) {
-      await this.#topic.validate(topic);
-      await this.#startOver(topic.topicId, 'the topic was recreated');
-    }
+    this.#image.isLoaded = true;
+    if (this.#loss !== null) this.#assessLoss(this.#loss);
+  }
+
+  async #fetchToEnd(image: StoreImage): Promise<void> {
+    const partition = this.#partition;
+    const operation = `read ${this.#options.topic}`;
     const endOffset = await partition.offset('LATEST');
-    while (this.#progress.offset !== endOffset) {
-      const progress = this.#progress;
-      const fetched = await partition.fetch(progress.offset, progress.lastEpoch);
-      if (fetched === null) await this.#startOver(topic.topicId, 'the log was truncated');
-      if (fetched === null || fetched.nextOffset === progress.offset)
-        throw responseError(`read ${this.#options.topic}`, ErrorCode.OFFSET_NOT_AVAILABLE);
-      for (const record of fetched.records) this.#replay(record);
-      progress.offset = fetched.nextOffset;
-      progress.lastEpoch = fetched.lastEpoch;
-      progress.nextSequence = fetched.nextSequence ?? progress.nextSequence;
-      if (progress.offset > endOffset) break;
+    // ListOffsets refreshes the metadata when it retries.
+    if ((await partition.describe())?.topicId !== image.topicId)
+      throw responseError(operation, ErrorCode.UNKNOWN_TOPIC_ID);
+    while (image.offset !== endOffset) {
+      const fetched = await partition.fetch(image.offset, image.lastEpoch);
+      if (fetched === null)
+        this.#startOver(image.topicId, await partition.offset('EARLIEST'), 'the log was truncated');
+      if (fetched === null || fetched.nextOffset === image.offset)
+        throw responseError(operation, ErrorCode.OFFSET_NOT_AVAILABLE);
+      for (const batch of fetched.batches) {
+        const writeId = image.apply(batch);
+        if (writeId !== null) this.onCommit(writeId);
+      }
+      image.offset = fetched.nextOffset;
+      image.lastEpoch = fetched.lastEpoch;
+      if (image.offset > endOffset) break;
     }
-    const { isLoaded, offset, skipped } = this.#progress;
+    const { isLoaded, offset, skipped } = image;
     if (!isLoaded)
       this.#logger.info('Loaded the schemas topic', { event: 'registry.loaded', offset, skipped });
-    this.#progress.isLoaded = true;
   }
 
-  async #startOver(topicId: Uuid, reason: string): Promise<void> {
-    const startOffset = await this.#partition.offset('EARLIEST');
-    if (this.#progress.topicId !== null)
+  #startOver(topicId: Uuid | null, startOffset: number, reason: string): void {
+    if (this.#image.topicId !== null) {
       this.#logger.warn('Reloading the schemas topic', { event: 'registry.reloading', reason });
-    this.#progress = startAt(topicId, startOffset);
+      this.#loss = { retained: this.state, reason, comparedOffset: null };
+    }
+    this.#image = new StoreImage(topicId, startOffset, this.#logger);
   }
 
-  #replay({ key, value, offset, timestampMs }: RecordView): void {
-    const result = key === null ? 'the record has no key' : this.state.replay({ key, value }, timestampMs);
-    if (typeof result !== 'string') {
-      if (result?.type === 'COMMIT' && result.value !== null) this.onCommit(result.value.writeId);
-    } else if (++this.#progress.skipped <= MAX_LOGGED_SKIPS) {
-      this.#logger.warn('Skipping an invalid record in the schemas topic', {
-        event: 'registry.record_skipped',
-        offset,
-        reason: result,
+  /** Ends the loss once the topic has all the retained schemas, whoever wrote them. */
+  #assessLoss(loss: Loss): void {
+    const { state, offset } = this.#image;
+    if (loss.comparedOffset === offset) return;
+    const isReported = loss.comparedOffset !== null;
+    loss.comparedOffset = offset;
+    const versions = lostVersions(loss.retained, state).length;
+    if (versions === 0) {
+      this.#loss = null;
+      if (isReported) this.#logger.info('Schema registry recovered', { event: 'registry.recovered' });
+    } else if (!isReported) {
+      this.#logger.error('The schemas topic has lost schemas', {
+        event: 'registry.schemas_lost',
+        versions,
+        reason: this.readOnlyReason,
       });
     }
   }
@@ -204,16 +231,4 @@ export function storeError(failure: Failure): RegistryError {
 
 function isTransient(failure: Failure): boolean {
   return failure instanceof ClientError && failure.retriable;
-}
-
-function startAt(topicId: Uuid | null, offset: number): Progress {
-  return {
-    topicId,
-    state: new RegistryState(),
-    offset,
-    lastEpoch: -1,
-    nextSequence: 0,
-    skipped: 0,
-    isLoaded: false,
-  };
 }

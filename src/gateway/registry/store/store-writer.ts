@@ -1,15 +1,18 @@
 /**
  * Appends the registry's decisions to the schemas topic. A batch carries the sequence number that follows the
- * state it was decided on, so the partition rejects it if any instance has written since (ADR 47).
+ * state it was decided on, so the partition rejects it if any instance has written since. It also names its
+ * offset, so that readers ignore it if a leader without the producer's state accepts it anyway (ADR 47).
  */
 import { nextBackoffMs } from '../../../base/backoff.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { ClientError } from '../../../client/client-error.ts';
+import { RegistryError } from '../../../schema/registry-client.ts';
 import type { GatewayPorts } from '../../auth/caller.ts';
 import { registryError } from '../errors.ts';
 import { encodeRecord, type StoreRecord } from '../state/records.ts';
 import type { Decision, RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
+import { currentRecord, idReservations, lostVersions, restorationRecords } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
 import { RETRY_BACKOFF_MS, STORE_TIMEOUT_MS, storeError, type StoreReader } from './store-reader.ts';
 
@@ -33,13 +36,12 @@ const SIZE_ERRORS: ReadonlySet<ErrorCode> = new Set([
 
 interface PendingWrite {
   readonly deadlineMs: number;
-  /** Decides against a state. The response of the decision is a function that delivers the result. */
-  decide(state: RegistryState): Decision<() => void>;
+  /** The response of the decision is a function that delivers the result. */
+  decide(): Decision<() => void>;
   reject(error: unknown): void;
 }
 
 interface Batch {
-  readonly sequence: number;
   readonly records: StoreRecord[];
   /** Maps each write to the function that delivers its result or error. */
   readonly writes: Map<PendingWrite, () => void>;
@@ -66,14 +68,49 @@ export class StoreWriter {
    * @param decide must be pure, because it runs again after a conflict
    * @throws RegistryError; after a timeout, the records may or may not have been committed
    */
-  async write<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
+  write<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
+    return this.#enqueue(() => {
+      const { state, readOnlyReason } = this.#reader;
+      const decision = decide(state);
+      if (readOnlyReason !== null && decision.records.length > 0)
+        throw registryError('OPERATION_NOT_PERMITTED', readOnlyReason);
+      return decision;
+    });
+  }
+
+  /**
+   * Writes back what the topic has lost, and returns the number of schema versions among it.
+   * @throws RegistryError
+   */
+  async restore(): Promise<number> {
+    const reader = this.#reader;
+    const versions = lostVersions(await reader.catchUp(), reader.image.state).length;
+    for (let isDone = false; !isDone; )
+      isDone = await this.#enqueue(() => {
+        const records = takeBatch(restorationRecords(reader.state, reader.image.state), MAX_BATCH_WRITES);
+        return { records, response: records.length === 0 };
+      });
+    return versions;
+  }
+
+  /** Writes the pending repairs without waiting for a request. A failure leaves them to the next call. */
+  async repair(): Promise<void> {
+    if (this.#repairs().next().done === true) return;
+    try {
+      await this.#enqueue(() => ({ records: [], response: null }));
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error;
+    }
+  }
+
+  async #enqueue<T>(decide: () => Decision<T>): Promise<T> {
     if (this.#pending.size >= MAX_PENDING_WRITES)
       throw registryError('TOO_MANY_REQUESTS', `More than ${MAX_PENDING_WRITES} changes are pending`);
     return await new Promise((resolve, reject) => {
       this.#pending.add({
         deadlineMs: this.#ports.clock.monotonicMs() + STORE_TIMEOUT_MS,
-        decide: (state) => {
-          const { records, response } = decide(state);
+        decide: () => {
+          const { records, response } = decide();
           return { records, response: () => resolve(response) };
         },
         reject,
@@ -92,7 +129,8 @@ export class StoreWriter {
       let batch: Batch | null = null;
       try {
         await this.#reader.catchUp(oldest.deadlineMs - this.#ports.clock.monotonicMs());
-        batch = this.#decide(eligible);
+        const repairs = takeBatch(this.#repairs(), maxWrites);
+        batch = repairs.length > 0 ? { records: repairs, writes: new Map() } : this.#decide(eligible);
         if (batch.records.length === 0 || (await this.#commit(batch, oldest.deadlineMs))) {
           for (const [write, deliver] of batch.writes) if (this.#pending.delete(write)) deliver();
           backoffMs = MIN_CONFLICT_BACKOFF_MS;
@@ -101,9 +139,9 @@ export class StoreWriter {
           backoffMs = nextBackoffMs(backoffMs, MIN_CONFLICT_BACKOFF_MS, MAX_CONFLICT_BACKOFF_MS);
         }
       } catch (error) {
-        const failed = batch === null ? [oldest] : [...batch.writes.keys()];
+        const failed = batch === null || batch.writes.size === 0 ? [oldest] : [...batch.writes.keys()];
         // The topic's size limit may still admit the writes one at a time.
-        if (isTooLarge(error) && failed.length > 1) maxWrites = 1;
+        if (isTooLarge(error) && maxWrites > 1 && batch?.writes.size !== 1) maxWrites = 1;
         else
           for (const write of failed) if (this.#pending.delete(write)) write.reject(toResponseError(error));
       }
@@ -116,15 +154,22 @@ export class StoreWriter {
     this.#isDraining = false;
   }
 
+  /** Yields the records that must precede any other write. */
+  *#repairs(): Generator<StoreRecord> {
+    const { state, image } = this.#reader;
+    for (const key of image.staleKeys.values()) yield currentRecord(image.state, key);
+    yield* idReservations(state, image.state);
+  }
+
   /** Each write is decided on the state that the writes before it in the batch produce. */
   #decide(writes: readonly PendingWrite[]): Batch {
-    const { state, nextSequence } = this.#reader;
-    const batch: Batch = { sequence: nextSequence, records: [], writes: new Map() };
+    const { state } = this.#reader.image;
+    const batch: Batch = { records: [], writes: new Map() };
     let sizeBytes = 0;
     state.speculate(() => {
       for (const write of writes) {
-        const { records, response } = decideOrReject(write, state);
-        for (const { key, value } of records) sizeBytes += key.length + (value?.length ?? 0);
+        const { records, response } = decideOrReject(write);
+        for (const record of records) sizeBytes += sizeOf(record);
         if (sizeBytes > MAX_BATCH_BYTES && batch.writes.size > 0) break;
         batch.writes.set(write, response);
         for (const record of records) {
@@ -138,15 +183,16 @@ export class StoreWriter {
   }
 
   /**
-   * Sends the batch until the log shows which batch took its sequence number, and returns whether this one
-   * did. The Produce response cannot tell: the leader acknowledges a rival's batch as a duplicate.
+   * Sends the batch until the log shows which batch took its offset, and returns whether this one did.
+   * The Produce response cannot tell: the leader acknowledges a rival's batch as a duplicate.
    */
-  async #commit({ records, sequence }: Batch, deadlineMs: number): Promise<boolean> {
+  async #commit({ records }: Batch, deadlineMs: number): Promise<boolean> {
     const { clock, secrets } = this.#ports;
     const reader = this.#reader;
-    const { state } = reader;
+    const { image } = reader;
+    const { offset: baseOffset, nextSequence: sequence } = image;
     const writeId = secrets.random(16).toString('base64url');
-    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId })];
+    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId, baseOffset })];
     let isCommitted = false;
     reader.onCommit = (id) => {
       isCommitted ||= id === writeId;
@@ -163,7 +209,7 @@ export class StoreWriter {
         reason = error.message;
       }
       await reader.catchUp(Math.max(deadlineMs - clock.monotonicMs(), RETRY_BACKOFF_MS));
-      if (isCommitted || reader.nextSequence !== sequence || reader.state !== state) return isCommitted;
+      if (isCommitted || reader.image !== image || image.offset !== baseOffset) return isCommitted;
       await this.#lifetime.sleep(RETRY_BACKOFF_MS);
     }
     throw registryError('OPERATION_TIMEOUT', `Timed out writing to the schemas topic: ${reason}`);
@@ -171,12 +217,27 @@ export class StoreWriter {
 }
 
 /** A rejection may depend on earlier writes in the batch, so it too is delivered only after the commit. */
-function decideOrReject(write: PendingWrite, state: RegistryState): Decision<() => void> {
+function decideOrReject(write: PendingWrite): Decision<() => void> {
   try {
-    return write.decide(state);
+    return write.decide();
   } catch (error) {
     return { records: [], response: () => write.reject(error) };
   }
+}
+
+function takeBatch(source: Iterable<StoreRecord>, maxRecords: number): StoreRecord[] {
+  const records: StoreRecord[] = [];
+  let sizeBytes = 0;
+  for (const record of source) {
+    sizeBytes += sizeOf(record);
+    if (records.length === maxRecords || (sizeBytes > MAX_BATCH_BYTES && records.length > 0)) break;
+    records.push(record);
+  }
+  return records;
+}
+
+function sizeOf({ key, value }: StoreRecord): number {
+  return key.length + (value?.length ?? 0);
 }
 
 function isTooLarge(error: unknown): boolean {
