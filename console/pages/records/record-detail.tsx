@@ -12,20 +12,15 @@ import { Page } from '../../ui/page.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
+import { type RecordAddress, recordInContextPath, recordPath } from './links.ts';
 import { PayloadPreview } from './payload-preview.tsx';
 import { AbsentPayload, PayloadView } from './payload-view.tsx';
 import { selectRecord } from './record-table.tsx';
 import { VisibleText } from './text/tokens.tsx';
-import { recordsPath, useRecordView } from './view-state.ts';
+import { useRecordView } from './view-state.ts';
 import './records.css';
 
 const MAX_HEADER_NAME_CHARS = 200;
-
-interface RecordAddress {
-  readonly topic: string;
-  readonly partition: string;
-  readonly offset: string;
-}
 
 const HEADER_COLUMNS: readonly Column<RecordHeader & { readonly index: number }>[] = [
   {
@@ -37,11 +32,6 @@ const HEADER_COLUMNS: readonly Column<RecordHeader & { readonly index: number }>
   },
   { id: 'value', header: 'Value', mono: true, cell: ({ value }) => <PayloadPreview payload={value} /> },
 ];
-
-/** The path of both the record's page and its API resource. */
-function recordPath({ topic, partition, offset }: RecordAddress): string {
-  return `${recordsPath(topic)}/${encodeURIComponent(partition)}/${encodeURIComponent(offset)}`;
-}
 
 export function RecordPanel(address: RecordAddress): VNode {
   const link = withQuery(recordPath(address), { uncommitted: useRecordView().uncommitted || null });
@@ -70,13 +60,7 @@ export function closePanel(): void {
 
 export function RecordPage({ params: { topic = '', partition = '', offset = '' } }: PageProps): VNode {
   const topicPath = `topics/${encodeURIComponent(topic)}`;
-  const inContext = withQuery(recordsPath(topic), {
-    from: 'offset',
-    partition,
-    offset,
-    record: `${partition}-${offset}`,
-    uncommitted: useRecordView().uncommitted || null,
-  });
+  const inContext = recordInContextPath({ topic, partition, offset }, useRecordView().uncommitted);
   return (
     <Page
       title={`Partition ${partition}, offset ${offset}`}
@@ -93,8 +77,8 @@ export function RecordPage({ params: { topic = '', partition = '', offset = '' }
   );
 }
 
-function RecordDetail(address: RecordAddress): VNode {
-  const isolation = useRecordView().uncommitted ? 'read_uncommitted' : null;
+export function RecordDetail(address: RecordAddress & { readonly uncommitted?: boolean }): VNode {
+  const isolation = useRecordView().uncommitted || address.uncommitted ? 'read_uncommitted' : null;
   const query = useQuery<TopicRecord>(withQuery(recordPath(address), { isolation }));
   const part = (record: TopicRecord, name: 'key' | 'value', title: string): VNode => {
     const payload = record[name];

@@ -58,7 +58,7 @@ export async function createOrdersTopic(
   format: OrderFormat,
   orders: readonly Order[] = sampleOrders(Date.now()),
 ): Promise<OrdersTopic> {
-  await api('POST', 'topics', { name: topic, partitions: ORDER_PARTITIONS });
+  await api('POST', 'topics', { name: topic, partitionCount: ORDER_PARTITIONS });
   const subject = format === 'json' ? null : { subject: `${topic}-value`, ...ORDER_SCHEMAS[format] };
   const schemaId = subject && (await api<{ id: number }>('POST', 'schemas', subject)).id;
   const encoded = orders.map((order) => ({ order, value: encodeOrder(order, format, schemaId ?? 0) }));
