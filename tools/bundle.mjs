@@ -1,6 +1,6 @@
 // Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
 // dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs and dist/console/ are the
-// gateway's worker script and browser application. The addon binaries are copied to dist/ as well. A release
+// gateway's server script and browser application. The addon binaries are copied to dist/ as well. A release
 // build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
@@ -149,13 +149,13 @@ function programOptions(root, define = {}) {
 /** The files that `bundleGateway` writes. They are loaded only if the gateway is enabled. */
 export const gatewayFiles = ['gateway.cjs', 'console/app.js', 'console/app.css'];
 
-/** Bundles the gateway's worker script and the browser application into `directory`. */
+/** Bundles the gateway's server script and the browser application into `directory`. */
 function bundleGateway(build, options, directory) {
   const root = options.absWorkingDir;
   return [
     build({
       ...options,
-      entryPoints: [join(root, 'src/gateway/worker.ts')],
+      entryPoints: [join(root, 'src/gateway/main.ts')],
       outfile: join(directory, 'gateway.cjs'),
     }),
     build({

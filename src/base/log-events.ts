@@ -82,6 +82,7 @@ export type LogEvent =
   | 'gateway.signed_in'
   | 'gateway.unauthenticated'
   | 'gateway.unencrypted'
+  | 'gateway.worker_failed'
   | 'index.rebuild_failed'
   | 'index.rebuild_postponed'
   | 'index.rebuilt'

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { developmentConfig } from '../config/sources/development-profile.ts';
 import { formatAddress } from '../config/endpoints.ts';
 import { checkMembership } from '../config/validation/quorum-rules.ts';
-import type { GatewayThread } from '../gateway/host/gateway-thread.ts';
+import type { GatewayProcess } from '../gateway/host/gateway-process.ts';
 import { startNodeGateway } from '../gateway/host/node-gateway.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
@@ -64,7 +64,7 @@ export class Broker {
   readonly #client: EmbeddedClient;
   readonly #faults = new Faults({ includeInternal: true });
   readonly #removeExitHooks: () => void;
-  #gateway: GatewayThread | null = null;
+  #gateway: GatewayProcess | null = null;
   #closing: Promise<void> | null = null;
 
   /** Use `Broker.start` instead. */

@@ -13,7 +13,7 @@ import {
 } from '../config/sources/local-cluster.ts';
 import { resolveVariables } from '../config/sources/providers.ts';
 import { overlay, type Settings, settingsFrom } from '../config/settings.ts';
-import type { GatewayThread } from '../gateway/host/gateway-thread.ts';
+import type { GatewayProcess } from '../gateway/host/gateway-process.ts';
 import { startNodeGateway } from '../gateway/host/node-gateway.ts';
 import type { DiskLock } from '../io/disk.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
@@ -88,7 +88,7 @@ export class Cluster {
   readonly #resources: ClusterResources;
   readonly #client: EmbeddedClient;
   readonly #removeExitHooks: () => void;
-  #gateway: GatewayThread | null = null;
+  #gateway: GatewayProcess | null = null;
   #closing: Promise<void> | null = null;
 
   private constructor(resources: ClusterResources, timeoutMs: number | undefined) {

@@ -1,4 +1,4 @@
-/** The gateway's configuration. It is plain data, so that it can be passed to a worker thread. */
+/** The gateway's configuration. It is plain data, so that it can be passed to a child process. */
 import type { TlsKeyStore } from '../io/tls.ts';
 
 /** How to connect to one listener of a cluster. */

@@ -28,6 +28,8 @@ import { AccessControl as RegistryAccessControl } from './registry/access.ts';
 import { startRegistry } from './registry/registry.ts';
 import type { RegistryService } from './registry/service.ts';
 import { Lifetime } from './registry/store/lifetime.ts';
+import type { Workers } from './workers/tasks.ts';
+import { POOL_LIMITS, WorkerPool } from './workers/worker-pool.ts';
 
 /** Rate limit for log lines that clients can trigger. */
 const LOG_LIMIT = { maxPerInterval: 20, intervalMs: 10_000 };
@@ -50,7 +52,8 @@ export async function startGateway(
   const report: TlsReport = (level, message, fields) => logger[level](message, fields);
   const access = new AccessControl(new Authenticator(config.access, ports, report), ports, logger);
   const lifetime = new Lifetime(ports.clock);
-  const resources: { close(): unknown }[] = [access, lifetime];
+  const workers: Workers = new WorkerPool({ ...POOL_LIMITS, clock: ports.clock, logger });
+  const resources: { close(): unknown }[] = [access, lifetime, workers];
   const close = async (): Promise<void> => {
     for (const resource of resources.splice(0).reverse()) await resource.close();
   };
@@ -82,7 +85,8 @@ export async function startGateway(
       const { store, topic, readOnly } = config.registry;
       const security = clientSecurity(ports, store.properties, report, providerSources());
       const clientOptions = { ...clientOptionsFor(store, security), clientId: 'odradek-schema-registry' };
-      const registry = startRegistry({ ports, clientOptions, topic, readOnly, logger });
+      const registryOptions = { ports, clientOptions, topic, readOnly, workers, logger };
+      const registry = startRegistry(registryOptions);
       resources.push(registry);
       registryFor = (identity) => localRegistryClient(registry, identity);
       const app = createRegistryApp({ registry, access, guard, logger });
@@ -90,7 +94,7 @@ export async function startGateway(
     }
     if (config.console !== null) {
       const options = { routes: ROUTES, access, guard, registryFor, secrets: ports.secrets, logger };
-      const app = createConsoleApp({ ...options, config: config.console });
+      const app = createConsoleApp({ ...options, config: config.console, gatewayConfig: config });
       urls.console = `${await listen('console', config.console, app)}${config.console.pathPrefix}/`;
     }
     return { urls, close };

@@ -1,27 +1,23 @@
-// The gateway in its worker thread, next to an embedded broker or cluster.
+// The gateway in its child process, next to an embedded broker or cluster.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Worker } from 'node:worker_threads';
 import { Broker } from '../../src/index.ts';
 import { sendHttpRequest } from '../../src/io/node/http-client.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
+import { NEEDS_PROC, onlySubprocessOf, subprocessesOf } from '../harness/gateway/processes.ts';
 import { certificateFor, testCa } from '../harness/security/tls.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const SCHEMA = { schema: '"string"' };
 
-test('without the options, no thread starts and the URLs explain what is missing', async (t) => {
-  const workers: Worker[] = [];
-  const onWorker = (worker: Worker) => workers.push(worker);
-  process.on('worker', onWorker);
-  t.after(() => process.off('worker', onWorker));
+test('without the options, no process starts and the URLs explain what is missing', NEEDS_PROC, async () => {
   await using broker = await Broker.start();
   assert.throws(() => broker.schemaRegistryUrl, /schemaRegistry: true/);
   assert.throws(() => broker.consoleUrl, /console: true/);
-  assert.deepEqual(workers, []);
+  assert.deepEqual(subprocessesOf(process.pid, 'gateway'), []);
 });
 
 test('the registry of a cluster keeps working when a node stops', async () => {
@@ -32,24 +28,27 @@ test('the registry of a cluster keeps working when a node stops', async () => {
   assert.deepEqual((await registry('POST', '/subjects/b/versions', { schema: '"int"' })).body.id, 2);
 });
 
-test('a crashed gateway restarts on the same port, and an unreachable advertised address is not used', async () => {
-  const started = new Promise<Worker>((resolve) => process.once('worker', resolve));
-  const errors: string[] = [];
-  const ignore = () => {};
-  await using broker = await Broker.start({
-    schemaRegistry: true,
-    settings: { 'advertised.listeners': `PLAINTEXT://127.0.0.1:${await freePort()}` },
-    logger: { debug: ignore, info: ignore, warn: ignore, error: (message) => errors.push(message) },
-  });
-  const registry = jsonClient(broker.schemaRegistryUrl);
-  assert.equal((await registry('POST', '/subjects/a/versions', SCHEMA)).status, 200);
-  await (await started).terminate();
-  await eventually('the registry responds', () => registry('GET', '/subjects').then(Boolean, () => false), {
-    timeoutMs: 10_000,
-  });
-  assert.deepEqual((await registry('GET', '/subjects')).body, ['a']);
-  assert.deepEqual(errors, ['The gateway stopped unexpectedly; restarting it']);
-});
+test(
+  'a crashed gateway restarts on the same port, and an unreachable advertised address is not used',
+  NEEDS_PROC,
+  async () => {
+    const errors: string[] = [];
+    const ignore = () => {};
+    await using broker = await Broker.start({
+      schemaRegistry: true,
+      settings: { 'advertised.listeners': `PLAINTEXT://127.0.0.1:${await freePort()}` },
+      logger: { debug: ignore, info: ignore, warn: ignore, error: (message) => errors.push(message) },
+    });
+    const registry = jsonClient(broker.schemaRegistryUrl);
+    assert.equal((await registry('POST', '/subjects/a/versions', SCHEMA)).status, 200);
+    process.kill(onlySubprocessOf(process.pid, 'gateway'), 'SIGKILL');
+    await eventually('the registry responds', () => registry('GET', '/subjects').then(Boolean, () => false), {
+      timeoutMs: 10_000,
+    });
+    assert.deepEqual((await registry('GET', '/subjects')).body, ['a']);
+    assert.deepEqual(errors, ['The gateway stopped unexpectedly; restarting it']);
+  },
+);
 
 test('with a keystore both servers use HTTPS, and a port in use fails startup', async (t) => {
   const directory = temporaryDirectory('gateway');

@@ -1,6 +1,6 @@
 /** Implements `odradek console`. */
 import { createLogger } from '../../base/logger.ts';
-import { GatewayThread } from '../../gateway/host/gateway-thread.ts';
+import { GatewayProcess } from '../../gateway/host/gateway-process.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { ProcessKeepAlive } from '../../io/process/keep-alive.ts';
 import { lineSink, writeLogLine } from '../../io/process/output.ts';
@@ -25,7 +25,7 @@ export async function serveConsole(flags: ConsoleFlags): Promise<void> {
   });
   const { abortSignal } = new ShutdownSignal();
   const signaled = new Promise((resolve) => abortSignal.addEventListener('abort', resolve));
-  const gateway = await GatewayThread.start(config, clock, logger);
+  const gateway = await GatewayProcess.start(config, clock, logger);
   if (isHumanReadable)
     [...gatewayHints(gateway.urls), '  Press Ctrl-C to stop.'].forEach((line) => out(line));
   await new ProcessKeepAlive().holdWhile(() => signaled);

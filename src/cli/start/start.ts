@@ -5,7 +5,7 @@ import { Broker, type BrokerOptions } from '../../node/broker.ts';
 import { rejectLocalCluster } from '../../node/local-cluster.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { checkMembership } from '../../config/validation/quorum-rules.ts';
-import type { GatewayThread } from '../../gateway/host/gateway-thread.ts';
+import type { GatewayProcess } from '../../gateway/host/gateway-process.ts';
 import { saveCodeCache } from '../../io/process/code-cache.ts';
 import { entropy } from '../../io/node/entropy.ts';
 import { tuneV8 } from '../../io/process/v8-flags.ts';
@@ -139,7 +139,7 @@ async function completeStartup(
   ports: Ports,
   { config, logger }: Pick<BrokerOptions, 'config' | 'logger'>,
   topics: StartFlags['topics'],
-): Promise<GatewayThread | null> {
+): Promise<GatewayProcess | null> {
   const nodes = [{ config, addresses: broker.addresses }];
   try {
     if (topics !== undefined)

@@ -1,5 +1,6 @@
 /** The routes of the HTTP API. Where two paths match a request, the earlier one wins. */
 import type { Route } from '../http/route.ts';
+import { STOP_STREAM_ROUTE } from '../http/stream-stops.ts';
 import { ACL_ROUTES } from './acls/routes.ts';
 import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
@@ -14,6 +15,7 @@ export const ROUTES: readonly Route[] = [
   ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
+  STOP_STREAM_ROUTE,
   ...GROUP_ROUTES,
   ...SCHEMA_ROUTES,
   ...TRANSACTION_ROUTES,

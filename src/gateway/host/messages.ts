@@ -1,11 +1,14 @@
-/** The messages between the gateway's worker thread and its host. */
-import type { LogFields, LogLevel } from '../../base/logger.ts';
-import type { GatewayUrls } from '../config.ts';
+/** The messages between the gateway's process and its host. */
+import type { GatewayConfig, GatewayUrls } from '../config.ts';
+import type { LogMessage } from './log-forwarding.ts';
 
-export type WorkerMessage =
+export type HostMessage =
+  | { readonly type: 'start'; readonly config: GatewayConfig }
+  | { readonly type: 'close' };
+
+/** After `failed` or `closed`, the host kills the process. */
+export type GatewayMessage =
   | { readonly type: 'ready'; readonly urls: GatewayUrls }
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
-  | { readonly type: 'log'; readonly level: LogLevel; readonly message: string; readonly fields: LogFields };
-
-/** The only message that the host sends. */
-export const CLOSE_MESSAGE = 'close';
+  | { readonly type: 'closed' }
+  | LogMessage;

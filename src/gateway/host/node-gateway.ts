@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
-import { GatewayThread } from './gateway-thread.ts';
+import { GatewayProcess } from './gateway-process.ts';
 import { type HostNode, nodeGatewayConfig } from './node-gateway-config.ts';
 
 /**
@@ -14,6 +14,6 @@ export async function startNodeGateway(
   nodes: readonly HostNode[],
   clock: Clock,
   logger: Logger,
-): Promise<GatewayThread> {
-  return await GatewayThread.start(nodeGatewayConfig(config, nodes), clock, logger);
+): Promise<GatewayProcess> {
+  return await GatewayProcess.start(nodeGatewayConfig(config, nodes), clock, logger);
 }

@@ -4,7 +4,7 @@ import { getPath } from 'hono/utils/url';
 import type { Logger } from '../../base/logger.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import type { AccessControl } from '../auth/access-control.ts';
-import type { ConsoleConfig } from '../config.ts';
+import type { ConsoleConfig, GatewayConfig } from '../config.ts';
 import { ApiError } from './api-error.ts';
 import { ASSET_TYPES, assetHandler, pageResponse } from './console-assets.ts';
 import { createRouteHandler, type DispatchOptions } from './dispatch.ts';
@@ -17,6 +17,7 @@ import { identifyRequest, sessionRoutes } from './session-routes.ts';
 
 export interface ConsoleAppOptions {
   readonly config: ConsoleConfig;
+  readonly gatewayConfig: GatewayConfig;
   readonly routes: readonly Route[];
   readonly access: AccessControl;
   readonly guard: RequestGuard;
@@ -67,7 +68,7 @@ export function createConsoleApp(options: ConsoleAppOptions): (request: Request)
   return async (request) => withSecurityHeaders(await app.fetch(request));
 }
 
-function createApi({ config, routes, access, registryFor, logger }: ConsoleAppOptions): Hono {
+function createApi({ config, gatewayConfig, routes, access, registryFor, logger }: ConsoleAppOptions): Hono {
   const bodies = new BodyReader();
   const api = new Hono();
   let document: object | undefined;
@@ -79,7 +80,7 @@ function createApi({ config, routes, access, registryFor, logger }: ConsoleAppOp
     identify: (request) => identifyRequest(access, request),
     registryFor: registryFor ?? (() => null),
     bodies,
-    readOnly: config.readOnly,
+    config: gatewayConfig,
     logger,
   };
   const pathOf = ({ path }: Route): string => path.replace(/\{(\w+)\}/g, ':$1');

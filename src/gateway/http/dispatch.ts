@@ -2,6 +2,8 @@
 import type { Logger } from '../../base/logger.ts';
 import type { RegistryClient } from '../../schema/registry-client.ts';
 import type { Identity } from '../auth/access-control.ts';
+import type { GatewayConfig } from '../config.ts';
+import { openStop } from './stream-stops.ts';
 import { ApiError } from './api-error.ts';
 import { reportError } from './error-response.ts';
 import { type BodyReader, queryReader, validate } from './request-input.ts';
@@ -12,14 +14,14 @@ export interface DispatchOptions {
   readonly identify: (request: Request) => Promise<Identity>;
   readonly registryFor: (identity: Identity) => RegistryClient | null;
   readonly bodies: BodyReader;
-  readonly readOnly: boolean;
+  readonly config: GatewayConfig;
   readonly logger: Logger;
 }
 
 export type RouteHandler = (request: Request, params: Readonly<Record<string, string>>) => Promise<Response>;
 
 export function createRouteHandler(route: Route, options: DispatchOptions): RouteHandler {
-  const { identify, registryFor, bodies, readOnly, logger } = options;
+  const { identify, registryFor, bodies, config, logger } = options;
   const readQuery = queryReader(route.query);
   const slots = 'open' in route ? new StreamSlots(route.maxConcurrent) : null;
   return async (request, params) => {
@@ -27,7 +29,7 @@ export function createRouteHandler(route: Route, options: DispatchOptions): Rout
     const scope = new RequestScope([request.signal, ...identity.signals]);
     scope.onClose(() => identity.release());
     try {
-      if (readOnly && route.method !== 'GET' && route.isReadOnly !== true)
+      if (config.console?.readOnly === true && route.method !== 'GET' && route.isReadOnly !== true)
         throw new ApiError(403, 'READ_ONLY', 'The console is in read-only mode');
       const query = readQuery(new URL(request.url).searchParams);
       const context: RouteContext = {
@@ -38,6 +40,8 @@ export function createRouteHandler(route: Route, options: DispatchOptions): Rout
         caller: identity.caller,
         registry: registryFor(identity),
         signal: scope.signal,
+        stop: openStop(route, identity.caller, scope.signal),
+        config,
         logger,
       };
       if (!('open' in route)) {

@@ -1,6 +1,7 @@
 /** Reads and validates the parts of a request. */
 import { z } from 'zod';
 import { ApiError } from './api-error.ts';
+import { safeParseBounded } from './validation.ts';
 
 /** Maximum total size of the request bodies that a server is receiving at one time. */
 export const MAX_BUFFERED_BODY_BYTES = 256 * 1024 * 1024;
@@ -88,7 +89,7 @@ export function queryReader(schema: z.ZodType | undefined): (search: URLSearchPa
  * @throws ApiError 400
  */
 export function validate<T>(part: string, schema: z.ZodType<T>, input: unknown): T {
-  const result = schema.safeParse(input);
+  const result = safeParseBounded(schema, input);
   if (result.success) return result.data;
   const problems = result.error.issues
     .slice(0, MAX_REPORTED_ISSUES)

@@ -3,6 +3,7 @@ import type { z } from 'zod';
 import type { Logger } from '../../base/logger.ts';
 import type { RegistryClient } from '../../schema/registry-client.ts';
 import type { Caller } from '../auth/caller.ts';
+import type { GatewayConfig } from '../config.ts';
 
 export interface RouteContext<Params = unknown, Query = unknown, Body = unknown> {
   readonly params: Params;
@@ -16,6 +17,9 @@ export interface RouteContext<Params = unknown, Query = unknown, Body = unknown>
   readonly registry: RegistryClient | null;
   /** Aborted when the client disconnects, the user signs out or the gateway shuts down. */
   readonly signal: AbortSignal;
+  /** Requests that an `isStoppable` stream finish early. Its response stays open for a final report. */
+  readonly stop: { readonly id: string; readonly signal: AbortSignal };
+  readonly config: GatewayConfig;
   readonly logger: Logger;
 }
 
@@ -36,6 +40,15 @@ interface RouteDescription<Params, Query, Body> {
   readonly maxBodyBytes?: number;
   /** Set on a route that is not a GET but changes nothing, so that read-only mode allows it. */
   readonly isReadOnly?: boolean;
+  /**
+   * Runs the route in this lane of the worker pool. Consecutive requests may then run in different processes, so
+   * state that they share can only be a cache.
+   */
+  readonly worker?: 'read' | 'scan' | 'write';
+  /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
+  readonly reservedBytes?: number;
+  /** Rejects a caller before the body is read. Set it if the path names the resource of a large body. */
+  authorize?(context: Pick<RouteContext<Params>, 'caller' | 'params'>): Promise<void>;
 }
 
 export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription<Params, Query, Body> {
@@ -46,6 +59,8 @@ export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription
 
 export interface StreamRoute<Params, Query, Body> extends RouteDescription<Params, Query, Body> {
   readonly produces: 'text/event-stream' | 'application/x-ndjson' | 'application/octet-stream';
+  /** Lets the same user abort `context.stop` with `POST /streams/{id}/stop`. */
+  readonly isStoppable?: boolean;
   /** The schema of one event or line. */
   readonly item?: z.ZodType;
   /** Maximum concurrent responses of this route, in total and for one signed-in user. More get a 429. */
@@ -59,6 +74,8 @@ export interface StreamRoute<Params, Query, Body> extends RouteDescription<Param
 
 export interface StreamBody {
   readonly chunks: AsyncIterable<string | Uint8Array>;
+  /** Overrides the route's `produces`. */
+  readonly contentType?: string;
   /** If set, browsers save the response under this name. */
   readonly fileName?: string;
   /** Called exactly once when the response ends, even if no chunk was pulled. */

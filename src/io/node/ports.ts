@@ -111,8 +111,8 @@ export function createPorts(options: PortsOptions = {}): Ports {
 }
 
 /**
- * Creates the ports for a client in a worker thread. Its sockets are Node's, because the addon cannot release
- * its own when a worker is terminated. Checksums still use the addon.
+ * Creates the ports for the gateway and its workers. They need neither zero copy nor the addon's I/O threads,
+ * so only checksums use the addon.
  */
 export function createWorkerPorts(): Ports {
   const ports = createPorts({ prefer: 'portable' });

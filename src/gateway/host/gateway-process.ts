@@ -1,24 +1,26 @@
-/** Runs the gateway in a worker thread, so that it never delays the broker's event loop. */
+/** Runs the gateway in a child process, so that it can neither delay nor crash the broker. */
 import { nextBackoffMs } from '../../base/backoff.ts';
 import { BrokerError, HttpListenError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
-import { startGatewayWorker, type WorkerHandle } from '../../io/process/worker-thread.ts';
+import { Subprocess } from '../../io/process/subprocess.ts';
 import type { BindAddress, GatewayConfig, GatewayUrls } from '../config.ts';
-import { CLOSE_MESSAGE, type WorkerMessage } from './messages.ts';
+import type { GatewayMessage, HostMessage } from './messages.ts';
 
+/** The registry keeps every schema in this heap. Requests use little of it. */
+const MAX_HEAP_BYTES = 1024 * 1024 * 1024;
 const RESTART_DELAY_MS = 1_000;
 const MAX_RESTART_DELAY_MS = 30_000;
-/** After this time, a worker that is still closing is terminated. */
+/** After this time, a child that is still closing is killed. */
 const CLOSE_TIMEOUT_MS = 3_000;
 
-/** Restarts the worker on the same ports if it crashes or runs out of memory. */
-export class GatewayThread {
+/** Restarts the child on the same ports if it crashes or runs out of memory. */
+export class GatewayProcess {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #config: GatewayConfig;
   #urls: GatewayUrls = { console: null, schemaRegistry: null };
-  #worker: WorkerHandle | null = null;
+  #child: Subprocess<GatewayMessage, HostMessage> | null = null;
   #restartTimer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -29,14 +31,14 @@ export class GatewayThread {
   }
 
   /**
-   * Resolves when the servers are listening. The worker does not keep the process alive after that.
+   * Resolves when the servers are listening. The child does not keep the process alive after that.
    * @throws BrokerError if a port is in use or a setting is invalid
    */
-  static async start(config: GatewayConfig, clock: Clock, logger: Logger): Promise<GatewayThread> {
-    const thread = new GatewayThread(config, clock, logger);
-    const urls = await thread.#spawn();
-    thread.#urls = urls;
-    thread.#config = {
+  static async start(config: GatewayConfig, clock: Clock, logger: Logger): Promise<GatewayProcess> {
+    const gateway = new GatewayProcess(config, clock, logger);
+    const urls = await gateway.#spawn();
+    gateway.#urls = urls;
+    gateway.#config = {
       ...config,
       console: withBoundPort(config.console, urls.console),
       registry: withBoundPort(config.registry, urls.schemaRegistry),
@@ -46,7 +48,7 @@ export class GatewayThread {
       console: urls.console ?? undefined,
       schemaRegistry: urls.schemaRegistry ?? undefined,
     });
-    return thread;
+    return gateway;
   }
 
   get urls(): GatewayUrls {
@@ -56,14 +58,12 @@ export class GatewayThread {
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#restartTimer !== null) this.#clock.cancel(this.#restartTimer);
-    const worker = this.#worker;
-    if (worker === null) return;
-    worker.setKeepsProcessAlive(true);
-    worker.send(CLOSE_MESSAGE);
-    const timer = this.#clock.schedule(this.#clock.monotonicMs() + CLOSE_TIMEOUT_MS, () =>
-      worker.terminate(),
-    );
-    await worker.exited;
+    const child = this.#child;
+    if (child === null) return;
+    child.setKeepsParentAlive(true);
+    child.send({ type: 'close' });
+    const timer = this.#clock.schedule(this.#clock.monotonicMs() + CLOSE_TIMEOUT_MS, () => child.kill());
+    await child.exited;
     this.#clock.cancel(timer);
   }
 
@@ -71,25 +71,34 @@ export class GatewayThread {
     const { promise, resolve, reject } = Promise.withResolvers<GatewayUrls>();
     let isReady = false;
     let startupError: BrokerError | null = null;
-    const worker = startGatewayWorker<WorkerMessage>(this.#config, (message) => {
-      if (message.type === 'log') this.#logger[message.level](message.message, message.fields);
-      else if (message.type === 'failed')
+    const onMessage = (message: GatewayMessage): void => {
+      if (message.type === 'log') return this.#logger[message.level](message.message, message.fields);
+      if (message.type === 'ready') {
+        isReady = true;
+        child.setKeepsParentAlive(this.#isClosed);
+        return resolve(message.urls);
+      }
+      if (message.type === 'failed')
         startupError =
           message.code === 'LISTEN_FAILED'
             ? new HttpListenError(message.message)
             : new BrokerError(message.code, message.message);
-      else {
-        isReady = true;
-        worker.setKeepsProcessAlive(this.#isClosed);
-        resolve(message.urls);
-      }
+      child.kill();
+    };
+    const child = new Subprocess<GatewayMessage, HostMessage>({
+      role: 'gateway',
+      maxHeapBytes: MAX_HEAP_BYTES,
+      onMessage,
     });
-    this.#worker = worker;
-    void worker.exited.then((cause) => {
-      this.#worker = null;
-      if (isReady) this.#scheduleRestart(cause, RESTART_DELAY_MS);
+    child.send({ type: 'start', config: this.#config });
+    this.#child = child;
+    void child.exited.then(({ description }) => {
+      this.#child = null;
+      if (isReady) this.#scheduleRestart(description, RESTART_DELAY_MS);
       else
-        reject(startupError ?? new BrokerError('GATEWAY_FAILED', 'The gateway failed to start', { cause }));
+        reject(
+          startupError ?? new BrokerError('GATEWAY_FAILED', `The gateway failed to start: ${description}`),
+        );
     });
     return promise;
   }
@@ -106,6 +115,7 @@ export class GatewayThread {
       restart().catch((next: unknown) =>
         this.#scheduleRestart(next, nextBackoffMs(delayMs, RESTART_DELAY_MS, MAX_RESTART_DELAY_MS)),
       );
+      this.#child?.setKeepsParentAlive(false);
     });
   }
 }

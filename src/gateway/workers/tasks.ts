@@ -1,0 +1,7 @@
+/** The functions that run in workers. A worker loads each on first use. */
+import type { TaskTable } from './messages.ts';
+import type { WorkerPool } from './worker-pool.ts';
+
+export const TASKS = {} satisfies TaskTable;
+
+export type Workers = WorkerPool<typeof TASKS>;

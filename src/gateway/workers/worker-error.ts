@@ -1,0 +1,19 @@
+export type WorkerErrorCode =
+  | 'TIME_LIMIT_EXCEEDED'
+  | 'MEMORY_LIMIT_EXCEEDED'
+  | 'WORKERS_BUSY'
+  | 'WORKER_FAILED';
+
+/**
+ * A task did not complete. A limit is reported only if the task alone exceeded it. After `WORKERS_BUSY` the task
+ * has not started, and after `WORKER_FAILED` it may succeed if it is repeated.
+ */
+export class WorkerError extends Error {
+  override readonly name = 'WorkerError';
+  readonly code: WorkerErrorCode;
+
+  constructor(code: WorkerErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}

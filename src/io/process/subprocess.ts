@@ -1,0 +1,170 @@
+/** Starts the gateway or one of its workers as a child process. `parent-channel.ts` is the child's end. */
+import childProcess, { type ChildProcess } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { dirname, join } from 'node:path';
+import { findPackageFile } from '../node/package-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../node/single-executable.ts';
+
+/** Defined by the bundler. */
+declare const ODRADEK_VERSION: string | undefined;
+
+const MAX_STDERR_LENGTH = 16 * 1024;
+/** V8's default lets the young generation alone grow to 192 MiB. */
+const SEMI_SPACE_MIB = 4;
+const LOW_PRIORITY = 10;
+/** Linux reports CPU time in these units on every architecture. */
+const TICK_MS = 10;
+/** When memory runs out, Linux kills a worker first, then the gateway, and the broker last. */
+const OOM_SCORE_INCREMENT = 500;
+const MAX_OOM_SCORE = 1000;
+/** The only command-line flags that a child inherits. Others, such as `--test`, describe the parent. */
+const NETWORK_FLAG =
+  /^--(use-\w+-ca|tls-m\w+-v[\d.]+|\w+-fips|(tls-[\w-]+|openssl-config|dns-result-order)=\S+)$/;
+const PARENT_ONLY_OPTIONS = /(?<=^|\s)--(inspect[\w-]*|input-type|max-old-space-size-percentage)(=\S*)?/g;
+
+export interface SubprocessOptions<Incoming> {
+  /** The only argument. Other users can read a command line, so all data travels in messages. */
+  readonly role: 'gateway' | 'worker';
+  /** Defaults to the gateway's entry point. */
+  readonly script?: string | undefined;
+  readonly maxHeapBytes: number;
+  readonly onMessage: (message: Incoming) => void;
+}
+
+export interface SubprocessExit {
+  readonly isOutOfMemory: boolean;
+  /** The exit code or signal, and what the process printed. */
+  readonly description: string;
+}
+
+export interface SubprocessUsage {
+  /** Of the main thread. */
+  readonly cpuMs: number;
+  /** Resident memory, without the executable's pages, which all processes share. */
+  readonly memoryBytes: number;
+}
+
+/** Messages are copied as by `structuredClone`. */
+export class Subprocess<Incoming, Outgoing extends object> {
+  /** Resolves after the last message, and also if the process fails to start. */
+  readonly exited: Promise<SubprocessExit>;
+  readonly #child: ChildProcess;
+
+  /** @throws BrokerError if the script is missing from the installation */
+  constructor({ role, script = entryPoint(), maxHeapBytes, onMessage }: SubprocessOptions<Incoming>) {
+    // The gateway and its workers form a process group, which a terminal's Ctrl-C does not reach.
+    const isGroupLeader = role === 'gateway';
+    const child = childProcess.spawn(process.execPath, [script, role], {
+      env: environment(maxHeapBytes),
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      serialization: 'advanced',
+      detached: isGroupLeader,
+      windowsHide: true,
+    });
+    this.#child = child;
+    this.exited = exitOf(child);
+    child.on('message', (message) => onMessage(message as Incoming));
+    const { pid } = child;
+    if (pid === undefined) return;
+    attempt(() => raiseOomScore(pid));
+    // A worker that is computing would not notice that the gateway is gone.
+    if (isGroupLeader) child.once('exit', () => attempt(() => process.kill(-pid, 'SIGKILL')));
+  }
+
+  /** Has no effect if the process has exited. */
+  send(message: Outgoing): void {
+    if (this.#child.connected) this.#child.send(message, () => undefined);
+  }
+
+  setKeepsParentAlive(isEnabled: boolean): void {
+    for (const handle of [this.#child, this.#child.channel, this.#child.stderr as Socket | null])
+      if (isEnabled) handle?.ref();
+      else handle?.unref();
+  }
+
+  /** Returns null without Linux's /proc, or if the process has exited. */
+  usage(): SubprocessUsage | null {
+    const { pid } = this.#child;
+    return attempt(() => {
+      const stat = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1');
+      const [userTicks, systemTicks] = stat.slice(stat.lastIndexOf(')')).split(' ').slice(12);
+      const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+      if (kibibytes === undefined) return null;
+      return {
+        cpuMs: (Number(userTicks) + Number(systemTicks)) * TICK_MS,
+        memoryBytes: Number(kibibytes) * 1024,
+      };
+    });
+  }
+
+  /** Cannot be undone without privileges. */
+  lowerPriority(): void {
+    const { pid } = this.#child;
+    const os = process.getBuiltinModule('node:os');
+    if (pid !== undefined) attempt(() => os.setPriority(pid, Math.max(LOW_PRIORITY, os.getPriority())));
+  }
+
+  kill(): void {
+    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
+  }
+}
+
+function entryPoint(): string {
+  // See tools/package/executable-main.cjs.
+  if (IS_SINGLE_EXECUTABLE) return '--subprocess';
+  if (typeof ODRADEK_VERSION === 'string') return findPackageFile('gateway.cjs');
+  return join(import.meta.dirname, '../../gateway/main.ts');
+}
+
+/** Flags go in NODE_OPTIONS, because a single executable accepts none on its command line. */
+function environment(maxHeapBytes: number): NodeJS.ProcessEnv {
+  const cacheDirectory = process.getBuiltinModule('node:module').getCompileCacheDir();
+  return {
+    NODE_COMPILE_CACHE: cacheDirectory === undefined ? undefined : dirname(cacheDirectory),
+    // With a fixed threshold, glibc returns large freed buffers to the system.
+    MALLOC_MMAP_THRESHOLD_: String(256 * 1024),
+    ...process.env,
+    NODE_OPTIONS: [
+      process.env.NODE_OPTIONS?.replace(PARENT_ONLY_OPTIONS, '') ?? '',
+      ...process.execArgv.filter((flag) => NETWORK_FLAG.test(flag)),
+      `--max-old-space-size=${Math.floor(maxHeapBytes / 2 ** 20)}`,
+      `--max-semi-space-size=${SEMI_SPACE_MIB}`,
+    ].join(' '),
+    ELECTRON_RUN_AS_NODE: '1',
+    // Under `node --watch`, the child would send a message for each module that it loads.
+    WATCH_REPORT_DEPENDENCIES: undefined,
+  };
+}
+
+function exitOf(child: ChildProcess): Promise<SubprocessExit> {
+  let stderr = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    stderr = (stderr + text).slice(-MAX_STDERR_LENGTH);
+  });
+  return new Promise((resolve) => {
+    child.on('error', ({ message }) => resolve({ isOutOfMemory: false, description: message }));
+    child.once('close', (code, signal) => {
+      const isOutOfMemory = /fatal.*(out of memory|invalid size)/i.test(stderr);
+      const detail = isOutOfMemory
+        ? 'out of memory'
+        : (/^\w*(Error|Failure)\b.*/ms.exec(stderr)?.[0] ?? stderr).trim();
+      resolve({ isOutOfMemory, description: `${signal ?? `exit code ${code}`}${detail && `: ${detail}`}` });
+    });
+  });
+}
+
+function raiseOomScore(pid: number): void {
+  const path = `/proc/${pid}/oom_score_adj`;
+  const inherited = Number(readFileSync(path, 'latin1'));
+  writeFileSync(path, String(Math.min(inherited + OOM_SCORE_INCREMENT, MAX_OOM_SCORE)));
+}
+
+/** For calls that fail if the platform lacks the feature or the process has just exited. */
+function attempt<T>(call: () => T): T | null {
+  try {
+    return call();
+  } catch {
+    return null;
+  }
+}
