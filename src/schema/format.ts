@@ -26,6 +26,29 @@ export interface SchemaSource {
   readonly dependencies: ReadonlyMap<string, string>;
 }
 
+export interface ValueOptions {
+  /**
+   * Selects the logical view: Avro's logical types are numbers and ISO 8601 text, unions have no wrapper
+   * unless they need one, and Protobuf fields without presence are included even if they are zero. If this is
+   * undefined, `encode` accepts both views and rejects a decimal that they would read differently.
+   */
+  readonly logicalTypes?: boolean | undefined;
+  /**
+   * The Protobuf message to encode, by default the first one in the file. Decoding uses it only if the message
+   * indexes are ambiguous.
+   */
+  readonly messageName?: string | undefined;
+}
+
+/** The messages of a Protobuf schema. A payload starts with message indexes. Methods throw `SchemaError`. */
+export interface SchemaMessages {
+  /** Returns the full names, top-level messages first. */
+  names(): string[];
+  /** @param preferred applies if the indexes are ambiguous */
+  nameOf(payload: Buffer, preferred?: string): string;
+  bodyOf(payload: Buffer): Buffer;
+}
+
 export interface ParsedSchema {
   readonly type: SchemaType;
   /** The fully qualified record or message name, or the JSON Schema title. */
@@ -46,13 +69,14 @@ export interface ParsedSchema {
    * JSON text, so that 64-bit integers stay exact.
    * @throws SchemaError `VALUE_INVALID`
    */
-  decode(payload: Buffer): string;
+  decode(payload: Buffer, options?: ValueOptions): string;
   /**
    * The inverse of `decode`.
-   * @param messageName the Protobuf message to encode; defaults to the first one in the file
    * @throws SchemaError `VALUE_INVALID`, naming the field that does not match the schema
    */
-  encode(json: string, messageName?: string): Buffer;
+  encode(json: string, options?: ValueOptions): Buffer;
+  /** Only for Protobuf. */
+  readonly messages?: SchemaMessages;
 }
 
 /** @throws SchemaError `SCHEMA_INVALID` */
@@ -67,4 +91,8 @@ export class SchemaError extends Error {
     super(message, options);
     this.code = code;
   }
+}
+
+export function invalidValue(message: string): SchemaError {
+  return new SchemaError('VALUE_INVALID', message);
 }

@@ -1,5 +1,6 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
+import { DEFAULT_CONTEXT, joinSubject } from './subjects.ts';
 
 /**
  * Sends a request to a registry, in this process or over HTTP.
@@ -122,13 +123,39 @@ export class RegistryClient {
     return toRegisteredSchema(await this.request('GET', path));
   }
 
+  /** Always starts with the default context. */
+  async contexts(): Promise<string[]> {
+    const listed = await unlessUnsupported(this.request<string[]>('GET', '/contexts'));
+    return [...new Set([DEFAULT_CONTEXT, ...(listed ?? [])])];
+  }
+
   async schemaById(id: number): Promise<Schema> {
-    return toSchema(await this.request('GET', `/schemas/ids/${id}`));
+    return toSchema(await this.schemaInContext(id, DEFAULT_CONTEXT));
+  }
+
+  /** Older registries report no GUID. */
+  async schemaInContext(id: number, context: string): Promise<Schema & { readonly guid: string | null }> {
+    const path = `/schemas/ids/${id}${queryString({ subject: contextParameter(context) })}`;
+    const response = await this.request<WithOmissions<Schema> & { guid?: string }>('GET', path);
+    return { ...toSchema(response), guid: response.guid ?? null };
+  }
+
+  /** Returns the schema's ID in each context that has it. */
+  async idsOfGuid(guid: string): Promise<{ context: string; id: number }[]> {
+    const path = `/schemas/guids/${encodeURIComponent(guid)}`;
+    const ids = await this.request<{ context: string; id: number }[]>('GET', `${path}/ids`);
+    // This request fails with the reason: the GUID is unknown, or access is denied.
+    if (ids.length === 0) await this.request('GET', path);
+    return ids;
   }
 
   /** Returns the subject versions that have the schema ID. */
-  versionsOfId(id: number, options: DeletedOption = {}): Promise<SubjectVersion[]> {
-    return this.request('GET', `/schemas/ids/${id}/versions${queryString({ ...options })}`);
+  versionsOfId(
+    id: number,
+    { deleted, context }: DeletedOption & { readonly context?: string } = {},
+  ): Promise<SubjectVersion[]> {
+    const query = queryString({ deleted, subject: contextParameter(context) });
+    return this.request('GET', `/schemas/ids/${id}/versions${query}`);
   }
 
   /** Lists the schemas of all subjects with one request. The registry may cap the length of the result. */
@@ -276,6 +303,21 @@ export async function unlessNotFound<T>(response: Promise<T>): Promise<T | null>
     if (error instanceof RegistryError && error.status === 404) return null;
     throw error;
   }
+}
+
+/** Returns null if the registry, or a proxy in front of it, lacks or forbids an optional resource. */
+export async function unlessUnsupported<T>(response: Promise<T>): Promise<T | null> {
+  try {
+    return await response;
+  } catch (error) {
+    if (error instanceof RegistryError && [403, 404, 405, 501].includes(error.status)) return null;
+    throw error;
+  }
+}
+
+/** The `subject` parameter that selects a context. */
+function contextParameter(context = DEFAULT_CONTEXT): string | undefined {
+  return joinSubject(context, '') || undefined;
 }
 
 function subjectPath(subject: string): string {

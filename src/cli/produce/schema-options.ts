@@ -18,6 +18,7 @@ export interface SchemaChoice {
 }
 
 export interface SchemaChoices {
+  readonly topic: string;
   readonly key: SchemaChoice | null;
   readonly value: SchemaChoice | null;
 }
@@ -44,7 +45,7 @@ export function withSchemaOptions(command: Command): Command {
 export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaChoices | null {
   const key = parseChoice(flags, 'keySchema', '--key-schema', `${topic}-key`);
   const value = parseChoice(flags, 'schema', '--schema', `${topic}-value`);
-  if (key !== null || value !== null) return { key, value };
+  if (key !== null || value !== null) return { topic, key, value };
   if (flags.schemaRegistryUrl === undefined) return null;
   throw new UsageError('--schema-registry-url requires an option that selects a schema, such as --schema');
 }

@@ -1,17 +1,13 @@
 /** Decodes the keys and values that `odradek consume` prints. */
 import { BrokerError } from '../../base/broker-error.ts';
-import { SchemaError } from '../../schema/format.ts';
-import { RegistryError } from '../../schema/registry-client.ts';
-import { schemaIdOf, SchemaSerde } from '../../schema/serde.ts';
+import type { Part } from '../../topic-data/codec/formats.ts';
 import type { ConsumedRecord, Decoded, RecordDecoder } from '../consume/format.ts';
 import type { Session } from '../session.ts';
-import { connectRegistry } from './registry-connection.ts';
+import { topicCodecs } from './topic-codecs.ts';
 import type { RegistryFlags } from './registry-options.ts';
 
 /** Undecodable data is reported once for each schema ID, up to this many times. */
 const MAX_REPORTS = 10;
-
-type Part = 'key' | 'value';
 
 /**
  * Data that cannot be decoded is reported and printed unmodified. Any other registry error stops the command,
@@ -23,26 +19,24 @@ export function createRecordDecoder(
   flags: RegistryFlags,
   only: Part | null,
 ): RecordDecoder {
-  const serde = new SchemaSerde(connectRegistry(flags));
-  const reportedIds = new Set<number>();
+  const codecOf = topicCodecs(flags);
+  const reportedIds = new Set<number | string | null>();
   const decode = async (
     { topic, partition, record }: ConsumedRecord,
     part: Part,
   ): Promise<Decoded | null> => {
-    const bytes = (only ?? part) === part ? record[part] : null;
-    const schemaId = bytes === null ? null : schemaIdOf(bytes);
-    if (bytes === null || schemaId === null) return null;
-    try {
-      // In valid JSON, a line break can only be whitespace between tokens.
-      return { schemaId, json: (await serde.deserialize(bytes)).json.replaceAll(/[\r\n]\s*/g, '') };
-    } catch (cause) {
-      if (!(cause instanceof SchemaError || isMissingSchema(cause))) throw cause;
-      if (reportedIds.has(schemaId) || reportedIds.size >= MAX_REPORTS) return null;
-      reportedIds.add(schemaId);
-      const message = `Cannot decode the ${part} at offset ${record.offset} of ${topic}:${partition} with schema ${schemaId}`;
-      session.fail(new BrokerError('RECORD_UNDECODABLE', message, { cause }));
-      return null;
-    }
+    const decoded = (only ?? part) === part ? await codecOf(topic).decode(record, part) : null;
+    if (!decoded?.schema) return null;
+    const { schema, failure, text } = decoded;
+    // In valid JSON, a line break can only be whitespace between tokens.
+    if (failure === null) return { schemaId: schema.id ?? 0, json: text.replaceAll(/[\r\n]\s*/g, '') };
+    if (failure.kind === 'registry') throw failure.cause;
+    const tag = schema.id ?? schema.guid;
+    if (reportedIds.has(tag) || reportedIds.size >= MAX_REPORTS) return null;
+    reportedIds.add(tag);
+    const message = `Cannot decode the ${part} at offset ${record.offset} of ${topic}:${partition} with schema ${tag}`;
+    session.fail(new BrokerError('RECORD_UNDECODABLE', message, { cause: new Error(failure.message) }));
+    return null;
   };
   return async (records) => {
     const decoded: ConsumedRecord[] = [];
@@ -54,9 +48,4 @@ export function createRecordDecoder(
       });
     return decoded;
   };
-}
-
-/** A 404 without one of the registry's own error codes comes from a wrong URL or a proxy. */
-function isMissingSchema(error: unknown): boolean {
-  return error instanceof RegistryError && error.status === 404 && error.errorCode !== 404;
 }

@@ -3,9 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer/producer.ts';
 import { SchemaError } from '../../schema/format.ts';
 import { type Json, parseJson, printJson } from '../../schema/json-tree.ts';
-import { type RegistryClient, unlessNotFound } from '../../schema/registry-client.ts';
-import { SchemaSerde, type SchemaSelector, type Serializer } from '../../schema/serde.ts';
-import { parseInteger } from '../command-options.ts';
+import type { Encoder } from '../../topic-data/codec/schema-encoder.ts';
+import { topicCodecs } from './topic-codecs.ts';
 import { findDuplicateKey } from '../../topic-data/write/file/duplicate-key.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
 import { parseJsonRecord } from '../../topic-data/write/file/json-record.ts';
@@ -13,7 +12,7 @@ import type { RecordEncoder, RecordTemplate } from '../../topic-data/write/file/
 import type { SchemaChoice, SchemaChoices } from '../produce/schema-options.ts';
 import { connectRegistry } from './registry-connection.ts';
 import type { RegistryFlags } from './registry-options.ts';
-import { parseVersion, readSchema } from './schema-file.ts';
+import { encoderSpecOf } from './encoder-spec.ts';
 
 const PARTS = ['key', 'value'] as const;
 type Part = (typeof PARTS)[number];
@@ -24,29 +23,19 @@ export async function createRecordEncoder(
   choices: SchemaChoices,
 ): Promise<RecordEncoder> {
   const registry = connectRegistry(flags);
-  const serde = new SchemaSerde(registry);
-  const serializerOf = async (choice: SchemaChoice | null): Promise<Serializer | null> =>
-    choice === null ? null : serde.serializer(await selectorOf(registry, choice), choice.message);
+  const codec = topicCodecs(flags)(choices.topic);
+  const serializerOf = async (part: Part, choice: SchemaChoice | null): Promise<Encoder | null> =>
+    choice === null ? null : codec.encoder(part, await encoderSpecOf(registry, choice));
   return new SchemaRecordEncoder({
-    key: await serializerOf(choices.key),
-    value: await serializerOf(choices.value),
+    key: await serializerOf('key', choices.key),
+    value: await serializerOf('value', choices.value),
   });
 }
 
-async function selectorOf(registry: RegistryClient, choice: SchemaChoice): Promise<SchemaSelector> {
-  const { subject, version = 'latest', id, file } = choice;
-  if (id !== undefined) return { id: parseInteger('schema ID', id, 1) };
-  if (file === undefined) return { subject, version: parseVersion('schema version', version) };
-  const schema = await readSchema(file, {});
-  // Unlike registering, the lookup works for a read-only user or registry.
-  const existing = await unlessNotFound(registry.lookUp(subject, schema));
-  return { id: existing?.id ?? (await registry.register(subject, schema)) };
-}
-
 class SchemaRecordEncoder implements RecordEncoder {
-  readonly #serializers: Readonly<Record<Part, Serializer | null>>;
+  readonly #serializers: Readonly<Record<Part, Encoder | null>>;
 
-  constructor(serializers: Readonly<Record<Part, Serializer | null>>) {
+  constructor(serializers: Readonly<Record<Part, Encoder | null>>) {
     this.#serializers = serializers;
   }
 
@@ -96,7 +85,7 @@ class SchemaRecordEncoder implements RecordEncoder {
         'is not valid UTF-8; specify its encoding, for example --encoding windows-1252',
       );
     try {
-      return serializer.serialize(json.toString());
+      return serializer.encode(json.toString());
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
       throw new InvalidLineError(

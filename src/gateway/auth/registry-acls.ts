@@ -10,7 +10,7 @@ import {
 } from '../../schema/registry-client.ts';
 import type { AccessControl, SubjectOperation } from '../registry/access.ts';
 import { registryError } from '../registry/errors.ts';
-import { contextOf, isValidSubject, qualify } from '../registry/state/subjects.ts';
+import { contextOf, isValidSubject, qualify } from '../../schema/subjects.ts';
 import type { Caller } from './caller.ts';
 
 type Method = Parameters<RegistryTransport>[0];
@@ -60,9 +60,9 @@ export class AuthorizingRegistryClient extends RegistryClient {
     return await this.#readable(await super.versionsOfId(...args));
   }
 
-  override async schemaById(id: number): Promise<Schema> {
-    const schema = await super.schemaById(id);
-    if ((await this.versionsOfId(id, { deleted: true })).length > 0) return schema;
+  override async schemaInContext(id: number, context: string): ReturnType<RegistryClient['schemaInContext']> {
+    const schema = await super.schemaInContext(id, context);
+    if ((await this.versionsOfId(id, { deleted: true, context })).length > 0) return schema;
     throw registryError('FORBIDDEN', `User is denied operation DESCRIBE on every subject of schema ${id}`);
   }
 
@@ -75,6 +75,8 @@ export class AuthorizingRegistryClient extends RegistryClient {
     // The methods above filter the results of these requests, except for the global settings.
     if (method === 'GET' && /^\/(subjects|schemas|schemas\/ids\/-?\d+(\/versions)?|config|mode)$/.test(path))
       return;
+    // `idsOfGuid` returns only IDs, and any user may list the contexts.
+    if (method === 'GET' && /^\/(contexts|schemas\/guids\/[\da-f-]+(\/ids)?)$/.test(path)) return;
     const encoded = /^\/(?:subjects|compatibility\/subjects|config|mode)\/([^/]+)/.exec(path)?.[1] ?? '';
     const subject = decodeURIComponent(encoded);
     // Anything but one ordinary subject may be a context or the entire registry.

@@ -6,7 +6,7 @@ import { ClientError, responseError } from '../../client/client-error.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
 import type { Caller } from '../auth/caller.ts';
 import { registryError } from './errors.ts';
-import { MAX_SUBJECT_LENGTH } from './state/subjects.ts';
+import { MAX_SUBJECT_LENGTH } from '../../schema/subjects.ts';
 import type { Lifetime } from './store/lifetime.ts';
 
 export type SubjectOperation = 'DESCRIBE' | 'WRITE' | 'DELETE' | 'ALTER_CONFIGS';

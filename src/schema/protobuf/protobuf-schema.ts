@@ -2,10 +2,21 @@
  * Protobuf schemas. `.proto` text or a descriptor becomes a syntax tree (syntax/), which is linked with its
  * imports into types (pool.ts). Those yield descriptors (descriptor/) and convert records to JSON (codec/).
  */
-import { type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
+import {
+  type ParsedSchema,
+  SchemaError,
+  type SchemaMessages,
+  type SchemaSource,
+  type ValueOptions,
+} from '../format.ts';
 import { parseJson } from '../json-tree.ts';
 import { messageFromJson } from './codec/from-json.ts';
-import { encodeMessageIndexes, findMessage, readMessageIndexes } from './codec/message-indexes.ts';
+import {
+  encodeMessageIndexes,
+  findMessage,
+  identifyMessage,
+  readMessageIndexes,
+} from './codec/message-indexes.ts';
 import { decodeToJson } from './codec/to-json.ts';
 import { encodeMessage } from './codec/wire.ts';
 import { incompatibilities } from './compatibility.ts';
@@ -16,7 +27,7 @@ import { basePool, Pool } from './pool.ts';
 import type { FileNode } from './syntax/ast.ts';
 import { parseProtoText } from './syntax/parser.ts';
 import { printProto } from './syntax/printer.ts';
-import type { LinkedFile } from './types.ts';
+import { type LinkedFile, withNested } from './types.ts';
 
 /** Every `.proto` statement contains a character that base64 lacks. */
 const BASE64 = /^[A-Za-z\d+/]+={0,2}$/;
@@ -84,14 +95,29 @@ class ProtobufSchema implements ParsedSchema {
     return incompatibilities(this.#file, writer.#file);
   }
 
-  decode(payload: Buffer): string {
+  get messages(): SchemaMessages {
+    const file = this.#recordFile;
+    return {
+      names: () =>
+        withNested(file).flatMap((type) => ('kind' in type && !type.isMapEntry ? type.fullName : [])),
+      nameOf: (payload, preferred) =>
+        guarded(
+          'VALUE_INVALID',
+          'Invalid Protobuf record: ',
+          () => identifyMessage(this.#pool, file, payload, preferred).type.fullName,
+        ),
+      bodyOf: (payload) => guarded('VALUE_INVALID', '', () => readMessageIndexes(payload).body),
+    };
+  }
+
+  decode(payload: Buffer, { logicalTypes, messageName }: ValueOptions = {}): string {
     return guarded('VALUE_INVALID', 'Invalid Protobuf record: ', () => {
-      const { type, body } = readMessageIndexes(this.#recordFile, payload);
-      return decodeToJson(this.#pool, type, body);
+      const { type, body } = identifyMessage(this.#pool, this.#recordFile, payload, messageName);
+      return decodeToJson(this.#pool, type, body, logicalTypes);
     });
   }
 
-  encode(json: string, messageName?: string): Buffer {
+  encode(json: string, { messageName }: ValueOptions = {}): Buffer {
     return guarded('VALUE_INVALID', '', () => {
       const { type, indexes } = findMessage(this.#recordFile, messageName);
       const message = messageFromJson(this.#pool, type, parseJson(json, 'VALUE_INVALID'));

@@ -5,7 +5,8 @@
 import type { RecordBlock } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import { headersOf } from '../scan/log-record.ts';
-import type { Part, SchemaLookup } from '../codec/schema-lookup.ts';
+import type { Decoded, Part } from '../codec/formats.ts';
+import type { TopicCodec } from '../codec/topic-codec.ts';
 import { type MatchMode, Pattern } from './pattern.ts';
 
 export interface FilterQuery {
@@ -20,28 +21,29 @@ export interface FilterQuery {
 const WIRE_HEADER_BYTES = 5;
 
 /** Returns null if the query has no pattern. */
-export function filterOf(query: FilterQuery, schemas: SchemaLookup | null): RecordFilter | null {
-  return query.q === undefined ? null : new RecordFilter(new Pattern(query.q, query.match), query, schemas);
+export function filterOf(query: FilterQuery, codec: TopicCodec): RecordFilter | null {
+  return query.q === undefined ? null : new RecordFilter(new Pattern(query.q, query.match), query, codec);
 }
 
 export class RecordFilter {
   /** Records whose schema could not be applied. */
   undecodedRecords = 0;
   readonly #pattern: Pattern;
-  readonly #schemas: SchemaLookup | null;
+  readonly #codec: TopicCodec;
+  readonly #decoded: Record<Part, Decoded | null> = { key: null, value: null };
   readonly #searchesKey: boolean;
   readonly #searchesValue: boolean;
   readonly #searchesHeaders: boolean;
   readonly #decodesKey: boolean;
   readonly #decodesValue: boolean;
 
-  constructor(pattern: Pattern, query: FilterQuery, schemas: SchemaLookup | null) {
+  constructor(pattern: Pattern, query: FilterQuery, codec: TopicCodec) {
     const searches = (field: 'key' | 'value' | 'headers'): boolean =>
       query.in === undefined || query.in.length === 0 || query.in.includes(field);
     const decodes = (format = 'auto'): boolean =>
-      schemas !== null && (format === 'auto' || format === 'schema');
+      codec.hasRegistry && (format === 'auto' || format === 'schema');
     this.#pattern = pattern;
-    this.#schemas = schemas;
+    this.#codec = codec;
     this.#searchesKey = searches('key');
     this.#searchesValue = searches('value');
     this.#searchesHeaders = searches('headers');
@@ -67,28 +69,25 @@ export class RecordFilter {
 
   /** Must precede `matches`. Returns null if there is nothing to wait for. */
   loadSchemas(record: RecordCursor): Promise<void> | null {
-    const key = this.#load(this.#keySchemaId(record), 'key');
-    const value = this.#load(this.#valueSchemaId(record), 'value');
+    const key = this.#load(record, this.#keySchemaId(record), 'key');
+    const value = this.#load(record, this.#valueSchemaId(record), 'value');
     return key === null || value === null ? (key ?? value) : Promise.all([key, value]).then(() => undefined);
   }
 
   matches(record: RecordCursor): boolean {
     const undecodedBefore = this.undecodedRecords;
     const isMatch =
-      (this.#searchesKey && this.#matchesField(record.key(), this.#keySchemaId(record))) ||
-      (this.#searchesValue && this.#matchesField(record.value(), this.#valueSchemaId(record))) ||
+      (this.#searchesKey && this.#matchesField(record.key(), this.#decoded.key)) ||
+      (this.#searchesValue && this.#matchesField(record.value(), this.#decoded.value)) ||
       (this.#searchesHeaders && record.headerCount > 0 && this.#matchesHeaders(record));
     this.undecodedRecords = Math.min(this.undecodedRecords, undecodedBefore + 1);
     return isMatch;
   }
 
-  #matchesField(bytes: Buffer | null, schemaId: number): boolean {
+  #matchesField(bytes: Buffer | null, decoded: Decoded | null): boolean {
     if (bytes === null) return false;
-    if (schemaId > 0 && this.#schemas !== null) {
-      const decoded = this.#schemas.decode(schemaId, bytes);
-      if ('json' in decoded) return this.#pattern.test(decoded.json);
-      this.undecodedRecords++;
-    }
+    if (decoded?.failure) this.undecodedRecords++;
+    else if (decoded?.schema) return this.#pattern.test(decoded.text);
     return this.#pattern.test(bytes);
   }
 
@@ -98,8 +97,17 @@ export class RecordFilter {
     return false;
   }
 
-  #load(schemaId: number, part: Part): Promise<void> | null {
-    return schemaId > 0 ? (this.#schemas?.load(schemaId, part) ?? null) : null;
+  #load(record: RecordCursor, schemaId: number, part: Part): Promise<void> | null {
+    const store = (result: Decoded | null): void => {
+      this.#decoded[part] = result;
+    };
+    const decoded =
+      schemaId > 0
+        ? this.#codec.decode({ key: record.key(), value: record.value(), headers: [] }, part)
+        : null;
+    if (decoded instanceof Promise) return decoded.then(store);
+    store(decoded);
+    return null;
   }
 
   #keySchemaId({ buffer, keyStart, keyEnd }: RecordCursor): number {

@@ -5,7 +5,8 @@ import { after, before, test } from 'node:test';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { SCHEMA_TYPES, type SchemaType } from '../../../src/schema/format.ts';
 import { RegistryClient, type Schema } from '../../../src/schema/registry-client.ts';
-import { SchemaSerde } from '../../../src/schema/serde.ts';
+import { NodeClock } from '../../../src/io/node/clock.ts';
+import { TopicCodec } from '../../../src/topic-data/codec/topic-codec.ts';
 import { ConsoleCluster } from '../../harness/console/console-cluster.ts';
 import { compileProtos } from '../../harness/registry-clients/protoc.ts';
 import {
@@ -26,7 +27,8 @@ const clients = new Map<ClientName, RegistryClientProcess>();
 const cleanups: (() => unknown)[] = [];
 let plain: Connection;
 let kafka: Kafka;
-let serde: SchemaSerde;
+let registry: RegistryClient;
+const codecOf = (topic: string): TopicCodec => new TopicCodec(topic, { registry, clock: new NodeClock() });
 let descriptors: string;
 
 before(
@@ -39,7 +41,7 @@ before(
     const cluster = await ConsoleCluster.start({ after: (cleanup) => cleanups.push(cleanup) }, false);
     plain = { url: cluster.registryUrl, bootstrap: cluster.bootstrap };
     kafka = new Kafka({ brokers: cluster.bootstrap.split(','), logLevel: logLevel.NOTHING });
-    const registry = new RegistryClient(async (method, path, body) => {
+    registry = new RegistryClient(async (method, path, body) => {
       const headers = { 'Content-Type': 'application/json' };
       const response = await fetch(new URL(path, plain.url), {
         method,
@@ -48,7 +50,6 @@ before(
       });
       return { status: response.status, body: await response.text() };
     });
-    serde = new SchemaSerde(registry);
   },
   { timeout: SETUP_TIMEOUT_MS },
 );
@@ -89,7 +90,7 @@ for (const format of SCHEMA_TYPES) {
       await client.call(plain, 'register', { subject: `${shared}-value`, schema });
       await produce(shared, 'latest', nextValue());
     }
-    for (const topic of topics) await produceWithSerde(topic, nextValue());
+    for (const topic of topics) await produceWithCodec(topic, nextValue());
     await assertEveryoneReads(codec, topics, expected);
   });
 
@@ -142,7 +143,7 @@ test('every client finds a nested Protobuf message by its indexes', OPTIONS, asy
     const schema = await orderSchema(client, 'PROTOBUF', topic);
     const [theirs, ours] = [{ id: `${topic}-1` }, { id: `${topic}-2` }];
     await client.call(plain, 'produce', { ...codec, topic, schema, selection: 'register', value: theirs });
-    await produceWithSerde(topic, ours, codec.message);
+    await produceWithCodec(topic, ours, codec.message);
     expected.push(theirs, ours);
   }
   await assertEveryoneReads(codec, topics, expected);
@@ -213,9 +214,9 @@ async function createTopics(topics: readonly string[]): Promise<void> {
   }
 }
 
-async function produceWithSerde(topic: string, value: object, messageName?: string): Promise<void> {
-  const serializer = await serde.serializer({ subject: `${topic}-value` }, messageName);
-  const messages = [{ value: serializer.serialize(JSON.stringify(value)) }];
+async function produceWithCodec(topic: string, value: object, messageName?: string): Promise<void> {
+  const encoder = await codecOf(topic).encoder('value', { encoding: 'schema', messageName });
+  const messages = [{ value: encoder.encode(JSON.stringify(value)) }];
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
   try {
@@ -225,7 +226,7 @@ async function produceWithSerde(topic: string, value: object, messageName?: stri
   }
 }
 
-async function consumeWithSerde(topics: readonly string[], count: number): Promise<unknown[]> {
+async function consumeWithCodec(topics: readonly string[], count: number): Promise<unknown[]> {
   const consumer = kafka.consumer({ groupId: `serde-${topics[0]}`, maxWaitTimeInMs: 10 });
   const payloads: Buffer[] = [];
   await consumer.connect();
@@ -240,7 +241,11 @@ async function consumeWithSerde(topics: readonly string[], count: number): Promi
     await consumer.disconnect();
   }
   return Promise.all(
-    payloads.map(async (bytes) => JSON.parse((await serde.deserialize(bytes)).json) as unknown),
+    payloads.map(async (value) => {
+      const decoded = await codecOf(topics[0] ?? '').decode({ key: null, value, headers: [] }, 'value');
+      assert.equal(decoded?.failure, null);
+      return JSON.parse(decoded.text) as unknown;
+    }),
   );
 }
 
@@ -253,7 +258,7 @@ async function assertEveryoneReads(
   const byId = (values: unknown): object[] =>
     (values as { id: string }[]).toSorted((a, b) => a.id.localeCompare(b.id));
   const [ours, ...theirs] = await Promise.all([
-    consumeWithSerde(topics, count),
+    consumeWithCodec(topics, count),
     ...CLIENT_NAMES.map((name) => clientNamed(name).call(plain, 'consume', { ...codec, topics, count })),
   ]);
   assert.deepEqual(byId(ours), byId(expected));

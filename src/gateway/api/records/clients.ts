@@ -1,11 +1,9 @@
 /** The Kafka and registry clients that the records routes use on behalf of a caller. */
 import { Cluster } from '../../../client/cluster.ts';
-import { SchemaSerde } from '../../../schema/serde.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import type { RouteContext } from '../../http/route.ts';
 import { describeTopic, type ReaderOptions, TopicReader } from '../../../topic-data/scan/topic-reader.ts';
-import { SchemaLookup } from '../../../topic-data/codec/schema-lookup.ts';
 
 export type ReadContext<Query = unknown> = RouteContext<
   { readonly topic: string },
@@ -20,7 +18,6 @@ export const PAGE_RETRY_MS = 2000;
 class SharedClients {
   /** For requests that the broker answers immediately. */
   readonly cluster: Cluster;
-  serde: SchemaSerde | null = null;
   activeReads = 0;
 
   constructor(caller: Caller) {
@@ -42,17 +39,6 @@ function newCluster({ ports, clientOptions }: Caller): Cluster {
 
 export function sharedCluster(caller: Caller): Cluster {
   return caller.shared(createSharedClients).cluster;
-}
-
-/** Returns null if the gateway has no schema registry. */
-export function serdeOf({ caller, registry }: RouteContext): SchemaSerde | null {
-  if (registry === null) return null;
-  return (caller.shared(createSharedClients).serde ??= new SchemaSerde(registry));
-}
-
-export function schemaLookupOf(context: RouteContext): SchemaLookup | null {
-  const serde = serdeOf(context);
-  return serde === null ? null : new SchemaLookup(serde, context.caller.ports.clock);
 }
 
 /** Runs a short read on the caller's shared connections. */

@@ -4,7 +4,8 @@ import { isUtf8 } from 'node:buffer';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import type { StreamBody } from '../../http/route.ts';
-import { type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
+import { type ReadContext, withStreamReader } from './clients.ts';
+import { codecOf } from './codec.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import { type ExportQuery } from './model.ts';
 import { problemOf } from './problem.ts';
@@ -18,7 +19,7 @@ const CHUNK_LENGTH = 64 * 1024;
 
 export async function openExport(context: ReadContext<ExportQuery>): Promise<StreamBody> {
   const { query, params } = context;
-  const filter = filterOf(query, schemaLookupOf(context));
+  const filter = filterOf(query, codecOf(context, context.params.topic, context.query));
   const stream = await withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
     const plan = await planRead(reader, await cursorOf(reader, query, MAX_READ_PARTITIONS), query);
     const scan = new RangeScan(reader, plan, filter);

@@ -1,7 +1,8 @@
 /** Pages of records, and single records. */
 import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { ApiError } from '../../http/api-error.ts';
-import { type ReadContext, schemaLookupOf, withSharedReader } from './clients.ts';
+import { type ReadContext, withSharedReader } from './clients.ts';
+import { codecOf } from './codec.ts';
 import { type PageQuery, type RecordPage, type TopicRecord } from './model.ts';
 import { Pacer } from '../../../topic-data/pacer.ts';
 import { partitionErrors } from './problem.ts';
@@ -68,7 +69,7 @@ async function renderWithinBudget(
   context: ReadContext<PageQuery>,
   records: readonly LogRecord[],
 ): Promise<TopicRecord[]> {
-  const renderer = new RecordRenderer(context.query, schemaLookupOf(context), LIST_LIMITS);
+  const renderer = new RecordRenderer(codecOf(context, context.params.topic, context.query), LIST_LIMITS);
   const pacer = new Pacer(context.caller.ports.clock);
   const rendered: TopicRecord[] = [];
   let length = 0;

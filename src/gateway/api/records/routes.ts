@@ -2,7 +2,8 @@
 import { MAX_PATTERN_LENGTH, MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
-import { MAX_CONCURRENT_READS, PAGE_RETRY_MS, schemaLookupOf } from './clients.ts';
+import { MAX_CONCURRENT_READS, PAGE_RETRY_MS } from './clients.ts';
+import { codecOf } from './codec.ts';
 import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
 import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from '../../../topic-data/filter/pattern.ts';
 import {
@@ -163,9 +164,10 @@ export const RECORD_ROUTES: readonly Route[] = [
     response: TopicRecord,
     handle: async (context) => {
       const record = await readRecord(context, context.params.partition, context.params.offset);
-      return await new RecordRenderer(context.query, schemaLookupOf(context), SINGLE_RECORD_LIMITS).render(
-        record,
-      );
+      return await new RecordRenderer(
+        codecOf(context, context.params.topic, context.query),
+        SINGLE_RECORD_LIMITS,
+      ).render(record);
     },
   }),
   streamRoute({

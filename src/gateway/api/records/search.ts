@@ -2,7 +2,8 @@
 import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import type { StreamBody } from '../../http/route.ts';
-import { type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
+import { type ReadContext, withStreamReader } from './clients.ts';
+import { codecOf } from './codec.ts';
 import { filterOf, type RecordFilter } from '../../../topic-data/filter/record-filter.ts';
 import { type SearchEvent, type SearchQuery } from './model.ts';
 import { partitionErrors, type Problem, problemOf } from './problem.ts';
@@ -19,13 +20,13 @@ type Progress = Omit<Extract<SearchEvent, { type: 'progress' }>, 'type'>;
 
 export function openSearch(context: ReadContext<SearchQuery>): Promise<StreamBody> {
   const { query } = context;
-  const schemas = schemaLookupOf(context);
-  const filter = filterOf(query, schemas);
+  const codec = codecOf(context, context.params.topic, context.query);
+  const filter = filterOf(query, codec);
   return withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
     const plan = await planRead(reader, await cursorOf(reader, query, MAX_READ_PARTITIONS), query);
     const scan = new RangeScan(reader, plan, filter);
     scan.scanner.maxScannedBytes = Math.min(query.maxScanBytes ?? MAX_SCAN_BYTES, MAX_SCAN_BYTES);
-    return searchLines(context, scan, filter, new RecordRenderer(query, schemas, LIST_LIMITS));
+    return searchLines(context, scan, filter, new RecordRenderer(codec, LIST_LIMITS));
   });
 }
 

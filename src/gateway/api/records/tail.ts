@@ -1,6 +1,7 @@
 /** Streams new records as server-sent events. */
 import type { StreamBody } from '../../http/route.ts';
-import { PAGE_RETRY_MS, type ReadContext, schemaLookupOf, withStreamReader } from './clients.ts';
+import { PAGE_RETRY_MS, type ReadContext, withStreamReader } from './clients.ts';
+import { codecOf } from './codec.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import type { TailEvent, TailQuery, TopicRecord } from './model.ts';
 import { partitionErrors, problemOf } from './problem.ts';
@@ -17,11 +18,11 @@ const MAX_EVENT_LENGTH = 256 * 1024;
 
 export function openTail(context: ReadContext<TailQuery>): Promise<StreamBody> {
   const { query } = context;
-  const schemas = schemaLookupOf(context);
-  const scanner = new Scanner(context.caller.ports, filterOf(query, schemas));
+  const codec = codecOf(context, context.params.topic, context.query);
+  const scanner = new Scanner(context.caller.ports, filterOf(query, codec));
   return withStreamReader(context, PAGE_RETRY_MS, async (reader) => {
     const plan = await planRead(reader, await cursorOf(reader, startOf(context), MAX_TAIL_PARTITIONS));
-    const renderer = new RecordRenderer(query, schemas, LIST_LIMITS);
+    const renderer = new RecordRenderer(codec, LIST_LIMITS);
     return new Tail(reader, new TopicFollower(reader, plan), scanner, renderer).events();
   });
 }

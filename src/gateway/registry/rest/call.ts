@@ -7,7 +7,7 @@ import { type ErrorName, registryError } from '../errors.ts';
 import { describeIssue } from '../state/records.ts';
 import { type Decision, LATEST, type RegistryState } from '../state/registry-state.ts';
 import type { SchemaParser } from '../state/schema-parser.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify, type Scope } from '../state/subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify, type Scope } from '../../../schema/subjects.ts';
 import type { StoreReader } from '../store/store-reader.ts';
 import type { StoreWriter } from '../store/store-writer.ts';
 

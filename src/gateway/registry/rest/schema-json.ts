@@ -14,7 +14,7 @@ import {
   resolveReferences,
   type SubjectSchema,
 } from '../state/schema-parser.ts';
-import { contextOf, qualify } from '../state/subjects.ts';
+import { contextOf, qualify } from '../../../schema/subjects.ts';
 import type { Call } from './call.ts';
 
 const SchemaBody = z.object({

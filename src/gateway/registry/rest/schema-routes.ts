@@ -4,7 +4,7 @@ import { registryError } from '../errors.ts';
 import { formatGuid } from '../state/content.ts';
 import { rulesOf } from '../state/contract.ts';
 import type { RegistryState, StoredVersion } from '../state/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT, joinSubject, qualify, splitSubject } from '../state/subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, joinSubject, qualify, splitSubject } from '../../../schema/subjects.ts';
 import { type Call, followAlias, parseInt32, RawBody, type RestRoute } from './call.ts';
 import { schemaJson, schemaText } from './schema-json.ts';
 import { matchingSubjects } from './subject-routes.ts';

@@ -11,7 +11,7 @@ import {
   isValidSubject,
   qualify,
   type Scope,
-} from '../state/subjects.ts';
+} from '../../../schema/subjects.ts';
 import type { Call, RestRoute } from './call.ts';
 import { requireValidRules } from './schema-json.ts';
 

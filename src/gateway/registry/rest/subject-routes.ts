@@ -11,7 +11,7 @@ import {
   isValidSubject,
   matchesPrefix,
   qualify,
-} from '../state/subjects.ts';
+} from '../../../schema/subjects.ts';
 import { type Call, RawBody, type RestRoute } from './call.ts';
 import { readSchema, schemaJson, schemaText } from './schema-json.ts';
 

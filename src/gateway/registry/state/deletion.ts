@@ -3,7 +3,7 @@ import { registryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import { encodeRecord, schemaKey, schemaRecord, type StoreRecord } from './records.ts';
 import { type Decision, LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
 import { requireUnreferenced, requireWritable } from './settings.ts';
-import { contextOf } from './subjects.ts';
+import { contextOf } from '../../../schema/subjects.ts';
 
 /** Returns the number of the deleted version. */
 export function deleteVersion(

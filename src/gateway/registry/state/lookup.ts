@@ -11,7 +11,7 @@ import {
   type SubjectSchema,
 } from './schema-parser.ts';
 import { isImporting } from './settings.ts';
-import { contextOf, qualify } from './subjects.ts';
+import { contextOf, qualify } from '../../../schema/subjects.ts';
 
 /** A Protobuf schema that is sent as a descriptor. */
 const BASE64 = /^\s*[A-Za-z\d+/]+={0,2}\s*$/;

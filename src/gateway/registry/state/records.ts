@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { SCHEMA_TYPES } from '../../../schema/format.ts';
 import type { SchemaContent } from './content.ts';
 import { Metadata, optional, optionalObject, RuleSet } from './contract.ts';
-import type { Scope } from './subjects.ts';
+import type { Scope } from '../../../schema/subjects.ts';
 
 export interface StoreRecord {
   readonly key: Buffer;

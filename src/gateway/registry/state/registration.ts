@@ -16,7 +16,7 @@ import { encodeRecord, schemaKey, schemaRecord, type SchemaVersion, TENANT } fro
 import { type Decision, LATEST, type RegistryState } from './registry-state.ts';
 import { invalidSchema, missingReference, type SchemaParser } from './schema-parser.ts';
 import { isImporting, requireWritable } from './settings.ts';
-import { contextOf, qualify } from './subjects.ts';
+import { contextOf, qualify } from '../../../schema/subjects.ts';
 
 export interface Registration extends SchemaRequest {
   /** Set only for an import. */

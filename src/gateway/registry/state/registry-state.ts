@@ -15,7 +15,14 @@ import {
   type SchemaVersion,
   type StoreRecord,
 } from './records.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify, type Scope, scopeChain, scopeIncludes } from './subjects.ts';
+import {
+  contextOf,
+  DEFAULT_CONTEXT,
+  qualify,
+  type Scope,
+  scopeChain,
+  scopeIncludes,
+} from '../../../schema/subjects.ts';
 
 export interface StoredVersion extends SchemaVersion {
   readonly guid: string;

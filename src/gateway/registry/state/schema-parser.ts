@@ -4,7 +4,7 @@ import { parseSchema, parseStoredSchema } from '../../../schema/parse-schema.ts'
 import { isRegistryError, registryError } from '../errors.ts';
 import type { SchemaContent } from './content.ts';
 import { LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
-import { contextOf, qualify } from './subjects.ts';
+import { contextOf, qualify } from '../../../schema/subjects.ts';
 
 /** Limits on a schema's direct and transitive references together. */
 export const MAX_REFERENCES = 1_000;

@@ -8,7 +8,7 @@ import {
   type RegistryState,
   type StoredVersion,
 } from './registry-state.ts';
-import { GLOBAL_SCOPE, type Scope, scopeIncludes } from './subjects.ts';
+import { GLOBAL_SCOPE, type Scope, scopeIncludes } from '../../../schema/subjects.ts';
 
 /** Returns the scope's own config. The top-level scopes always have one. */
 export function ownConfig(state: RegistryState, scope: Scope): Config | undefined {

@@ -10,7 +10,7 @@ import {
   TENANT,
 } from '../state/records.ts';
 import type { RegistryState, StoredVersion } from '../state/registry-state.ts';
-import { contextOf } from '../state/subjects.ts';
+import { contextOf } from '../../../schema/subjects.ts';
 
 /** Returns the record, or the tombstone, that gives a key the value it has in `state`. */
 export function currentRecord(state: RegistryState, key: RecordKey): StoreRecord {

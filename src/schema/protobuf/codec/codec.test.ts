@@ -122,7 +122,7 @@ test('message indexes select the message', () => {
     message B { map<string, string> m = 1; message C { int32 c = 1; } }`);
   assert.equal(decodeHex(schema, '02000801'), '{"a":1}');
   for (const name of ['p.B.C', '.p.B.C', 'B.C']) {
-    assert.equal(schema.encode('{"c":1}', name).toString('hex'), '0402000801');
+    assert.equal(schema.encode('{"c":1}', { messageName: name }).toString('hex'), '0402000801');
   }
   // With and without counting the map entry.
   for (const hex of ['0402000801', '0402020801']) assert.equal(decodeHex(schema, hex), '{"c":1}');
@@ -130,7 +130,7 @@ test('message indexes select the message', () => {
     'message B { message E { option map_entry = true; int32 key = 1; int32 value = 2; } message C { int32 c = 1; } }',
   );
   for (const hex of ['0400000801', '0400020801']) assert.equal(decodeHex(entryFirst, hex), '{"c":1}');
-  assert.throws(() => schema.encode('{}', 'D'), /no message D/);
+  assert.throws(() => schema.encode('{}', { messageName: 'D' }), /no message D/);
   for (const hex of ['', '01', '0204', '04', 'feffffff0f', '0008', '000a05', '000000']) {
     assert.throws(() => decodeHex(schema, hex), { code: 'VALUE_INVALID' }, hex);
   }

@@ -1,7 +1,7 @@
 /**
  * Builds a message from the proto3 JSON mapping. Errors name the path of the offending field, as in `$.a[0]`.
  */
-import { MAX_SCHEMA_DEPTH, type SchemaError } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH, type SchemaError } from '../../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../../json-tree.ts';
 import type { Pool } from '../pool.ts';
 import { resolveExtension } from '../scopes.ts';
@@ -14,7 +14,7 @@ import {
   type MessageType,
   mapFields,
 } from '../types.ts';
-import { invalidValue, Message, type Value } from './message.ts';
+import { Message, type Value } from './message.ts';
 import { parseDuration, parseTimestamp } from './time.ts';
 import { jsonFormOf, typeNameInUrl } from './well-known.ts';
 import { encodeMessage, MAX_MESSAGES } from './wire.ts';

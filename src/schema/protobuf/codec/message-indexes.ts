@@ -4,30 +4,50 @@
  * message.
  */
 import protobuf from 'protobufjs';
-import { MAX_SCHEMA_DEPTH } from '../../format.ts';
-import type { Container, LinkedFile, MessageType } from '../types.ts';
-import { invalidValue } from './message.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH } from '../../format.ts';
+import type { Pool } from '../pool.ts';
+import type { LinkedFile, MessageType } from '../types.ts';
+import { WireDecoder } from './wire.ts';
 
 export interface IndexedMessage {
   readonly type: MessageType;
   readonly indexes: readonly number[];
 }
 
-/** Returns the record's message type and the bytes after the indexes. */
-export function readMessageIndexes(file: LinkedFile, payload: Buffer): { type: MessageType; body: Buffer } {
+/** Returns the indexes and the bytes after them. */
+export function readMessageIndexes(payload: Buffer): { indexes: number[]; body: Buffer } {
   const reader = protobuf.Reader.create(payload);
   const count = payload.length === 0 ? -1 : reader.sint32();
   if (count < 0 || count > MAX_SCHEMA_DEPTH)
     throw invalidValue('The record does not start with message indexes');
   const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32());
-  let type: MessageType | undefined;
-  for (const index of indexes) {
-    type = messageAt(type ?? file, index);
-    if (type === undefined)
-      throw invalidValue(`The schema has no message at the indexes [${indexes.join(', ')}]`);
+  return { indexes, body: payload.subarray(reader.pos) };
+}
+
+/** If the indexes are ambiguous, selects the preferred message, or else the only one that the data fits. */
+export function identifyMessage(
+  pool: Pool,
+  file: LinkedFile,
+  payload: Buffer,
+  preferred: string | undefined,
+): { type: MessageType; body: Buffer } {
+  const { indexes, body } = readMessageIndexes(payload);
+  let types = messagesAt(file, indexes[0] ?? 0);
+  for (const index of indexes.slice(1)) types = types.flatMap((parent) => messagesAt(parent, index));
+  if (types.length > 1) {
+    const named = preferred === undefined ? null : findMessage(file, preferred).type;
+    const likely =
+      named !== null && types.includes(named) ? [named] : types.filter((type) => fits(pool, type, body));
+    if (likely.length > 0) types = likely;
   }
-  if (type === undefined) throw invalidValue('The schema has no message');
-  return { type, body: payload.subarray(reader.pos) };
+  const [type, other] = types;
+  if (type === undefined)
+    throw invalidValue(`The schema has no message at the indexes [${indexes.join(', ')}]`);
+  if (other === undefined) return { type, body };
+  throw invalidValue(
+    `The indexes [${indexes.join(', ')}] select ${type.fullName} or ${other.fullName}, depending on whether ` +
+      'the producer counts map entries; specify the message',
+  );
 }
 
 export function encodeMessageIndexes(indexes: readonly number[]): Buffer {
@@ -57,13 +77,27 @@ export function findMessage(file: LinkedFile, name: string | undefined): Indexed
 }
 
 /**
- * Clients disagree on whether map entries count. A record is never a map entry, so an index that names one
- * comes from a client that skips the entries of a descriptor, or that counts them first where `.proto` text
- * implies them last.
+ * Clients disagree on whether map entries count. A schema that lists its entries comes from a descriptor, whose
+ * positions apply. In `.proto` text, any of the maps may have preceded a nested message in the producer's file.
  */
-function messageAt({ messages }: Container, index: number): MessageType | undefined {
+function messagesAt({ messages, node }: LinkedFile | MessageType, index: number): MessageType[] {
   const type = messages[index];
-  if (type?.isMapEntry !== true) return type;
+  if (type === undefined) return [];
+  const hasImpliedEntries = messages.slice(node.messages.length).some((message) => message.isMapEntry);
+  if (!hasImpliedEntries && !type.isMapEntry) return [type];
   const declared = messages.filter((message) => !message.isMapEntry);
-  return declared[index] ?? declared[index - (messages.length - declared.length)];
+  const candidates = declared.slice(Math.max(0, index - (messages.length - declared.length)), index + 1);
+  // A record is never a map entry, so an index that names a listed one comes from a client that skips them.
+  return hasImpliedEntries ? candidates : candidates.slice(-1);
+}
+
+function fits(pool: Pool, type: MessageType, body: Buffer): boolean {
+  const decoder = new WireDecoder(pool);
+  try {
+    decoder.decode(type, body);
+    return !decoder.hasSkippedFields;
+  } catch {
+    // protobufjs reports malformed input with plain errors.
+    return false;
+  }
 }

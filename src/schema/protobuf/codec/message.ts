@@ -1,5 +1,5 @@
 /** A message of any type. Values are keyed by field, so no name from a schema becomes a property or code. */
-import { SchemaError } from '../../format.ts';
+import { invalidValue } from '../../format.ts';
 import type { Field, FieldType, MessageType } from '../types.ts';
 
 /** 64-bit integers are bigints, and enums are numbers. */
@@ -90,10 +90,6 @@ export function floatText(value: number, kind: 'float' | 'double'): string {
     if (Math.fround(rounded) === Math.fround(value)) return String(rounded);
   }
   return String(value);
-}
-
-export function invalidValue(message: string): SchemaError {
-  return new SchemaError('VALUE_INVALID', message);
 }
 
 function isZero(value: Value | undefined): boolean {

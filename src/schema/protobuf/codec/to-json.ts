@@ -1,9 +1,9 @@
 /** Decodes a message into the proto3 JSON mapping. */
-import { MAX_SCHEMA_DEPTH } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH } from '../../format.ts';
 import type { Pool } from '../pool.ts';
 import { defaultJsonName } from '../syntax/ast.ts';
 import { type Field, type FieldType, type MessageType, mapFields } from '../types.ts';
-import { floatText, invalidValue, Message, type Value, zeroValue } from './message.ts';
+import { floatText, Message, type Value, zeroValue } from './message.ts';
 import { formatDuration, formatTimestamp } from './time.ts';
 import { jsonFormOf, typeNameInUrl } from './well-known.ts';
 import { WireDecoder } from './wire.ts';
@@ -11,17 +11,20 @@ import { WireDecoder } from './wire.ts';
 /** Maximum length of a decoded record. Long field and enum names can make it much longer than its bytes. */
 export const MAX_JSON_LENGTH = 128 * 1024 * 1024;
 
-export function decodeToJson(pool: Pool, type: MessageType, bytes: Buffer): string {
-  return new JsonPrinter(pool).print(type, bytes);
+/** @param printsDefaults includes the fields without presence that are zero or empty */
+export function decodeToJson(pool: Pool, type: MessageType, bytes: Buffer, printsDefaults = false): string {
+  return new JsonPrinter(pool, printsDefaults).print(type, bytes);
 }
 
 class JsonPrinter {
   readonly #pool: Pool;
+  readonly #printsDefaults: boolean;
   readonly #decoder: WireDecoder;
   /** Counted again here, because the messages in an `Any` are decoded separately. */
   #depth = 0;
 
-  constructor(pool: Pool) {
+  constructor(pool: Pool, printsDefaults: boolean) {
+    this.#printsDefaults = printsDefaults;
     this.#pool = pool;
     this.#decoder = new WireDecoder(pool);
   }
@@ -38,7 +41,8 @@ class JsonPrinter {
     let json: string;
     if (special !== null) json = typeMember === undefined ? special : `{${typeMember},"value":${special}}`;
     else {
-      const members = join(message.entries(), ([field, values]) => {
+      const entries = this.#printsDefaults ? entriesWithDefaults(message) : message.entries();
+      const members = join(entries, ([field, values]) => {
         return `${JSON.stringify(field.jsonName)}:${this.#field(field, values)}`;
       });
       json =
@@ -102,6 +106,13 @@ class JsonPrinter {
     if (type === null) return `{${typeMember},"@bytes":"${bytes.toString('base64')}"}`;
     return this.#message(this.#decoder.decode(type, bytes), typeMember);
   }
+}
+
+function entriesWithDefaults({ type, values }: Message): [Field, Value[]][] {
+  const entries = [...values];
+  for (const field of type.fields.values())
+    if ((field.isRepeated || !field.hasPresence) && !values.has(field)) entries.push([field, []]);
+  return entries.sort(([a], [b]) => a.number - b.number);
 }
 
 function join<T>(items: Iterable<T>, print: (item: T) => string): string {

@@ -1,10 +1,10 @@
 /** The binary encoding, on top of protobufjs's Reader and Writer. */
 import protobuf, { type Long, type Reader, type Writer } from 'protobufjs';
-import { MAX_SCHEMA_DEPTH } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH } from '../../format.ts';
 import type { Pool } from '../pool.ts';
 import type { OneofNode } from '../syntax/ast.ts';
 import { type Field, type FieldType, isPackable, type MessageType } from '../types.ts';
-import { invalidValue, Message, type Value } from './message.ts';
+import { Message, type Value } from './message.ts';
 
 /** Maximum number of messages in one record. Two bytes of input can cost 200 bytes of memory. */
 export const MAX_MESSAGES = 1_000_000;
@@ -18,6 +18,7 @@ const FIXED32 = 5;
 
 /** Decodes the messages of one record. Unknown fields are skipped. */
 export class WireDecoder {
+  hasSkippedFields = false;
   readonly #pool: Pool;
   readonly #maxDepth: number;
   /** The member that each oneof of a message has set. A merged message is read in several parts. */
@@ -59,7 +60,10 @@ export class WireDecoder {
         const outerEnd = enter(reader);
         while (reader.pos < reader.len) message.add(field, this.#readValue(reader, message, field, depth));
         reader.len = outerEnd;
-      } else reader.skipType(wireType, 0, number);
+      } else {
+        reader.skipType(wireType, 0, number);
+        this.hasSkippedFields = true;
+      }
     }
     if (group !== null) throw invalidValue(`Group ${message.type.fullName} has no end tag`);
   }

@@ -1,5 +1,6 @@
 /** The request and response of `POST /api/v1/topics/{topic}/records`. */
 import { z } from 'zod';
+import { PLAIN_FORMATS } from '../../../../topic-data/codec/format-names.ts';
 import { Int64 } from '../../common.ts';
 import { MAX_INT32, NonNegativeInt64, Problem } from '../model.ts';
 
@@ -7,7 +8,7 @@ export const MAX_PRODUCE_RECORDS = 10_000;
 export const MAX_PRODUCE_HEADERS = 1000;
 
 const PlainInput = z.strictObject({
-  encoding: z.enum(['text', 'json', 'hex', 'base64']).describe('`json` is validated and sent unchanged'),
+  encoding: z.enum(PLAIN_FORMATS).describe('`json` is validated and sent unchanged'),
   data: z.string(),
 });
 
@@ -18,6 +19,13 @@ const SchemaInput = z.strictObject({
   subject: z.string().min(1).optional().describe('Defaults to `TOPIC-key` or `TOPIC-value`'),
   version: z.int().min(1).max(MAX_INT32).optional().describe('Defaults to the latest'),
   messageName: z.string().min(1).optional().describe('The Protobuf message. Defaults to the first.'),
+  schemaContext: z.string().min(1).optional().describe('The context of `schemaId` or `subject`'),
+  logicalTypes: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether `data` is in the logical view. If omitted, a decimal string like "12.50" is rejected.',
+    ),
 });
 
 export const PayloadInput = z

@@ -1,9 +1,11 @@
 /** Converts the keys, values and headers of a produce request to bytes. */
 import { SchemaError } from '../../../../schema/format.ts';
-import type { SchemaSerde, Serializer } from '../../../../schema/serde.ts';
+import type { Part, RecordHeaders } from '../../../../topic-data/codec/formats.ts';
+import { encodePlain as encodeText } from '../../../../topic-data/codec/plain.ts';
+import type { Encoder } from '../../../../topic-data/codec/schema-encoder.ts';
+import type { TopicCodec } from '../../../../topic-data/codec/topic-codec.ts';
 import { ApiError } from '../../../http/api-error.ts';
 import type { PayloadInput } from './model.ts';
-import { jsonSyntaxError } from '../render.ts';
 
 /** Maximum number of distinct schemas in one request. */
 export const MAX_REQUEST_SCHEMAS = 100;
@@ -12,66 +14,49 @@ type SchemaInput = Extract<PayloadInput, { encoding: 'schema' }>;
 type PlainInput = Exclude<PayloadInput, SchemaInput>;
 
 export class PayloadEncoder {
-  readonly #serde: SchemaSerde | null;
-  /** A subject's latest version is looked up once, so all records of the request use the same one. */
-  readonly #serializers = new Map<string, Serializer>();
+  readonly #codec: TopicCodec;
+  readonly #used = new WeakSet<Encoder>();
+  #schemaCount = 0;
 
-  constructor(serde: SchemaSerde | null) {
-    this.#serde = serde;
+  constructor(codec: TopicCodec) {
+    this.#codec = codec;
   }
 
   /**
    * @param path names the field in errors, such as `records[0].value`
    * @throws ApiError or RegistryError
    */
-  async encode(input: PayloadInput, path: string, defaultSubject: string): Promise<Buffer | null> {
+  async encode(
+    input: PayloadInput,
+    path: string,
+    part: Part,
+    headers: RecordHeaders,
+  ): Promise<Buffer | null> {
     if (input === null || typeof input === 'string' || input.encoding !== 'schema')
       return encodePlain(input, path);
-    try {
-      return (await this.#serializer(input, path, defaultSubject)).serialize(input.data);
-    } catch (error) {
-      if (!(error instanceof SchemaError)) throw error;
-      throw new ApiError(422, error.code, `${path}: ${error.message}`);
-    }
-  }
-
-  async #serializer(input: SchemaInput, path: string, defaultSubject: string): Promise<Serializer> {
-    const { schemaId, subject, version, messageName } = input;
-    if (this.#serde === null) throw invalidRecord(path, 'no schema registry is configured');
-    if (schemaId !== undefined && (subject !== undefined || version !== undefined))
+    if (!this.#codec.hasRegistry) throw invalidRecord(path, 'no schema registry is configured');
+    if (input.schemaId !== undefined && (input.subject ?? input.version) !== undefined)
       throw invalidRecord(path, 'specify either schemaId, or subject and version');
-    const selector =
-      schemaId === undefined ? { subject: subject ?? defaultSubject, version } : { id: schemaId };
-    const key = JSON.stringify([selector, messageName]);
-    let serializer = this.#serializers.get(key);
-    if (serializer === undefined) {
-      if (this.#serializers.size >= MAX_REQUEST_SCHEMAS)
+    try {
+      const encoder = await this.#codec.encoder(part, input, headers);
+      if (!this.#used.has(encoder) && ++this.#schemaCount > MAX_REQUEST_SCHEMAS)
         throw invalidRecord(path, `a request may use at most ${MAX_REQUEST_SCHEMAS} schemas`);
-      serializer = await this.#serde.serializer(selector, messageName);
-      this.#serializers.set(key, serializer);
+      this.#used.add(encoder);
+      return encoder.encode(input.data, headers);
+    } catch (error) {
+      throw error instanceof SchemaError ? new ApiError(422, error.code, `${path}: ${error.message}`) : error;
     }
-    return serializer;
   }
 }
 
-/** Node's decoders skip invalid input silently, so it is checked here. */
+/** @throws ApiError */
 export function encodePlain(input: PlainInput, path: string): Buffer | null {
   if (input === null) return null;
-  const { encoding, data } = typeof input === 'string' ? { encoding: 'text', data: input } : input;
-  if (encoding === 'hex' || encoding === 'base64') {
-    const compact = data.replace(/\s+/g, '');
-    const bytes = Buffer.from(compact, encoding);
-    const isValid =
-      encoding === 'hex'
-        ? bytes.toString('hex') === compact.toLowerCase()
-        : bytes.toString('base64').replace(/={1,2}$/, '') === compact.replace(/={1,2}$/, '');
-    if (!isValid) throw invalidRecord(path, `the data is not valid ${encoding}`);
-    return bytes;
+  try {
+    return typeof input === 'string' ? encodeText(input, 'text') : encodeText(input.data, input.encoding);
+  } catch (error) {
+    throw error instanceof SchemaError ? invalidRecord(path, error.message) : error;
   }
-  if (!data.isWellFormed()) throw invalidRecord(path, 'an unpaired surrogate cannot be encoded as UTF-8');
-  const syntaxError = encoding === 'json' ? jsonSyntaxError(data) : null;
-  if (syntaxError !== null) throw invalidRecord(path, `the data is not valid JSON: ${syntaxError}`);
-  return Buffer.from(data);
 }
 
 export function invalidRecord(path: string, problem: string): ApiError {

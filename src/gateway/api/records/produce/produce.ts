@@ -6,7 +6,8 @@ import { partitionForKey } from '../../../../client/producer/partitioner.ts';
 import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../../../io/compute.ts';
 import type { RouteContext } from '../../../http/route.ts';
-import { PAGE_RETRY_MS, serdeOf, sharedCluster } from '../clients.ts';
+import { PAGE_RETRY_MS, sharedCluster } from '../clients.ts';
+import { codecOf } from '../codec.ts';
 import type { ProduceRequest, ProduceResponse, ProduceResult } from './model.ts';
 import { Pacer } from '../../../../topic-data/pacer.ts';
 import { problemOf } from '../problem.ts';
@@ -28,7 +29,7 @@ export async function produce(
 ): Promise<ProduceResponse> {
   const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
-  const encoder = new PayloadEncoder(serdeOf(context));
+  const encoder = new PayloadEncoder(codecOf(context, params.topic));
   const pacer = new Pacer(caller.ports.clock);
   const encoded: EncodedRecord[] = [];
   for (const [i, record] of flattenRecords(body.records, bodyText).entries()) {
@@ -63,15 +64,16 @@ async function encodeRecord(
     throw invalidRecord(`${path}.partition`, `topic ${topic.name} has partitions 0 to ${count - 1}`);
   if (timestamp !== undefined && !Number.isSafeInteger(Number(timestamp)))
     throw invalidRecord(`${path}.timestamp`, `expected at most ${Number.MAX_SAFE_INTEGER}`);
-  const key = await encoder.encode(record.key, `${path}.key`, `${topic.name}-key`);
-  const value = await encoder.encode(record.value, `${path}.value`, `${topic.name}-value`);
-  let sizeBytes = (key?.length ?? 0) + (value?.length ?? 0);
+  let sizeBytes = 0;
   const headers = (record.headers ?? []).map((header, i) => {
     const keyBytes = encodePlain(header.key, `${path}.headers[${i}].key`);
     const valueBytes = encodePlain(header.value, `${path}.headers[${i}].value`);
     sizeBytes += (keyBytes?.length ?? 0) + (valueBytes?.length ?? 0);
     return { key: header.key, value: valueBytes };
   });
+  const key = await encoder.encode(record.key, `${path}.key`, 'key', headers);
+  const value = await encoder.encode(record.value, `${path}.value`, 'value', headers);
+  sizeBytes += (key?.length ?? 0) + (value?.length ?? 0);
   return {
     topic: topic.name,
     key,

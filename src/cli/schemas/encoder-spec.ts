@@ -1,0 +1,19 @@
+import { type RegistryClient, unlessNotFound } from '../../schema/registry-client.ts';
+import { contextOf } from '../../schema/subjects.ts';
+import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
+import { parseInteger } from '../command-options.ts';
+import type { SchemaChoice } from '../produce/schema-options.ts';
+import { parseVersion, readSchema } from './schema-file.ts';
+
+/** Interprets the schema options of `odradek produce`, and registers a schema that is given as a file. */
+export async function encoderSpecOf(registry: RegistryClient, choice: SchemaChoice): Promise<EncoderSpec> {
+  const { subject, version = 'latest', id, file, message } = choice;
+  const spec = { encoding: 'schema', messageName: message } as const;
+  if (id !== undefined) return { ...spec, schemaId: parseInteger('schema ID', id, 1) };
+  if (file === undefined) return { ...spec, subject, version: parseVersion('schema version', version) };
+  const schema = await readSchema(file, {});
+  // Unlike registering, the lookup works for a read-only user or registry.
+  const existing = await unlessNotFound(registry.lookUp(subject, schema));
+  const schemaId = existing?.id ?? (await registry.register(subject, schema));
+  return { ...spec, schemaId, schemaContext: contextOf(subject) };
+}

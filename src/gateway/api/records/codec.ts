@@ -1,0 +1,11 @@
+import type { CodecOptions } from '../../../topic-data/codec/formats.ts';
+import { TopicCodec } from '../../../topic-data/codec/topic-codec.ts';
+import type { RouteContext } from '../../http/route.ts';
+
+export function codecOf(
+  { caller, registry }: Pick<RouteContext, 'caller' | 'registry'>,
+  topic: string,
+  options: CodecOptions = {},
+): TopicCodec {
+  return new TopicCodec(topic, { registry, clock: caller.ports.clock }, options);
+}

@@ -1,0 +1,52 @@
+/**
+ * Decides which schema an ID stands for. Every context numbers its schemas from 1 and records do not name a
+ * context, so the evidence is the subjects under which each candidate is registered.
+ */
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
+import type { Part, RecordHeaders } from './formats.ts';
+import { lastHeader } from './framing.ts';
+import type { Candidate } from './schema-index.ts';
+
+/** The headers in which share groups, Kafka Connect and Spring Kafka name a dead letter's source topic. */
+const SOURCE_TOPIC_HEADERS = ['__dlq.errors.topic', '__connect.errors.topic', 'kafka_dlt-original-topic'];
+
+/** Returns the topics for which a record may have been serialized, the likeliest first. */
+export function sourceTopics(topic: string, headers: RecordHeaders): string[] {
+  return [...SOURCE_TOPIC_HEADERS.flatMap((name) => lastHeader(headers, name)?.toString() ?? []), topic];
+}
+
+/** Returns the candidates that are registered for the first of the topics that has any. */
+export function registeredFor(
+  candidates: readonly Candidate[],
+  topics: readonly string[],
+  part: Part,
+): Candidate[] {
+  for (const topic of topics) {
+    const own = candidates.filter(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)));
+    if (own.length > 0) return own;
+  }
+  return [];
+}
+
+/** Whether TopicNameStrategy or TopicRecordNameStrategy gives a topic this unqualified subject. */
+export function isSubjectOf(subject: string, topic: string, part: Part): boolean {
+  if (!subject.startsWith(`${topic}-`)) return false;
+  const suffix = subject.slice(topic.length + 1);
+  return suffix === 'key' || suffix === 'value' ? suffix === part : /^[\w.]+$/.test(suffix);
+}
+
+/** Returns the topics that have one of the candidates as their value schema. */
+export function topicsWithValues(candidates: readonly Candidate[]): string[] {
+  return candidates.flatMap(({ subjects }) =>
+    subjects.flatMap((name) => /^(.+)-value$/.exec(name)?.[1] ?? []),
+  );
+}
+
+/**
+ * Returns the context that the user chose, directly or by naming a subject, or else null.
+ * @param context `staging`, `.staging` or `:.staging:`
+ */
+export function chosenContext(context: string | undefined, subject: string | undefined): string | null {
+  const name = context === undefined ? null : `.${context.replace(/^:?\.?|:$/g, '')}`;
+  return subject === undefined ? name : contextOf(qualify(subject, name ?? DEFAULT_CONTEXT));
+}
