@@ -3,17 +3,16 @@
 import { z } from 'zod';
 import { Int64 } from '../src/gateway/api/common.ts';
 import { ROUTES } from '../src/gateway/api/routes.ts';
-import { openApiDocument } from '../src/gateway/http/openapi.ts';
+import { describePaths } from '../src/gateway/http/openapi.ts';
 import { MAX_BODY_BYTES } from '../src/gateway/http/route.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 import { typeScriptBlock, wrap } from './reference/markdown.ts';
 import { type Schema, SchemaNotation } from './reference/schema-notation.ts';
 import { anchorOf } from './tidy/docs.ts';
-import { listFiles } from './tidy/source.ts';
 
 interface Body {
   readonly description: string;
-  readonly content: Readonly<Record<string, { readonly schema?: Schema }>>;
+  readonly content: Readonly<Record<string, { readonly schema: Schema; readonly 'x-item-schema'?: Schema }>>;
 }
 
 interface Parameter {
@@ -36,16 +35,6 @@ interface Operation {
 /** More parameters than this in common with an earlier route are listed by name only. */
 const MAX_REPEATED_PARAMETERS = 2;
 const firstUsers = new Map<string, string>();
-
-/** Titles each compound schema with its exported name, which then appears in the OpenAPI description. */
-async function titleSchemas(): Promise<void> {
-  z.globalRegistry.add(Int64, { title: 'Int64' });
-  for (const path of listFiles('src/gateway/api/**/*model.ts')) {
-    for (const [title, schema] of Object.entries((await import(`../${path}`)) as object))
-      if (schema instanceof z.ZodType && schema.type !== 'string')
-        z.globalRegistry.add(schema, { ...schema.meta(), title });
-  }
-}
 
 /** Returns the route that first used a piece of text, so that later routes can refer to it. */
 function firstUser(text: string, route: string): string {
@@ -82,8 +71,8 @@ function describeRoute(route: string, operation: Operation, notation: SchemaNota
     body: operation.requestBody,
     response: operation.responses[200],
   }))
-    for (const { schema } of Object.values(body?.content ?? {}))
-      if (schema !== undefined) lines.push(notation.field(label, schema));
+    for (const { schema, 'x-item-schema': item = schema } of Object.values(body?.content ?? {}))
+      if (item.format !== 'binary') lines.push(notation.field(label, item));
   return [`### \`${route}\``, wrap(proseOf(route, operation)), typeScriptBlock(lines.join('\n'))].join(
     '\n\n',
   );
@@ -98,9 +87,9 @@ function routeIndex(members: readonly { route: string; summary: string }[]): str
   return ['| Route | Purpose |', '| --- | --- |', ...rows].join('\n');
 }
 
-await titleSchemas();
-const json = JSON.stringify(openApiDocument(ROUTES, '/api/v1'));
-const { paths } = JSON.parse(json) as { paths: Record<string, Record<string, Operation>> };
+z.globalRegistry.add(Int64, { title: 'Int64' });
+const json = JSON.stringify(describePaths(ROUTES, (schema) => schema));
+const paths = JSON.parse(json) as Record<string, Record<string, Operation>>;
 const notation = new SchemaNotation((title) => json.split(`"title":"${title}"`).length > 2);
 const routes = Object.entries(paths).flatMap(([path, methods]) =>
   Object.entries(methods).map(([method, operation]) => {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import { MODEL_MODULES } from '../../src/gateway/api/models.ts';
 import { ROUTES } from '../../src/gateway/api/routes.ts';
 import { openApiDocument } from '../../src/gateway/http/openapi.ts';
+import { listFiles } from '../../tools/tidy/source.ts';
 
 interface Operation {
   operationId: string;
@@ -43,8 +45,36 @@ test('every schema is valid JSON Schema, and every reference resolves', () => {
     ];
     for (const { schema = {} } of parts) assert.equal(ajv.validateSchema(schema), true, operationId);
   }
+  const { components } = JSON.parse(text);
+  for (const [name, schema] of Object.entries<object>(components.schemas))
+    assert.equal(ajv.validateSchema(schema), true, name);
+  for (const [reference, kind = '', name = ''] of text.matchAll(
+    /"\$ref":"(?:#\/components\/(\w+)\/(\w+)")?/g,
+  ))
+    assert.ok(components[kind]?.[name], reference);
+});
+
+test('every model is listed, and no two types share a name', async () => {
+  for (const path of listFiles('src/gateway/api/**/*model.ts'))
+    assert.ok(MODEL_MODULES.includes(await import(`../../${path}`)), `Add ${path} to MODEL_MODULES`);
+  const types = MODEL_MODULES.flatMap((module) => Object.entries(module));
+  const byName = new Map(types);
+  const { schemas } = JSON.parse(text).components;
   assert.deepEqual(
-    new Set(text.match(/"\$ref":"[^"]*"/g)),
-    new Set(['"$ref":"#/components/responses/Error"']),
+    types.filter(([name, type]) => name in schemas && byName.get(name) !== type).map(([name]) => name),
+    [],
+  );
+});
+
+test('every JSON request and response is a named component', () => {
+  const inline = operations.filter(({ requestBody, responses }) =>
+    [requestBody, responses[200]].some((body) => {
+      const schema = body?.content['application/json']?.schema;
+      return schema !== undefined && !('$ref' in schema);
+    }),
+  );
+  assert.deepEqual(
+    inline.map(({ operationId }) => operationId),
+    [],
   );
 });

@@ -23,10 +23,15 @@ const GO_SOURCE = join(import.meta.dirname, 'go');
 const STEP_TIMEOUT_MS = 300_000;
 
 /** Returns a Python interpreter that has confluent-kafka, its serializers, and protoc. */
-export async function providePythonClient(): Promise<string> {
-  const directory = await cached('python', PYTHON_PACKAGES, async (cwd) => {
+export function providePythonClient(): Promise<string> {
+  return providePython(PYTHON_PACKAGES);
+}
+
+/** Returns the interpreter of a virtual environment that has the packages. */
+export async function providePython(packages: readonly string[]): Promise<string> {
+  const directory = await cached('python', packages, async (cwd) => {
     await step(cwd, tool('python3'), ['-m', 'venv', 'venv']);
-    await step(cwd, join(cwd, 'venv', 'bin', 'python'), ['-m', 'pip', 'install', '-q', ...PYTHON_PACKAGES]);
+    await step(cwd, join(cwd, 'venv', 'bin', 'python'), ['-m', 'pip', 'install', '-q', ...packages]);
   });
   return join(directory, 'venv', 'bin', 'python');
 }
