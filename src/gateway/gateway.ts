@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import { limitRepeats } from '../base/repeat-limiter.ts';
 import { formatAddress, isWildcard } from '../config/endpoints.ts';
 import { isLoopback } from '../config/validation/unauthenticated-listeners.ts';
-import { startWebServer, type WebServerOptions } from '../io/node/web-server.ts';
+import { startWebServer } from '../io/node/web-server.ts';
 import type { TlsReport } from '../io/tls.ts';
 import { RegistryClient } from '../schema/registry-client.ts';
 import { providerSources } from '../io/process/provider-sources.ts';
@@ -21,7 +21,9 @@ import type { GatewayPorts } from './auth/caller.ts';
 import { AuthorizingRegistryClient } from './auth/registry-acls.ts';
 import type { BindAddress, ExternalRegistryConfig, GatewayConfig, GatewayUrls } from './config.ts';
 import { httpRegistryTransport } from './http-registry-transport.ts';
+import { ByteBudget } from './http/byte-budget.ts';
 import { createConsoleApp } from './http/console-app.ts';
+import { type App, serveApp } from './http/exchange.ts';
 import { createRegistryApp } from './http/registry-app.ts';
 import { RequestGuard } from './http/request-guard.ts';
 import { AccessControl as RegistryAccessControl } from './registry/access.ts';
@@ -62,11 +64,9 @@ export async function startGateway(
     config.console?.host ?? '',
     config.registry?.host ?? '',
   ]);
-  const listen = async (
-    name: string,
-    address: BindAddress,
-    handle: WebServerOptions['handle'],
-  ): Promise<string> => {
+  const budget = new ByteBudget(ports.clock);
+  const listen = async (name: string, address: BindAddress, app: App): Promise<string> => {
+    const handle = serveApp(app, budget, ports.clock);
     const server = await startWebServer({ ...address, keyStore: config.keyStore, report, handle }).catch(
       (error: unknown) => Promise.reject(explainListenError(error, name, address)),
     );
@@ -93,7 +93,7 @@ export async function startGateway(
       urls.schemaRegistry = await listen('schema registry', config.registry, app);
     }
     if (config.console !== null) {
-      const options = { routes: ROUTES, access, guard, registryFor, secrets: ports.secrets, logger };
+      const options = { routes: ROUTES, access, guard, registryFor, workers, secrets: ports.secrets, logger };
       const app = createConsoleApp({ ...options, config: config.console, gatewayConfig: config });
       urls.console = `${await listen('console', config.console, app)}${config.console.pathPrefix}/`;
     }

@@ -153,5 +153,6 @@ test('read-only mode rejects every route that is not declared read-only', async 
     'searchRecordsWithBody',
     'signIn',
     'signOut',
+    'stopStream',
   ]);
 });

@@ -93,6 +93,7 @@ storage:
   # Empty for the default storage class.
   className: ''
 
+# If the nodes run the console or the schema registry, allow 512Mi more than odradek.memory.limit.bytes.
 resources:
   requests:
     cpu: 500m

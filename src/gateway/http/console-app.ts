@@ -9,9 +9,9 @@ import { ApiError } from './api-error.ts';
 import { ASSET_TYPES, assetHandler, pageResponse } from './console-assets.ts';
 import { createRouteHandler, type DispatchOptions } from './dispatch.ts';
 import { errorResponse, reportError } from './error-response.ts';
+import type { App, AppEnv } from './exchange.ts';
 import { openApiDocument } from './openapi.ts';
-import { type RequestGuard, withSecurityHeaders } from './request-guard.ts';
-import { BodyReader } from './request-input.ts';
+import type { RequestGuard } from './request-guard.ts';
 import type { Route } from './route.ts';
 import { identifyRequest, sessionRoutes } from './session-routes.ts';
 
@@ -23,15 +23,16 @@ export interface ConsoleAppOptions {
   readonly guard: RequestGuard;
   /** Null if there is no schema registry. */
   readonly registryFor: DispatchOptions['registryFor'] | null;
+  readonly workers: DispatchOptions['workers'];
   readonly secrets: Secrets;
   readonly logger: Logger;
 }
 
-export function createConsoleApp(options: ConsoleAppOptions): (request: Request) => Promise<Response> {
+export function createConsoleApp(options: ConsoleAppOptions): App {
   const { config, guard, secrets, logger } = options;
   const prefix = config.pathPrefix;
   // The console's URL ends with a slash, so appending `/api` doubles it. Guards match the same path.
-  const app = new Hono({
+  const app = new Hono<AppEnv>({
     getPath(request) {
       const path = getPath(request);
       return path.startsWith(`${prefix}//`) ? prefix + path.slice(prefix.length + 1) : path;
@@ -65,28 +66,35 @@ export function createConsoleApp(options: ConsoleAppOptions): (request: Request)
       );
     return response;
   });
-  return async (request) => withSecurityHeaders(await app.fetch(request));
+  return { handle: async (exchange) => await app.fetch(exchange.request, exchange), errorResponse };
 }
 
-function createApi({ config, gatewayConfig, routes, access, registryFor, logger }: ConsoleAppOptions): Hono {
-  const bodies = new BodyReader();
-  const api = new Hono();
+function createApi({
+  config,
+  gatewayConfig,
+  routes,
+  access,
+  registryFor,
+  workers,
+  logger,
+}: ConsoleAppOptions): Hono<AppEnv> {
+  const api = new Hono<AppEnv>();
   let document: object | undefined;
   api.get('/openapi.json', () =>
     Response.json((document ??= openApiDocument(routes, `${config.pathPrefix}/api/v1`))),
   );
-  api.route('/session', sessionRoutes({ access, config, bodies, hasSchemaRegistry: registryFor !== null }));
+  api.route('/session', sessionRoutes({ access, config, hasSchemaRegistry: registryFor !== null }));
   const dispatch: DispatchOptions = {
     identify: (request) => identifyRequest(access, request),
     registryFor: registryFor ?? (() => null),
-    bodies,
+    workers,
     config: gatewayConfig,
     logger,
   };
   const pathOf = ({ path }: Route): string => path.replace(/\{(\w+)\}/g, ':$1');
   for (const route of routes) {
     const handle = createRouteHandler(route, dispatch);
-    api.on(route.method, pathOf(route), ({ req }) => handle(req.raw, req.param()));
+    api.on(route.method, pathOf(route), ({ req, env }) => handle(env, req.param()));
   }
   for (const [path, siblings] of Map.groupBy(routes, pathOf))
     api.all(path, () => {

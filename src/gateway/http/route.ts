@@ -48,7 +48,7 @@ interface RouteDescription<Params, Query, Body> {
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
   readonly reservedBytes?: number;
   /** Rejects a caller before the body is read. Set it if the path names the resource of a large body. */
-  authorize?(context: Pick<RouteContext<Params>, 'caller' | 'params'>): Promise<void>;
+  authorize?(context: Pick<RouteContext<Params, Query>, 'caller' | 'params' | 'query'>): Promise<void>;
 }
 
 export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription<Params, Query, Body> {
@@ -79,7 +79,7 @@ export interface StreamBody {
   /** If set, browsers save the response under this name. */
   readonly fileName?: string;
   /** Called exactly once when the response ends, even if no chunk was pulled. */
-  close?(): void;
+  readonly close?: () => void;
 }
 
 export type Route = JsonRoute<unknown, unknown, unknown, unknown> | StreamRoute<unknown, unknown, unknown>;

@@ -5,14 +5,15 @@ import { VERSION } from '../../base/version.ts';
 import { Credentials, type SessionInfo } from '../api/session-model.ts';
 import { type AccessControl, type Identity, isUnauthenticated } from '../auth/access-control.ts';
 import type { ConsoleConfig } from '../config.ts';
-import { type BodyReader, validate } from './request-input.ts';
+import type { AppEnv } from './exchange.ts';
+import { parseJsonBody, requireJsonType } from './json-body.ts';
+import { validate } from './request-input.ts';
 
 const MAX_CREDENTIALS_BYTES = 128 * 1024;
 
 export interface SessionOptions {
   readonly access: AccessControl;
   readonly config: ConsoleConfig;
-  readonly bodies: BodyReader;
   readonly hasSchemaRegistry: boolean;
 }
 
@@ -20,7 +21,7 @@ export function identifyRequest(access: AccessControl, request: Request): Promis
   return access.identify(request.headers.get('authorization'), sessionToken(request));
 }
 
-export function sessionRoutes({ access, config, bodies, hasSchemaRegistry }: SessionOptions): Hono {
+export function sessionRoutes({ access, config, hasSchemaRegistry }: SessionOptions): Hono<AppEnv> {
   const { signInMethods } = access;
   const { readOnly, pathPrefix } = config;
   const respond = (user: string | null, headers: Record<string, string> = {}): Response => {
@@ -45,7 +46,7 @@ export function sessionRoutes({ access, config, bodies, hasSchemaRegistry }: Ses
       ...(token === '' ? { maxAge: 0 } : {}),
     }),
   });
-  return new Hono()
+  return new Hono<AppEnv>()
     .get('/', async ({ req }) => {
       try {
         const identity = await identifyRequest(access, req.raw);
@@ -56,12 +57,10 @@ export function sessionRoutes({ access, config, bodies, hasSchemaRegistry }: Ses
         throw error;
       }
     })
-    .post('/', async ({ req: { raw: request } }) => {
-      const credentials = validate(
-        'body',
-        Credentials,
-        (await bodies.readJson(request, MAX_CREDENTIALS_BYTES)).json,
-      );
+    .post('/', async ({ req: { raw: request }, env: exchange }) => {
+      requireJsonType(request);
+      const { json } = parseJsonBody(await exchange.receive(MAX_CREDENTIALS_BYTES));
+      const credentials = validate('body', Credentials, json);
       const { token, user } = await access.signIn(credentials);
       access.signOut(sessionToken(request) ?? '');
       return respond(user, setCookie(request, token));

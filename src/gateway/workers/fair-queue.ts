@@ -25,6 +25,11 @@ export class FairQueue<Item extends { readonly user?: string | null }> {
     return undefined;
   }
 
+  /** Repeats `take` lazily, so that `matches` sees the effect of earlier items. */
+  *takeAll(matches: (item: Item) => boolean): Generator<Item> {
+    for (let item = this.take(matches); item !== undefined; item = this.take(matches)) yield item;
+  }
+
   /** Ends the turn of the item's user. Returns false if the item is not queued. */
   delete(item: Item): boolean {
     const items = this.#byUser.get(item.user);

@@ -5,7 +5,7 @@ import type { LogMessage } from '../host/log-forwarding.ts';
 export interface TaskContext {
   readonly signal: AbortSignal;
   readonly logger: Logger;
-  /** Calls the task's `onCall` in the gateway. The task must not return before the reply. */
+  /** Calls the task's `onCall` in the gateway. It never settles once the task has returned. */
   readonly call: (request: unknown) => Promise<unknown>;
 }
 

@@ -2,6 +2,8 @@
 import type { TaskTable } from './messages.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
-export const TASKS = {} satisfies TaskTable;
+export const TASKS = {
+  runRoute: async () => (await import('../offload/route-task.ts')).runRoute,
+} satisfies TaskTable;
 
 export type Workers = WorkerPool<typeof TASKS>;

@@ -160,8 +160,7 @@ export class WorkerPool<Tasks extends TaskTable> {
 
   #rejectQueued(matches: (job: Job) => boolean, createError: () => WorkerError): void {
     for (const queue of this.#queues.values())
-      for (let job = queue.take(matches); job !== undefined; job = queue.take(matches))
-        job.result.reject(createError());
+      for (const job of queue.takeAll(matches)) job.result.reject(createError());
   }
 }
 

@@ -27,14 +27,32 @@ const LIMITS = {
 /** Closes a connection that makes no progress, such as a stream whose client has stopped reading. */
 const IDLE_TIMEOUT_MS = 300_000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
+/** A large body is written in slices, which tells a slow client from one that has stopped reading. */
+const SLICE_BYTES = 128 * 1024;
 
 export interface WebServerOptions {
   readonly host: string;
   readonly port: number;
   readonly keyStore: TlsKeyStore | null;
   readonly report: TlsReport;
-  /** A response with `X-Accel-Buffering: no` is streamed, and left incomplete if its body fails. */
-  readonly handle: (request: Request) => Response | Promise<Response>;
+  readonly handle: (request: Request, client: WebClient) => WebResponse | Promise<WebResponse>;
+}
+
+export interface WebResponse {
+  readonly status: number;
+  readonly headers: Headers;
+  /** If a stream fails, the response is left incomplete. */
+  readonly body: Uint8Array | ReadableStream<Uint8Array> | null;
+}
+
+/** The receiver of one response. */
+export interface WebClient {
+  readonly address: string;
+  /** Resolves when the response has been flushed or the connection has closed. */
+  readonly done: Promise<void>;
+  /** For how long the response has been waiting for the client to read. */
+  stalledMs(): number;
+  disconnect(): void;
 }
 
 export interface WebServer {
@@ -76,9 +94,8 @@ export async function startWebServer(options: WebServerOptions): Promise<WebServ
 function requestListener(handle: WebServerOptions['handle']): RequestListener {
   const listener = getRequestListener(
     async (request, { outgoing }) => {
-      const response = await handle(request);
-      if (response.body === null || response.headers.get('x-accel-buffering') !== 'no') return response;
-      await sendStream(response, response.body.getReader(), outgoing as ServerResponse);
+      const writer = new ResponseWriter(outgoing as ServerResponse);
+      await writer.send(await handle(request, writer));
       return RESPONSE_ALREADY_SENT;
     },
     { overrideGlobalObjects: false },
@@ -98,29 +115,68 @@ function requestListener(handle: WebServerOptions['handle']): RequestListener {
   };
 }
 
-/** Hono's adapter would print a body's error to stderr and drop the chunks that precede it. */
-async function sendStream(
-  { status, headers }: Response,
-  reader: ReadableStreamDefaultReader<Uint8Array>,
-  outgoing: ServerResponse,
-): Promise<void> {
-  const cancel = (): void => void reader.cancel().catch(() => undefined);
-  if (outgoing.destroyed) return cancel();
-  let hasEnded = false;
-  let resume = (): void => undefined;
-  const onEnd = (): void => {
-    hasEnded = true;
-    resume();
-  };
-  outgoing.once('close', cancel).on('drain', () => resume());
-  reader.closed.then(onEnd, onEnd);
-  outgoing.writeHead(status, Object.fromEntries(headers)).flushHeaders();
-  try {
-    for (let next = await reader.read(); !next.done; next = await reader.read())
-      if (!outgoing.write(next.value) && !hasEnded) await new Promise<void>((resolve) => (resume = resolve));
+/** Hono's adapter reports no progress, prints a body's error to stderr and drops the chunks before it. */
+class ResponseWriter implements WebClient {
+  readonly address: string;
+  readonly done: Promise<void>;
+  readonly #outgoing: ServerResponse;
+  #lastWriteMs = 0;
+  /** Set when no more data can follow, so that there is no reason to wait for the client. */
+  #hasEnded = false;
+  #resume = (): void => undefined;
+
+  constructor(outgoing: ServerResponse) {
+    this.#outgoing = outgoing.on('drain', () => this.#resume());
+    this.address = outgoing.req.socket.remoteAddress ?? '';
+    this.done = new Promise<void>((resolve) => outgoing.once('close', resolve)).then(() => this.#end());
+  }
+
+  stalledMs(): number {
+    return this.#outgoing.headersSent && this.#outgoing.writableLength > 0
+      ? performance.now() - this.#lastWriteMs
+      : 0;
+  }
+
+  disconnect(): void {
+    closeIncomplete(this.#outgoing);
+    this.#outgoing.destroy();
+  }
+
+  async send({ status, headers, body }: WebResponse): Promise<void> {
+    const outgoing = this.#outgoing.setHeaders(headers);
+    outgoing.statusCode = status;
+    if (body instanceof Uint8Array) {
+      outgoing.setHeader('content-length', body.length);
+      await this.#write(body);
+    } else if (body !== null) return await this.#stream(body.getReader());
     outgoing.end();
-  } catch {
-    closeIncomplete(outgoing);
+  }
+
+  async #stream(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<void> {
+    const end = (): void => this.#end();
+    reader.closed.then(end, end);
+    this.done.then(() => reader.cancel()).catch(() => undefined);
+    this.#outgoing.flushHeaders();
+    try {
+      for (let next = await reader.read(); !next.done; next = await reader.read())
+        await this.#write(next.value);
+      this.#outgoing.end();
+    } catch {
+      closeIncomplete(this.#outgoing);
+    }
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
+    for (let position = 0; position < bytes.length && !this.#outgoing.destroyed; position += SLICE_BYTES) {
+      this.#lastWriteMs = performance.now();
+      if (!this.#outgoing.write(bytes.subarray(position, position + SLICE_BYTES)) && !this.#hasEnded)
+        await new Promise<void>((resolve) => (this.#resume = resolve));
+    }
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#resume();
   }
 }
 

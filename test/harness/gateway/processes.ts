@@ -29,3 +29,20 @@ export function onlySubprocessOf(parentPid: number, role: 'gateway' | 'worker'):
   if (pid === undefined || others.length > 0) throw new Error(`expected exactly one ${role} process`);
   return pid;
 }
+
+/** The process and its descendants. */
+export function processTree(pid: number): number[] {
+  const children = procFile(pid, `task/${pid}/children`).split(' ').filter(Boolean);
+  return [pid, ...children.flatMap((child) => processTree(Number(child)))];
+}
+
+/** The resident memory of Node processes. The files that they all map count once. */
+export function residentBytesOf(pids: readonly number[]): number {
+  const statuses = pids.map((pid) => procFile(pid, 'status'));
+  const sizes = (field: RegExp): number[] =>
+    statuses.map((status) => 1024 * Number(field.exec(status)?.[1] ?? 0));
+  return sizes(/RssAnon:\s+(\d+)/).reduce(
+    (sum, bytes) => sum + bytes,
+    Math.max(...sizes(/RssFile:\s+(\d+)/)),
+  );
+}

@@ -38,6 +38,8 @@ const MAX_TAILS = { total: 64, perUser: 16 };
 /** Applies to each of the search and export routes. */
 const MAX_SCANS = { total: 8, perUser: 4 };
 const MAX_DOWNLOADS = { total: 16, perUser: 8 };
+const PAGE_RESERVED_BYTES = 8 * 1024 * 1024;
+const RECORD_RESERVED_BYTES = 12 * 1024 * 1024;
 
 const concurrency = ({ total, perUser }: typeof MAX_TAILS): string =>
   `At most ${total} may run concurrently, ${perUser} per user.`;
@@ -76,6 +78,8 @@ export const RECORD_ROUTES: readonly Route[] = [
   jsonRoute({
     ...topicRoute,
     id: 'readRecords',
+    worker: 'read',
+    reservedBytes: PAGE_RESERVED_BYTES,
     method: 'GET',
     path: '/topics/{topic}/records',
     summary: 'Read a page of records',
@@ -87,6 +91,8 @@ export const RECORD_ROUTES: readonly Route[] = [
   jsonRoute({
     ...topicRoute,
     id: 'queryRecords',
+    worker: 'read',
+    reservedBytes: PAGE_RESERVED_BYTES,
     method: 'POST',
     path: '/topics/{topic}/records/query',
     summary: 'Read a page of records, with a cursor that is too long for a URL',
@@ -99,6 +105,7 @@ export const RECORD_ROUTES: readonly Route[] = [
   streamRoute({
     ...topicRoute,
     id: 'tailRecords',
+    worker: 'read',
     method: 'GET',
     path: '/topics/{topic}/records/tail',
     summary: 'Stream new records as server-sent events',
@@ -119,6 +126,7 @@ export const RECORD_ROUTES: readonly Route[] = [
   streamRoute({
     ...searchRoute,
     id: 'searchRecords',
+    worker: 'scan',
     method: 'GET',
     summary: 'Search keys, values and headers',
     query: SearchQuery,
@@ -127,6 +135,7 @@ export const RECORD_ROUTES: readonly Route[] = [
   streamRoute({
     ...searchRoute,
     id: 'searchRecordsWithBody',
+    worker: 'scan',
     method: 'POST',
     summary: 'Search keys, values and headers, with a cursor that is too long for a URL',
     isReadOnly: true,
@@ -136,6 +145,7 @@ export const RECORD_ROUTES: readonly Route[] = [
   streamRoute({
     ...topicRoute,
     id: 'exportRecords',
+    worker: 'scan',
     method: 'GET',
     path: '/topics/{topic}/records/export',
     summary: 'Export records as JSON Lines',
@@ -152,6 +162,8 @@ export const RECORD_ROUTES: readonly Route[] = [
   jsonRoute({
     ...topicRoute,
     id: 'getRecord',
+    worker: 'read',
+    reservedBytes: RECORD_RESERVED_BYTES,
     method: 'GET',
     path: '/topics/{topic}/records/{partition}/{offset}',
     summary: 'Get a complete record',
@@ -173,6 +185,8 @@ export const RECORD_ROUTES: readonly Route[] = [
   streamRoute({
     ...topicRoute,
     id: 'downloadRecord',
+    worker: 'read',
+    reservedBytes: RECORD_RESERVED_BYTES,
     method: 'GET',
     path: '/topics/{topic}/records/{partition}/{offset}/raw',
     summary: "Download the bytes of a record's key or value",

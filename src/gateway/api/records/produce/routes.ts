@@ -1,3 +1,4 @@
+import { requireTopicOperation } from '../../../auth/topic-access.ts';
 import { jsonRoute, type Route } from '../../../http/route.ts';
 import { TopicParams } from '../model.ts';
 import { mebibytes } from '../route-text.ts';
@@ -25,6 +26,8 @@ export const PRODUCE_ROUTES: readonly Route[] = [
     body: ProduceRequest,
     maxBodyBytes: MAX_PRODUCE_BODY_BYTES,
     response: ProduceResponse,
+    worker: 'write',
+    authorize: ({ caller, params }) => requireTopicOperation(caller, params.topic, 'WRITE'),
     handle: produce,
   }),
 ];

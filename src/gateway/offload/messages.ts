@@ -1,0 +1,40 @@
+/** What the gateway and a worker exchange while the worker runs a route. */
+import type { Credentials } from '../api/session-model.ts';
+import type { ApiError } from '../http/api-error.ts';
+import type { StreamBody } from '../http/route.ts';
+import type { RegistryCall } from './remote-registry.ts';
+
+/** Request bodies and stream chunks travel in slices, because both ends copy a message. */
+export const SLICE_BYTES = 512 * 1024;
+
+export interface RouteRequest {
+  readonly routeId: string;
+  /** The parameters and the query are already validated. */
+  readonly params: unknown;
+  readonly query: unknown;
+  readonly headers: [string, string][];
+  readonly bodyBytes: number;
+  readonly credentials: Credentials | null;
+  readonly hasRegistry: boolean;
+  readonly stopId: string;
+}
+
+export type RouteCall =
+  | { readonly type: 'config' }
+  | { readonly type: 'body'; readonly position: number }
+  /** Returns when the user stops the stream. */
+  | { readonly type: 'await-stop' }
+  | { readonly type: 'open'; readonly head: Omit<StreamBody, 'chunks' | 'close'> }
+  /** Returns when the client is ready for more. */
+  | {
+      readonly type: 'write';
+      readonly slice: Uint8Array;
+      readonly chunkBytes: number;
+      readonly isLast: boolean;
+    }
+  | RegistryCall;
+
+/** `json` is null for a stream. */
+export type RouteResult =
+  | { readonly json: Uint8Array | null }
+  | { readonly error: Pick<ApiError, 'status' | 'code' | 'message'> };

@@ -1,0 +1,145 @@
+/** The gateway's side of a request that runs in a worker. */
+import type { RegistryClient } from '../../schema/registry-client.ts';
+import type { Credentials } from '../api/session-model.ts';
+import type { GatewayConfig } from '../config.ts';
+import { ApiError } from '../http/api-error.ts';
+import type { Exchange } from '../http/exchange.ts';
+import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '../http/route.ts';
+import { type Lane, LANES } from '../workers/lanes.ts';
+import type { Workers } from '../workers/tasks.ts';
+import { WorkerError } from '../workers/worker-error.ts';
+import { type RouteCall, type RouteRequest, SLICE_BYTES } from './messages.ts';
+import { serveRegistryCall } from './remote-registry.ts';
+
+const NEWLINE = 0x0a;
+
+export interface Offload {
+  readonly route: Route;
+  readonly context: Omit<RouteContext, 'body' | 'bodyText'>;
+  readonly body: Buffer;
+  readonly credentials: Credentials | null;
+  readonly exchange: Exchange;
+  readonly workers: Workers;
+}
+
+export class OffloadedRequest {
+  readonly #offload: Offload;
+  readonly #lane: Lane;
+  readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
+  /** The worker has at most one write in flight. Null ends the stream. */
+  #nextWrite = Promise.withResolvers<Uint8Array | null>();
+  #acknowledgeWrite = (): void => undefined;
+
+  constructor(lane: Lane, offload: Offload) {
+    this.#offload = offload;
+    this.#lane = offload.body.length > MAX_BODY_BYTES ? LANES.isolated : lane;
+  }
+
+  /** A read whose worker failed, perhaps because of another request, is repeated in a worker of its own. */
+  async json(): Promise<Response> {
+    const json = await this.#run(this.#lane).catch((error: unknown) => {
+      const hasFailed = error instanceof WorkerError && error.code === 'WORKER_FAILED';
+      if (hasFailed && this.#offload.exchange.isReadOnly) return this.#run(LANES.isolated);
+      throw error;
+    });
+    // A Response would copy a buffer.
+    return new Response(ReadableStream.from([json as Uint8Array]), {
+      headers: { 'content-type': 'application/json' },
+    });
+  }
+
+  async open(produces: string): Promise<StreamBody> {
+    const finished = this.#run(this.#lane);
+    finished.catch(this.#head.reject);
+    this.#offload.context.signal.addEventListener('abort', () => this.#acknowledgeWrite());
+    const head = await this.#head.promise;
+    return {
+      ...head,
+      chunks: this.#chunks(finished, (head.contentType ?? produces) === 'application/x-ndjson'),
+    };
+  }
+
+  async *#chunks(finished: Promise<unknown>, isJsonLines: boolean): AsyncGenerator<string | Uint8Array> {
+    let isFinished = false;
+    let isMidLine = false;
+    const finish = (): void => {
+      isFinished = true;
+      this.#nextWrite.resolve(null);
+    };
+    finished.then(finish, finish);
+    for (let slice = await this.#nextWrite.promise; slice !== null; slice = await this.#nextWrite.promise) {
+      isMidLine = slice.at(-1) !== NEWLINE;
+      yield slice;
+      if (isFinished) break;
+      this.#nextWrite = Promise.withResolvers();
+      this.#acknowledgeWrite();
+    }
+    try {
+      await finished;
+    } catch (error) {
+      // A route reports its own errors, but cannot report the end of its worker.
+      if (isJsonLines && error instanceof WorkerError)
+        yield `${isMidLine ? '\n' : ''}${JSON.stringify({ error: { code: error.code, message: error.message } })}\n`;
+      throw error;
+    }
+  }
+
+  async #run(lane: Lane): Promise<Uint8Array | null> {
+    const { route, context, body, credentials, exchange, workers } = this.#offload;
+    const request: RouteRequest = {
+      routeId: route.id,
+      params: context.params,
+      query: context.query,
+      headers: [...context.headers],
+      bodyBytes: body.length,
+      credentials,
+      hasRegistry: context.registry !== null,
+      stopId: context.stop.id,
+    };
+    const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
+    try {
+      const result = await workers.run('runRoute', request, {
+        lane,
+        user: exchange.user,
+        signal: context.signal,
+        onCall,
+      });
+      if ('json' in result) return result.json;
+      throw new ApiError(result.error.status, result.error.code, result.error.message);
+    } catch (error) {
+      if (exchange.isReadOnly || !(error instanceof WorkerError) || error.code === 'WORKERS_BUSY')
+        throw error;
+      throw new WorkerError(error.code, `${error.message}; some of its records may have been written`);
+    }
+  }
+
+  async #serve(call: RouteCall): Promise<unknown> {
+    const { context, body, exchange } = this.#offload;
+    switch (call.type) {
+      case 'config':
+        return withoutOwnCredentials(context.config);
+      case 'body':
+        return body.subarray(call.position, call.position + SLICE_BYTES);
+      case 'registry':
+        return await serveRegistryCall(context.registry as RegistryClient, call);
+      case 'await-stop':
+        return await new Promise<void>((resolve) =>
+          context.stop.signal.addEventListener('abort', () => resolve()),
+        );
+      case 'open':
+        return this.#head.resolve(call.head);
+      case 'write':
+        if (context.signal.aborted) return undefined;
+        exchange.holdChunk(call.chunkBytes);
+        this.#nextWrite.resolve(call.slice);
+        await new Promise<void>((resolve) => (this.#acknowledgeWrite = resolve));
+        return call.isLast ? exchange.holdChunk(0) : undefined;
+    }
+  }
+}
+
+/** A worker acts only on behalf of callers. */
+function withoutOwnCredentials(config: GatewayConfig): GatewayConfig {
+  const registry = config.registry && { ...config.registry, store: { bootstrap: [], properties: new Map() } };
+  return { ...config, registry, externalRegistry: null, keyStore: null };
+}

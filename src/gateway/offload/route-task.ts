@@ -1,0 +1,120 @@
+/** Runs a route in a worker, on connections of its own with the caller's credentials. */
+import type { Logger } from '../../base/logger.ts';
+import { createWorkerPorts } from '../../io/node/ports.ts';
+import { ROUTES } from '../api/routes.ts';
+import type { Credentials } from '../api/session-model.ts';
+import { Authenticator } from '../auth/authenticator.ts';
+import type { Caller } from '../auth/caller.ts';
+import { type CallerLease, CallerPool } from '../auth/caller-pool.ts';
+import type { GatewayConfig } from '../config.ts';
+import { reportError } from '../http/error-response.ts';
+import { validateBody } from '../http/request-input.ts';
+import { RequestScope } from '../http/request-scope.ts';
+import type { Route, RouteContext, StreamBody } from '../http/route.ts';
+import type { TaskContext } from '../workers/messages.ts';
+import { type RouteCall, type RouteRequest, type RouteResult, SLICE_BYTES } from './messages.ts';
+import { remoteRegistry } from './remote-registry.ts';
+
+type Call = (request: RouteCall) => Promise<unknown>;
+
+interface Environment {
+  readonly config: GatewayConfig;
+  readonly acquire: (credentials: Credentials | null) => Promise<CallerLease>;
+}
+
+/** A worker serves one gateway, so its requests share this. */
+let environment: Environment | undefined;
+
+export async function runRoute(request: RouteRequest, task: TaskContext): Promise<RouteResult> {
+  const route = ROUTES.find(({ id }) => id === request.routeId) as Route;
+  const scope = new RequestScope([task.signal]);
+  try {
+    const context = await createContext(route, request, task, scope);
+    scope.signal.throwIfAborted();
+    if (!('open' in route)) return { json: Buffer.from(JSON.stringify(await route.handle(context))) };
+    await sendStream(await route.open(context), task.call, scope);
+    return { json: null };
+  } catch (error) {
+    scope.signal.throwIfAborted();
+    const { status, code, message } = reportError(error, task.logger);
+    return { error: { status, code, message } };
+  } finally {
+    scope.close();
+  }
+}
+
+async function createContext(
+  route: Route,
+  request: RouteRequest,
+  { call, logger }: { readonly call: Call; readonly logger: Logger },
+  scope: RequestScope,
+): Promise<RouteContext> {
+  const config = environment?.config ?? ((await call({ type: 'config' })) as GatewayConfig);
+  environment ??= createEnvironment(config, logger);
+  const lease = await environment.acquire(request.credentials);
+  scope.onClose(() => lease.release());
+  const stop = new AbortController();
+  if (request.stopId !== '') void call({ type: 'await-stop' }).then(() => stop.abort());
+  return {
+    params: request.params,
+    query: request.query,
+    ...validateBody(route.body, await receiveBody(request.bodyBytes, call)),
+    headers: new Headers(request.headers),
+    caller: lease.caller,
+    registry: request.hasRegistry ? remoteRegistry(call) : null,
+    signal: scope.signal,
+    stop: { id: request.stopId, signal: stop.signal },
+    config,
+    logger,
+  };
+}
+
+function createEnvironment(config: GatewayConfig, logger: Logger): Environment {
+  const ports = createWorkerPorts();
+  const authenticator = new Authenticator(config.access, ports, (level, message, fields) =>
+    logger[level](message, fields),
+  );
+  const callers = new CallerPool(authenticator, ports);
+  return {
+    config,
+    acquire: async (credentials) =>
+      credentials === null
+        ? { caller: authenticator.anonymous as Caller, release: () => undefined }
+        : await callers.acquire(credentials),
+  };
+}
+
+async function receiveBody(sizeBytes: number, call: Call): Promise<Buffer> {
+  const body = Buffer.allocUnsafe(sizeBytes);
+  for (let position = 0; position < sizeBytes; position += SLICE_BYTES)
+    body.set((await call({ type: 'body', position })) as Uint8Array, position);
+  return body;
+}
+
+async function sendStream(body: StreamBody, call: Call, scope: RequestScope): Promise<void> {
+  const { chunks, close, ...head } = body;
+  if (close !== undefined) scope.onClose(close);
+  scope.signal.throwIfAborted();
+  scope.signal.addEventListener('abort', () => scope.close());
+  await call({ type: 'open', head });
+  // The next chunk is prepared while one is in transit.
+  let written: Promise<unknown> = Promise.resolve();
+  try {
+    for await (const chunk of chunks) {
+      const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      for (let position = 0; position < bytes.length; position += SLICE_BYTES) {
+        await written;
+        scope.signal.throwIfAborted();
+        const slice = bytes.subarray(position, position + SLICE_BYTES);
+        written = call({
+          type: 'write',
+          slice,
+          chunkBytes: bytes.length,
+          isLast: position + SLICE_BYTES >= bytes.length,
+        });
+      }
+    }
+  } finally {
+    await written;
+  }
+}
