@@ -31,6 +31,7 @@ const external = [
   'avsc',
   'hono',
   'jose',
+  'lru-cache',
   'node-forge',
   'protobufjs',
   're2js',

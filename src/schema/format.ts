@@ -55,6 +55,11 @@ export interface ParsedSchema {
   readonly name: string | null;
   /** The text that the registry stores and returns. Sources with the same canonical text share an ID. */
   readonly canonicalText: string;
+  /**
+   * Why the types of a stored schema could not be resolved, or null if they were. The methods that need them
+   * throw a `SchemaError` with this reason.
+   */
+  readonly defect: string | null;
   /** The canonical text after normalization, for `normalize=true`. */
   normalizedText(): string;
   /** The text for a `format` query parameter, such as `serialized`, or null if the format is unknown. */
@@ -95,4 +100,20 @@ export class SchemaError extends Error {
 
 export function invalidValue(message: string): SchemaError {
   return new SchemaError('VALUE_INVALID', message);
+}
+
+/** Returns a `SchemaError` instead of throwing it. */
+export function attempt<T>(action: () => T): T | SchemaError {
+  try {
+    return action();
+  } catch (error) {
+    if (error instanceof SchemaError) return error;
+    throw error;
+  }
+}
+
+/** The inverse of `attempt`. */
+export function orThrow<T>(result: T | SchemaError): T {
+  if (result instanceof SchemaError) throw result;
+  return result;
 }

@@ -54,3 +54,47 @@ test('schemas of different types are incompatible', () => {
   assert.deepEqual(avro.incompatibilitiesWith(json), ['Incompatible because of different schema type']);
   assert.deepEqual(json.incompatibilitiesWith(avro), ['Incompatible because of different schema type']);
 });
+
+test('a stored Avro schema may have any names', () => {
+  const text = '{"type":"record","name":"1st","fields":[{"name":"unit price","type":"int"}]}';
+  const stored = parseStoredSchema('AVRO', source(text));
+  assert.equal(stored.decode(stored.encode('{"unit price":1}')), '{"unit price":1}');
+});
+
+test('a Protobuf schema that only Confluent accepts is fully usable once stored, also as a reference', () => {
+  for (const body of [
+    'import "validate.proto"; message M { string a = 1 [(validate.rules).string.min_len = 1]; }',
+    'package my-app.db; message M { string a = 1; }',
+    'message M { string a = 1; B b = 2; } enum A { UNKNOWN = 0; B = 1; } enum B { UNKNOWN = 0; }',
+    'message M { string a = 1 [deprecated = "yes", default = 5, packed = true]; reserved 1; oneof o {} }',
+    'message M { string a = 1 [(pattern) = "\\d"]; int32 b_c = 2; int32 bC = 19000; } enum E { ONE = 1; }',
+  ]) {
+    const text = `syntax = "proto3"; ${body}`;
+    assert.throws(() => parseSchema('PROTOBUF', source(text)), invalid(/./), body);
+    const stored = parseStoredSchema('PROTOBUF', source(text));
+    for (const other of [stored.normalizedText(), stored.formattedText('serialized') ?? '']) {
+      const copy = parseStoredSchema('PROTOBUF', source(other));
+      assert.equal(copy.decode(stored.encode('{"a":"x"}')), '{"a":"x"}', body);
+      assert.deepEqual(copy.incompatibilitiesWith(stored), []);
+    }
+    assert.equal(parseSchema('PROTOBUF', source('import public "m";', [['m', text]])).name, stored.name);
+  }
+});
+
+test('a stored Protobuf schema may use a built-in type that it does not import', () => {
+  const stored = parseStoredSchema('PROTOBUF', source('message M { optional google.protobuf.Duration d = 1; }'));
+  assert.equal(stored.decode(stored.encode('{"d":"5s"}')), '{"d":"5s"}');
+});
+
+test('a stored schema with unresolved types has a canonical text, but no verdict on compatibility', () => {
+  const json = parseStoredSchema('JSON', source('{ "$ref": "missing.json" }'));
+  const proto = parseStoredSchema('PROTOBUF', source('message M { optional missing m = 1; }'));
+  assert.equal(json.canonicalText, '{"$ref":"missing.json"}');
+  assert.equal(json.decode(Buffer.from('[1]')), '[1]');
+  assert.match(proto.canonicalText, /\n {2}optional missing m = 1;\n/);
+  for (const schema of [json, proto]) {
+    assert.match(schema.defect ?? '', /missing/);
+    assert.throws(() => schema.incompatibilitiesWith(schema), invalid(/missing/));
+    assert.throws(() => schema.encode('{}'), { code: 'VALUE_INVALID', message: /missing/ });
+  }
+});

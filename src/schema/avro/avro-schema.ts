@@ -34,6 +34,7 @@ class AvroSchema implements ParsedSchema {
   readonly type = 'AVRO';
   readonly name: string | null;
   readonly canonicalText: string;
+  readonly defect = null;
   readonly #root: AvroType;
   readonly #referenced: readonly string[];
   #wire: WireType | undefined;

@@ -37,7 +37,6 @@ const ENUM_ATTRIBUTES = new Set([...TYPE_ATTRIBUTES, 'default']);
 const FIELD_ATTRIBUTES = new Set(['name', 'type', 'doc', 'default', 'order', 'aliases']);
 const ORDERS = new Set(['ascending', 'descending', 'ignore']);
 const ASCII_NAME = /^[A-Za-z_]\w*$/;
-const UNICODE_NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 
 export class AvroParser {
   readonly #isStored: boolean;
@@ -51,7 +50,7 @@ export class AvroParser {
     invalid(`The field defaults expand to more than ${MAX_DEFAULT_STEPS} values`),
   );
 
-  /** @param isStored skips the checks of defaults and namespaces, and allows Unicode names */
+  /** @param isStored skips the checks of defaults, names and namespaces */
   constructor(isStored: boolean) {
     this.#isStored = isStored;
   }
@@ -252,7 +251,7 @@ export class AvroParser {
 
   #checkName(name: string): string {
     checkNameLength(name);
-    if ((this.#isStored ? UNICODE_NAME : ASCII_NAME).test(name)) return name;
+    if (this.#isStored ? name !== '' : ASCII_NAME.test(name)) return name;
     throw invalid(`Invalid name ${excerpt(name)}: use letters, digits and _, and do not start with a digit`);
   }
 }

@@ -152,6 +152,7 @@ test('a partially open content model must cover added and removed properties', (
     ]);
   }
   const unevaluated = (value: unknown): object => open({}, { ...MODERN, unevaluatedProperties: value });
+  const unknownClass = { patternProperties: { '\\p{Nothing}': STRING } };
   const lookahead = { patternProperties: { '^(?!x)': STRING } };
   check([
     [open({}), { additionalProperties: STRING }, 'ADDITIONAL_PROPERTIES_NARROWED #/additionalProperties'],
@@ -163,7 +164,15 @@ test('a partially open content model must cover added and removed properties', (
     [unevaluated(false), unevaluated(STRING)],
     [unevaluated(STRING), unevaluated(false), 'UNEVALUATED_PROPERTIES_REMOVED #/unevaluatedProperties'],
     [unevaluated(true), unevaluated(STRING), 'UNEVALUATED_PROPERTIES_NARROWED #/unevaluatedProperties'],
-    [open({}, lookahead), open({ a: STRING }, lookahead), 'PATTERN_UNSUPPORTED'],
+    [open({}, lookahead), open({ a: STRING }, lookahead)],
+    [open({}, lookahead), open({ x: INTEGER }, lookahead)],
+    [
+      open({}, lookahead),
+      open({ a: INTEGER }, lookahead),
+      'TYPE_CHANGED #/properties/a',
+      'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL #/properties/a',
+    ],
+    [open({}, unknownClass), open({ a: STRING }, unknownClass), 'PATTERN_UNSUPPORTED'],
   ]);
 });
 

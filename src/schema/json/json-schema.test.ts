@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { IS_FULL } from '../../../test/harness/rounds.ts';
 import type { ParsedSchema } from '../format.ts';
 import { parseJsonSchema } from './json-schema.ts';
 
@@ -141,14 +142,27 @@ test('an error names the location of the value', () => {
   );
 });
 
-test('patterns never backtrack', () => {
+test('a pattern that RE2 supports does not backtrack', () => {
   assertSeparates(parse({ pattern: '^(a+)+$' }), '"aaa"', `"${'a'.repeat(10_000)}!"`);
   assertSeparates(parse({ pattern: '(?i)^\\u0041$' }), '"a"', '"b"');
-  for (const pattern of ['^(?!a)', '(a)\\1', 'a++', 'a{1000}'.repeat(200)]) {
-    const schema = parse({ properties: { a: { pattern } } });
-    assert.equal(schema.encode('{"b":"x"}').toString(), '{"b":"x"}');
-    assert.throws(() => schema.encode('{"a":"x"}'), valueError(/features that RE2 lacks/));
-  }
+});
+
+test("patterns may use ECMAScript's and Java's features that RE2 lacks", () => {
+  for (const [pattern, matching, other] of [
+    ['^(?!a)', 'b', 'a'],
+    ['(a)\\1', 'aa', 'ab'],
+    ['^a++b', 'aab', 'b'],
+    ['^\\p{Letter}+$', 'é', 'p{Letter}'],
+    ['^[\\u{1F600}-\\u{1F64F}]$', '😀', 'u'],
+    ['^(?=.)[\\w-.]\\_$', '-_', '!_'],
+    ['^(?:a{1000}){200}', 'a'.repeat(200_000), 'a'],
+  ])
+    assertSeparates(parse({ pattern }), `"${matching}"`, `"${other}"`);
+});
+
+test('catastrophic backtracking is interrupted', { skip: !IS_FULL }, () => {
+  const schema = parse({ pattern: '^(?=a)(a+)+$' });
+  assert.throws(() => schema.encode(`"${'a'.repeat(100)}!"`), valueError(/backtracks too much/));
 });
 
 test('validation is bounded', () => {

@@ -1,20 +1,26 @@
 /** JSON Schemas. */
 import { isUtf8 } from 'node:buffer';
 import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
-import { type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
+import { attempt, orThrow, type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
 import { printBigDecimal, printLikeJackson } from '../jackson.ts';
 import { type Json, parseJson, printJson, sortKeys } from '../json-tree.ts';
 import { findIncompatibilities } from './compatibility.ts';
 import { Documents } from './documents.ts';
 import { loadSchema } from './loader.ts';
-import { annotation, type Subschema } from './subschema.ts';
+import type { Subschema } from './subschema.ts';
 import { Validator } from './validator.ts';
 
 /**
- * @param isStored accepts the patterns that only Java can parse
+ * @param isStored accepts the patterns that only Java can parse, and any other JSON with a `defect`
  * @throws SchemaError `SCHEMA_INVALID`
  */
 export function parseJsonSchema(source: SchemaSource, isStored = false): ParsedSchema {
+  const json = parseJson(source.text, 'SCHEMA_INVALID');
+  const root = attempt(() => loadSchema(new Documents(json, parseDependencies(source)), isStored));
+  return new JsonSchema(json, isStored ? root : orThrow(root));
+}
+
+function parseDependencies(source: SchemaSource): Map<string, Json> {
   const dependencies = new Map<string, Json>();
   for (const [name, text] of source.dependencies) {
     try {
@@ -24,27 +30,34 @@ export function parseJsonSchema(source: SchemaSource, isStored = false): ParsedS
       throw new SchemaError('SCHEMA_INVALID', `Invalid reference ${name}: ${cause.message}`, { cause });
     }
   }
-  const documents = new Documents(parseJson(source.text, 'SCHEMA_INVALID'), dependencies);
-  return new JsonSchema(loadSchema(documents, isStored));
+  return dependencies;
 }
 
 class JsonSchema implements ParsedSchema {
   readonly type = 'JSON';
   readonly name: string | null;
   readonly canonicalText: string;
-  readonly #root: Subschema;
+  readonly defect: string | null;
+  readonly #json: Json;
+  readonly #loaded: Subschema | SchemaError;
   /** Compiled on first use, because a registry never needs it. */
   #validator: Validator | undefined;
 
-  constructor(root: Subschema) {
-    const title = annotation(root, 'title');
+  constructor(json: Json, loaded: Subschema | SchemaError) {
+    const title = json instanceof Map ? json.get('title') : null;
     this.name = typeof title === 'string' ? title : null;
-    this.canonicalText = printLikeJackson(root.source, printBigDecimal);
-    this.#root = root;
+    this.canonicalText = printLikeJackson(json, printBigDecimal);
+    this.defect = loaded instanceof SchemaError ? loaded.message : null;
+    this.#json = json;
+    this.#loaded = loaded;
+  }
+
+  get #root(): Subschema {
+    return orThrow(this.#loaded);
   }
 
   normalizedText(): string {
-    return printLikeJackson(sortKeys(this.#root.source), printBigDecimal);
+    return printLikeJackson(sortKeys(this.#json), printBigDecimal);
   }
 
   formattedText(): null {
@@ -70,7 +83,7 @@ class JsonSchema implements ParsedSchema {
       this.#validator ??= new Validator(this.#root);
       this.#validator.validate(json, text.length);
     } catch (cause) {
-      if (cause instanceof SchemaError) throw cause;
+      if (cause instanceof SchemaError && cause.code === 'VALUE_INVALID') throw cause;
       // For example, an unsupported pattern, or a `$ref` cycle that never descends into the value.
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new SchemaError('VALUE_INVALID', `Cannot validate the value: ${reason}`, { cause });

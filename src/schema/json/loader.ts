@@ -6,7 +6,7 @@ import { SchemaError } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../json-tree.ts';
 import type { Documents, Draft, Located, Scope } from './documents.ts';
 import { equalityKey, isInteger } from './numbers.ts';
-import { Pattern } from './pattern.ts';
+import { type Pattern, PatternSet } from './pattern.ts';
 import {
   APPLICATORS,
   COMBINATORS,
@@ -99,7 +99,7 @@ class Loader {
   readonly #documents: Documents;
   readonly #isStored: boolean;
   readonly #loaded = new Map<Json, Subschema>();
-  readonly #patterns = new Map<string, Pattern>();
+  readonly #patterns = new PatternSet();
   /** A work list instead of recursion, because chains of references can be arbitrarily long. */
   readonly #pending: [Subschema, Keywords][] = [];
 
@@ -219,13 +219,10 @@ class Loader {
   }
 
   #pattern(source: string): Pattern {
-    const known = this.#patterns.get(source);
-    if (known !== undefined) return known;
-    const pattern = new Pattern(source);
+    const pattern = this.#patterns.get(source);
     if (!this.#isStored && !pattern.isValid()) {
       throw new SchemaError('SCHEMA_INVALID', `${excerpt(source)} is not a valid regular expression`);
     }
-    this.#patterns.set(source, pattern);
     return pattern;
   }
 }

@@ -1,30 +1,66 @@
-/** Runs a schema's regular expressions with RE2, whose matching time is linear in the input. */
+/**
+ * Runs a schema's regular expressions. RE2 is preferred, because its matching time is linear in the input.
+ * A pattern that is too large for it, or needs a feature such as lookahead, runs on V8 with a timeout.
+ */
+import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS } from 're2js';
 import { compileBoundedPattern } from '../../base/bounded-pattern.ts';
+import { translateJavaRegex } from '../../base/java-regex.ts';
 import { excerpt } from '../json-tree.ts';
 
 /** Maximum length of a pattern that is compiled. */
 export const MAX_PATTERN_LENGTH = 10_000;
-/** Maximum number of RE2 instructions in a pattern, after counted repetitions have been expanded. */
-const MAX_PATTERN_INSTRUCTIONS = 50_000;
+/** Maximum number of RE2 instructions in all patterns of a schema. Each retains about 600 bytes. */
+const MAX_SCHEMA_INSTRUCTIONS = 5_000;
 /** This many instructions, each run on one character, count as one step of a budget. */
 const INSTRUCTIONS_PER_STEP = 64;
+/** Deducted from a schema's instructions when RE2 rejects a pattern, which may take as long as compiling. */
+const REJECTION_INSTRUCTIONS = 100;
+const BACKTRACKING_TIMEOUT_MS = 1_000;
+/** The cost of starting the timeout's watchdog. */
+const BACKTRACKING_STEPS = 50;
 
 /** A valid pattern that cannot be evaluated. */
 export class UnsupportedPatternError extends Error {
   override readonly name = 'UnsupportedPatternError';
 
-  constructor(source: string) {
-    super(`The pattern ${excerpt(source)} is too large or uses features that RE2 lacks, such as lookaround`);
+  constructor(source: string, problem: string, options?: ErrorOptions) {
+    super(`The pattern ${excerpt(source)} ${problem}`, options);
+  }
+}
+
+type Program = RE2JS | RegExp | null;
+
+/** The patterns of one schema, which share a limit on their compiled size. */
+export class PatternSet {
+  readonly #patterns = new Map<string, Pattern>();
+  #remainingInstructions = MAX_SCHEMA_INSTRUCTIONS;
+
+  get(source: string): Pattern {
+    const pattern = this.#patterns.get(source) ?? new Pattern(source, () => this.#compile(source));
+    this.#patterns.set(source, pattern);
+    return pattern;
+  }
+
+  #compile(source: string): Program {
+    // Checked before the translation, which makes the pattern longer.
+    if (source.length > MAX_PATTERN_LENGTH) return null;
+    const bounds = { maxLength: Infinity, maxProgramSize: this.#remainingInstructions };
+    const program = orNull(() => compileBoundedPattern(RE2JS.translateRegExp(source), bounds));
+    const isCompiled = program !== null && typeof program !== 'string';
+    this.#remainingInstructions -= isCompiled ? program.programSize() : REJECTION_INSTRUCTIONS;
+    return isCompiled ? program : toRegExp(source);
   }
 }
 
 export class Pattern {
   readonly source: string;
-  #program: RE2JS | null | undefined;
+  readonly #compile: () => Program;
+  #program: Program | undefined;
 
-  constructor(source: string) {
+  constructor(source: string, compile: () => Program) {
     this.source = source;
+    this.#compile = compile;
   }
 
   /** Accepts ECMAScript's syntax, plus Java's and RE2's inline flags, groups and possessive quantifiers. */
@@ -32,7 +68,7 @@ export class Pattern {
     const relaxed = this.source
       .replace(/\(\?(?:[a-zA-Z-]+(?::|(?=\)))|>|P<\w+>)/g, '(?:')
       .replace(/([*+?}])\+/g, '$1');
-    return parses(this.source) || parses(relaxed);
+    return (parse(this.source) ?? parse(relaxed) ?? parse(this.source, 'u')) !== null;
   }
 
   /**
@@ -41,33 +77,56 @@ export class Pattern {
    * @throws UnsupportedPatternError
    */
   test(text: string, spend: (steps: number) => void): boolean {
-    const isCompiled = this.#program !== undefined;
-    const program = this.#compile();
-    if (program === null) throw new UnsupportedPatternError(this.source);
-    const size = program.programSize();
-    spend(1 + (isCompiled ? 0 : size) + Math.floor((size * text.length) / INSTRUCTIONS_PER_STEP));
-    return program.test(text);
+    if (this.#program === undefined) this.#program = this.#compile();
+    const program = this.#program;
+    if (program === null)
+      throw new UnsupportedPatternError(this.source, 'is too long or has unsupported syntax');
+    if (!(program instanceof RegExp)) {
+      spend(1 + Math.floor((program.programSize() * text.length) / INSTRUCTIONS_PER_STEP));
+      // Unlike `test`, a matcher does not build a DFA, which retains up to 8 MiB for each pattern.
+      return program.matcher(text).find();
+    }
+    spend(BACKTRACKING_STEPS);
+    try {
+      return testWithTimeout(program, text);
+    } catch (cause) {
+      throw new UnsupportedPatternError(this.source, 'backtracks too much', { cause });
+    }
   }
+}
 
-  #compile(): RE2JS | null {
-    if (this.#program === undefined) this.#program = compile(this.source);
-    return this.#program;
-  }
+/** Without the `u` flag, ECMAScript reads unknown escapes as literals, so that dialect is the last resort. */
+function toRegExp(source: string): RegExp | null {
+  return (
+    parse(source, 'u') ??
+    orNull(() => new RegExp(translateJavaRegex(source).javascript, 'v')) ??
+    (/\\[pP]\{/.test(source) ? null : parse(source))
+  );
 }
 
 /** Constructing a `RegExp` only parses it. */
-function parses(source: string): boolean {
+function parse(source: string, flags = ''): RegExp | null {
+  return orNull(() => new RegExp(source, flags));
+}
+
+function orNull<T>(action: () => T): T | null {
   try {
-    return new RegExp(source) instanceof RegExp;
+    return action();
   } catch {
-    return false;
+    return null;
   }
 }
 
-function compile(source: string): RE2JS | null {
-  // Checked before the translation, which makes the pattern longer.
-  if (source.length > MAX_PATTERN_LENGTH) return null;
-  const bounds = { maxLength: Infinity, maxProgramSize: MAX_PATTERN_INSTRUCTIONS };
-  const program = compileBoundedPattern(RE2JS.translateRegExp(source), bounds);
-  return typeof program === 'string' ? null : program;
+let runner: { readonly script: Script; readonly context: Context } | undefined;
+
+/** A script's timeout is the only way for a thread to interrupt its own match. */
+function testWithTimeout(regExp: RegExp, text: string): boolean {
+  runner ??= { script: new Script('test()'), context: createContext() };
+  const { script, context } = runner;
+  context['test'] = (): boolean => regExp.test(text);
+  try {
+    return script.runInContext(context, { timeout: BACKTRACKING_TIMEOUT_MS }) === true;
+  } finally {
+    context['test'] = null;
+  }
 }

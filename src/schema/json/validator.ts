@@ -15,7 +15,7 @@ import { Budget } from '../budget.ts';
 import { SchemaError } from '../format.ts';
 import { excerpt, type Json, JsonNumber } from '../json-tree.ts';
 import { compareNumbers, equalityKey, isInteger, isMultipleOf } from './numbers.ts';
-import { Pattern } from './pattern.ts';
+import { PatternSet } from './pattern.ts';
 import { annotation, APPLICATORS, COUNT_LIMITS, type Subschema } from './subschema.ts';
 
 /** Maximum number of subschemas that are compiled. ajv's compile time grows faster than their number. */
@@ -74,8 +74,9 @@ export class Validator {
   #run: Run | null = null;
 
   constructor(root: Subschema) {
+    const patterns = new PatternSet();
     const regExp = (source: string): { test(text: string): boolean; toString(): string } => {
-      const pattern = new Pattern(source);
+      const pattern = patterns.get(source);
       const spend = (steps: number): void => this.#run?.budget.spend(steps);
       return { test: (text) => pattern.test(text, spend), toString: () => source };
     };

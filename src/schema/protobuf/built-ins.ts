@@ -143,6 +143,8 @@ const SOURCES: Readonly<Record<string, string>> = {
   'confluent/types/decimal.proto': 'import public "confluent/type/decimal.proto";',
 };
 
+export const BUILT_IN_PATHS: readonly string[] = Object.keys(SOURCES);
+
 export function builtInFile(path: string): FileNode | null {
   if (path === DESCRIPTOR_PATH) return descriptorFile();
   if (!Object.hasOwn(SOURCES, path)) return null;

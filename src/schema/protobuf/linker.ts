@@ -1,5 +1,5 @@
 /** Turns a syntax tree into types: first it declares every name, then it resolves the types of the fields. */
-import { declare, resolveMessage, resolveType } from './scopes.ts';
+import { declare, declareType, resolveMessage, resolveType } from './scopes.ts';
 import {
   type Declarations,
   defaultJsonName,
@@ -52,8 +52,13 @@ interface PendingField {
   readonly features: Features;
 }
 
-/** @param imports the linked files of `node.imports`, in the same order */
-export function link(path: string, node: FileNode, imports: readonly LinkedFile[], root: Scope): LinkedFile {
+/** @param imports the linked files of `node.imports`, in the same order, with null for a missing one */
+export function link(
+  path: string,
+  node: FileNode,
+  imports: readonly (LinkedFile | null)[],
+  root: Scope,
+): LinkedFile {
   const packageParts = node.packageName === '' ? [] : node.packageName.split('.');
   const scope = packageParts.reduce((parent, name) => declare(parent, name, null), root);
   const file: LinkedFile = { ...emptyContainer(scope), path, node, exported: new Set(), visible: new Set() };
@@ -61,7 +66,7 @@ export function link(path: string, node: FileNode, imports: readonly LinkedFile[
   file.visible.add(file);
   for (const [index, imported] of imports.entries()) {
     const kind = node.imports[index]?.kind;
-    for (const exported of kind === 'option' ? [] : imported.exported) {
+    for (const exported of kind === 'option' || imported === null ? [] : imported.exported) {
       file.visible.add(exported);
       if (kind === 'public') file.exported.add(exported);
     }
@@ -109,7 +114,7 @@ class Linker {
 
   #declareMessage(parent: Container, node: MessageNode, inherited: Features): MessageType {
     const file = this.#file;
-    const scope = declare(parent.scope, node.name, file);
+    const scope = declareType(parent.scope, node.name, file);
     const type: MessageType = {
       ...emptyContainer(scope),
       kind: 'message',
@@ -138,7 +143,7 @@ class Linker {
   }
 
   #declareEnum(parent: Container, node: EnumNode, features: Features): void {
-    const scope = declare(parent.scope, node.name, this.#file);
+    const scope = declareType(parent.scope, node.name, this.#file);
     // As in C++, the values are siblings of their enum.
     for (const value of node.values) declare(parent.scope, value.name, this.#file);
     const type: EnumType = {
@@ -183,6 +188,7 @@ class Linker {
       if (other !== undefined) {
         throw invalidSchema(`${field.fullName} reuses the number ${field.number} of ${other.fullName}`);
       }
+      if (parent.fieldsByName.has(node.name)) throw invalidSchema(`${field.fullName} is already defined`);
       parent.fields.set(field.number, field);
       parent.fieldsByName.set(node.name, field);
       if (!parent.fieldsByJsonName.has(field.jsonName)) parent.fieldsByJsonName.set(field.jsonName, field);

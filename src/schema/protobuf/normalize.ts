@@ -2,6 +2,7 @@
  * Confluent's normalization: names are fully qualified, map entries become maps, and imports, options, fields
  * and enum values are sorted. Messages keep their order, because message indexes depend on it.
  */
+import { attempt, SchemaError } from '../format.ts';
 import {
   interpretOptions,
   type OptionsKind,
@@ -54,6 +55,7 @@ class Normalizer {
     return {
       ...this.#declarations(file, node, 'File'),
       syntax: node.syntax === 'proto2' ? null : node.syntax,
+      isLenient: node.isLenient,
       packageName: node.packageName,
       imports: [...imports.values()].sort((a, b) => compareText(a.path, b.path)),
       services: node.services.map((service) => this.#service(service)),
@@ -106,10 +108,11 @@ class Normalizer {
     const map = mapFields(field);
     // As options, the default and the JSON name are sorted together with the others.
     const special: OptionNode[] = [];
-    if (node.defaultValue !== null) {
-      const value =
-        type.kind === 'enum' ? node.defaultValue : optionValue(type, scalarValue(field, node.defaultValue));
-      special.push({ path: ['default'], value });
+    const { defaultValue } = node;
+    if (defaultValue !== null) {
+      const value = attempt(() => optionValue(type, scalarValue(field, defaultValue)));
+      const isVerbatim = type.kind === 'enum' || value instanceof SchemaError;
+      special.push({ path: ['default'], value: isVerbatim ? defaultValue : value });
     }
     if (node.jsonName !== null) {
       special.push({ path: ['json_name'], value: { kind: 'string', bytes: Buffer.from(node.jsonName) } });

@@ -8,6 +8,9 @@ import { type FileNode, invalidSchema } from './syntax/ast.ts';
 import { type Field, type LinkedFile, type MessageType, withNested } from './types.ts';
 import { validate } from './validation.ts';
 
+/** These files only define options for code generators, and clients never register them as references. */
+const LANGUAGE_FEATURES_PATH = /^google\/protobuf\/\w+_features\.proto$/;
+
 let cachedBasePool: Pool | undefined;
 
 /** Returns the immutable pool that has descriptor.proto and Confluent's options. */
@@ -41,18 +44,23 @@ export class Pool {
 
   /** Links and validates a file and its imports. */
   add(node: FileNode, path = ''): LinkedFile {
-    const imports = node.imports.map((imported) => this.load(imported.path));
+    const imports = node.imports.map(({ path: imported }) => {
+      const file = this.load(imported);
+      if (file !== null || node.isLenient || LANGUAGE_FEATURES_PATH.test(imported)) return file;
+      throw invalidSchema(`Import "${imported}" is neither a reference nor a built-in file`);
+    });
     return inFile(path, () => {
       const file = link(path, node, imports, this.root);
       validate(file);
       for (const container of withNested(file)) {
-        for (const field of container.extensions) this.#addExtension(field);
+        for (const field of container.extensions) this.#addExtension(field, node.isLenient);
       }
       return file;
     });
   }
 
-  load(path: string): LinkedFile {
+  /** Returns null if the path is neither a reference nor a built-in file. */
+  load(path: string): LinkedFile | null {
     const loaded = this.#files.get(path);
     if (loaded !== undefined) return loaded;
     if (this.#loading.has(path)) throw invalidSchema(`"${path}" imports itself, directly or indirectly`);
@@ -60,7 +68,7 @@ export class Pool {
       throw invalidSchema(`Imports are nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
     }
     const node = inFile(path, () => this.#reference(path)) ?? builtInFile(path);
-    if (node === null) throw invalidSchema(`Import "${path}" is neither a reference nor a built-in file`);
+    if (node === null) return null;
     this.#loading.add(path);
     const file = this.add(node, path);
     this.#loading.delete(path);
@@ -80,11 +88,12 @@ export class Pool {
     return basePool().#extensions.get(type.fullName)?.get(number);
   }
 
-  #addExtension(field: Field): void {
+  #addExtension(field: Field, isLenient: boolean): void {
     const extendee = field.extendee?.fullName ?? '';
     const byNumber = this.#extensions.get(extendee) ?? new Map<number, Field>();
     const other = byNumber.get(field.number);
     if (other !== undefined) {
+      if (isLenient) return;
       throw invalidSchema(
         `${field.fullName} reuses the extension number ${field.number} of ${other.fullName}`,
       );

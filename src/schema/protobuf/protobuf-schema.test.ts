@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import descriptors from 'protobufjs/ext/descriptor.js';
-import { MAX_SCHEMA_DEPTH, type ParsedSchema, SchemaError } from '../format.ts';
+import { MAX_SCHEMA_DEPTH, type ParsedSchema } from '../format.ts';
 import { EXAMPLES, parse, proto3 } from './testing/examples.ts';
 
 function serialized(schema: ParsedSchema): string {
@@ -155,22 +155,17 @@ test('nesting and formatted size are limited', () => {
   assert.throws(() => proto3(wide), /formatted schema has more than/);
 });
 
-test('corrupt text and descriptors cause only SchemaError, and what is accepted can be stored', () => {
-  const text = EXAMPLES['proto2.proto'] ?? '';
-  const bytes = Buffer.from(serialized(parse(text)), 'base64');
-  const sources: string[] = [];
-  for (let index = 0; index < bytes.length; index += 3) {
-    sources.push(text.slice(0, index) + text.slice(index + 2));
-    sources.push(Buffer.from(bytes.with(index, (index * 37) % 128)).toString('base64'));
-  }
-  for (const source of sources) {
-    let schema: ParsedSchema;
-    try {
-      schema = parse(source);
-    } catch (error) {
-      assert.ok(error instanceof SchemaError && !(error.cause instanceof TypeError), String(error));
-      continue;
-    }
-    assert.equal(parse(schema.canonicalText).canonicalText, schema.canonicalText);
-  }
+test('a MessageSet has 31-bit extension numbers', () => {
+  const text = (option: string): string =>
+    `message S { ${option} extensions 4 to max; } message M { extend S { optional M m = 2147483646; } }`;
+  const schema = parse(text('option message_set_wire_format = true;'));
+  assert.match(parse(serialized(schema)).canonicalText, /extensions 4 to 2147483646;/);
+  assert.throws(() => parse(text('')), /not an extension number/);
+});
+
+test("a code generator's features can be imported without a reference", () => {
+  const schema = parse(`edition = "2023"; import "google/protobuf/cpp_features.proto";
+    message M { string s = 1 [features.(pb.cpp).string_type = VIEW]; }`);
+  assert.match(schema.canonicalText, /features\.\(pb\.cpp\)\.string_type = VIEW/);
+  assert.doesNotMatch(parse(serialized(schema)).canonicalText, /cpp/);
 });

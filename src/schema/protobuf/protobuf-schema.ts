@@ -3,6 +3,8 @@
  * imports into types (pool.ts). Those yield descriptors (descriptor/) and convert records to JSON (codec/).
  */
 import {
+  attempt,
+  orThrow,
   type ParsedSchema,
   SchemaError,
   type SchemaMessages,
@@ -10,6 +12,7 @@ import {
   type ValueOptions,
 } from '../format.ts';
 import { parseJson } from '../json-tree.ts';
+import { BUILT_IN_PATHS } from './built-ins.ts';
 import { messageFromJson } from './codec/from-json.ts';
 import {
   encodeMessageIndexes,
@@ -20,7 +23,7 @@ import {
 import { decodeToJson } from './codec/to-json.ts';
 import { encodeMessage } from './codec/wire.ts';
 import { incompatibilities } from './compatibility.ts';
-import { fromDescriptor } from './descriptor/from-descriptor.ts';
+import { decodeDescriptor, fromDescriptor, isDescriptor } from './descriptor/from-descriptor.ts';
 import { toDescriptor } from './descriptor/to-descriptor.ts';
 import { normalize } from './normalize.ts';
 import { basePool, Pool } from './pool.ts';
@@ -29,54 +32,87 @@ import { parseProtoText } from './syntax/parser.ts';
 import { printProto } from './syntax/printer.ts';
 import { type LinkedFile, withNested } from './types.ts';
 
-/** Every `.proto` statement contains a character that base64 lacks. */
-const BASE64 = /^[A-Za-z\d+/]+={0,2}$/;
+interface Linked {
+  readonly pool: Pool;
+  readonly file: LinkedFile;
+  /** The file whose messages records use. */
+  readonly recordFile: LinkedFile;
+}
 
-/** @throws SchemaError `SCHEMA_INVALID` */
-export function parseProtobuf({ text, dependencies }: SchemaSource): ParsedSchema {
-  const newPool = (): Pool =>
-    new Pool((path) => {
-      const dependency = dependencies.get(path);
-      return dependency === undefined ? null : parseFile(dependency, basePool);
-    });
-  // A descriptor's custom options can be decoded only after the files that define them are linked.
-  const linkedPool = (): Pool => {
-    const pool = newPool();
-    pool.add(parseFile(text, basePool));
-    return pool;
+/**
+ * @param isStored accepts what Confluent accepts, and any other well-formed text with a `defect`. References
+ * are always parsed that way.
+ * @throws SchemaError `SCHEMA_INVALID`
+ */
+export function parseProtobuf({ text, dependencies }: SchemaSource, isStored = false): ParsedSchema {
+  const link = (node: FileNode): Linked | SchemaError => {
+    const linked = attempt(() => linkFile(node, dependencies, []));
+    if (!isStored) return orThrow(linked);
+    if (!(linked instanceof SchemaError)) return linked;
+    // Confluent resolves types in all references and built-in files, even if they are not imported.
+    return attempt(() => linkFile(node, dependencies, [...BUILT_IN_PATHS, ...dependencies.keys()]));
   };
-  return guarded('SCHEMA_INVALID', '', () => new ProtobufSchema(newPool(), parseFile(text, linkedPool)));
+  // A descriptor's custom options can be decoded only after the files that define them are linked.
+  const optionsPool = (): Pool => {
+    const linked = link(parseFile(text, basePool, isStored));
+    return linked instanceof SchemaError ? basePool() : linked.pool;
+  };
+  return guarded('SCHEMA_INVALID', '', () => {
+    const node = parseFile(text, optionsPool, isStored);
+    return new ProtobufSchema(node, link(node));
+  });
 }
 
 /** @param optionsPool returns the pool that defines the custom options of a descriptor */
-function parseFile(text: string, optionsPool: () => Pool): FileNode {
-  if (!BASE64.test(text.trim())) return parseProtoText(text);
+function parseFile(text: string, optionsPool: () => Pool, isLenient: boolean): FileNode {
+  if (!isDescriptor(text)) return parseProtoText(text, isLenient);
   const pool = optionsPool();
   const context = 'The schema is neither .proto text nor a valid base64 FileDescriptorProto: ';
   // The registry stores the text, so the text is what has to be valid.
   return guarded('SCHEMA_INVALID', context, () =>
-    parseProtoText(printProto(fromDescriptor(Buffer.from(text, 'base64'), pool))),
+    parseProtoText(printProto(fromDescriptor(decodeDescriptor(text, pool))), isLenient),
   );
+}
+
+function linkFile(node: FileNode, dependencies: SchemaSource['dependencies'], preloaded: string[]): Linked {
+  const pool = new Pool((path) => {
+    const dependency = dependencies.get(path);
+    return dependency === undefined ? null : parseFile(dependency, basePool, true);
+  });
+  for (const path of preloaded) pool.load(path);
+  const file = pool.add(node);
+  // Building the descriptor validates the options and defaults.
+  if (!node.isLenient) toDescriptor(pool, file);
+  return { pool, file, recordFile: reexportedFile(pool, node) ?? file };
 }
 
 class ProtobufSchema implements ParsedSchema {
   readonly type = 'PROTOBUF';
   readonly name: string | null;
   readonly canonicalText: string;
-  readonly #pool: Pool;
-  readonly #file: LinkedFile;
-  /** The file whose messages records use. */
-  readonly #recordFile: LinkedFile;
-  readonly #descriptor: Buffer;
+  readonly defect: string | null;
+  readonly #node: FileNode;
+  readonly #linked: Linked | SchemaError;
 
-  constructor(pool: Pool, node: FileNode) {
+  constructor(node: FileNode, linked: Linked | SchemaError) {
+    const recordFile = linked instanceof SchemaError ? null : linked.recordFile;
+    this.name = (recordFile?.messages[0] ?? recordFile?.enums[0])?.fullName ?? null;
     this.canonicalText = printProto(node);
-    this.#pool = pool;
-    this.#file = pool.add(node);
-    // Building the descriptor also validates the options and defaults.
-    this.#descriptor = encodeMessage(toDescriptor(pool, this.#file));
-    this.#recordFile = reexportedFile(pool, node) ?? this.#file;
-    this.name = (this.#recordFile.messages[0] ?? this.#recordFile.enums[0])?.fullName ?? null;
+    this.defect = linked instanceof SchemaError ? linked.message : null;
+    this.#node = node;
+    this.#linked = linked;
+  }
+
+  get #pool(): Pool {
+    return orThrow(this.#linked).pool;
+  }
+
+  get #file(): LinkedFile {
+    return orThrow(this.#linked).file;
+  }
+
+  get #recordFile(): LinkedFile {
+    return orThrow(this.#linked).recordFile;
   }
 
   normalizedText(): string {
@@ -85,8 +121,8 @@ class ProtobufSchema implements ParsedSchema {
 
   formattedText(format: string): string | null {
     const name = format.toLowerCase();
-    if (name === 'serialized') return this.#descriptor.toString('base64');
-    if (name === 'ignore_extensions') return printProto(this.#file.node, true);
+    if (name === 'serialized') return encodeMessage(toDescriptor(this.#pool, this.#file)).toString('base64');
+    if (name === 'ignore_extensions') return printProto(this.#node, true);
     return name === 'default' ? this.canonicalText : null;
   }
 
@@ -96,15 +132,14 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   get messages(): SchemaMessages {
-    const file = this.#recordFile;
     return {
       names: () =>
-        withNested(file).flatMap((type) => ('kind' in type && !type.isMapEntry ? type.fullName : [])),
+        withNested(this.#recordFile).flatMap((type) => ('kind' in type && !type.isMapEntry ? type.fullName : [])),
       nameOf: (payload, preferred) =>
         guarded(
           'VALUE_INVALID',
           'Invalid Protobuf record: ',
-          () => identifyMessage(this.#pool, file, payload, preferred).type.fullName,
+          () => identifyMessage(this.#pool, this.#recordFile, payload, preferred).type.fullName,
         ),
       bodyOf: (payload) => guarded('VALUE_INVALID', '', () => readMessageIndexes(payload).body),
     };

@@ -7,11 +7,14 @@ export function rootScope(): Scope {
   return { fullName: '', parent: null, children: new Map(), file: null, definition: null };
 }
 
-/** @param file null to declare a package, which may exist already */
+/**
+ * A lenient file may repeat a name. The returned scope is then not among its parent's children.
+ * @param file null to declare a package, which may exist already
+ */
 export function declare(parent: Scope, name: string, file: LinkedFile | null): Scope {
   const fullName = parent.fullName === '' ? name : `${parent.fullName}.${name}`;
   const existing = parent.children.get(name);
-  if (existing !== undefined) {
+  if (existing !== undefined && file?.node.isLenient !== true) {
     if (file === null && existing.file === null) return existing;
     const where = existing.file === null || existing.file === file ? '' : ` in "${existing.file.path}"`;
     throw invalidSchema(`${fullName} is already defined${where}`);
@@ -20,6 +23,16 @@ export function declare(parent: Scope, name: string, file: LinkedFile | null): S
     throw invalidSchema(`The full name of ${name} is longer than ${MAX_NAME_LENGTH} characters`);
   }
   const scope: Scope = { fullName, parent, children: new Map(), file, definition: null };
+  if (existing === undefined) parent.children.set(name, scope);
+  return scope;
+}
+
+/** In a lenient file, a type hides an imported type or another kind of element with the same name. */
+export function declareType(parent: Scope, name: string, file: LinkedFile): Scope {
+  const existing = parent.children.get(name);
+  if (existing?.file === null || (existing?.file === file && existing.definition !== null))
+    throw invalidSchema(`${existing.fullName} is already defined`);
+  const scope = declare(parent, name, file);
   parent.children.set(name, scope);
   return scope;
 }
@@ -32,14 +45,15 @@ export function descend(scope: Scope, parts: readonly string[]): Scope | undefin
 
 /** Resolves a type name that occurs in `scope` of `file`. */
 export function resolveType(name: string, scope: Scope, file: LinkedFile): MessageType | EnumType {
-  let hiddenIn: LinkedFile | null = null;
+  let hidden: { readonly path: string; readonly type: MessageType | EnumType } | null = null;
   for (const { definition, file: owner } of candidates(name, scope)) {
     if (definition === null || definition.kind === 'field' || owner === null) continue;
     if (file.visible.has(owner)) return definition;
-    hiddenIn ??= owner;
+    hidden ??= { path: owner.path, type: definition };
   }
+  if (hidden !== null && file.node.isLenient) return hidden.type;
   const where = scope.fullName === '' ? '' : ` in ${scope.fullName}`;
-  const problem = hiddenIn === null ? 'not defined' : `defined in "${hiddenIn.path}", which is not imported`;
+  const problem = hidden === null ? 'not defined' : `defined in "${hidden.path}", which is not imported`;
   throw invalidSchema(`Type ${name}${where} is ${problem}`);
 }
 

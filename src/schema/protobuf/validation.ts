@@ -1,9 +1,12 @@
 /** The rules of the Protobuf language that remain after parsing and linking. */
 import {
+  extensionNumbers,
   invalidSchema,
+  isMessageSet,
   literalOption,
   MAX_ENUM_NUMBER,
   MAX_FIELD_NUMBER,
+  MAX_MESSAGE_SET_NUMBER,
   type NumberRange,
   type Reserved,
 } from './syntax/ast.ts';
@@ -18,6 +21,7 @@ import {
 } from './types.ts';
 
 const FIELD_NUMBERS: NumberRange = { first: 1, last: MAX_FIELD_NUMBER };
+const MESSAGE_SET_NUMBERS: NumberRange = { first: 1, last: MAX_MESSAGE_SET_NUMBER };
 const ENUM_NUMBERS: NumberRange = { first: -MAX_ENUM_NUMBER - 1, last: MAX_ENUM_NUMBER };
 /** Field numbers that are reserved for the Protobuf implementation. */
 const INTERNAL_NUMBERS: NumberRange = { first: 19_000, last: 19_999 };
@@ -32,6 +36,8 @@ export function validate(file: LinkedFile): void {
   const isProto3 = file.node.syntax === 'proto3';
   const extensionRanges = new Map<MessageType, NumberRange[]>();
   for (const container of withNested(file)) {
+    validateEncodable(container);
+    if (file.node.isLenient) continue;
     if ('fields' in container) validateMessage(container, isProto3);
     for (const type of container.enums) validateEnum(type);
     for (const field of container.extensions) {
@@ -39,6 +45,28 @@ export function validate(file: LinkedFile): void {
       validateExtension(field, isProto3, extensionRanges);
     }
   }
+}
+
+/** The rules that encoding depends on, which also apply to a lenient file. */
+function validateEncodable(container: LinkedFile | MessageType): void {
+  const fields = 'fields' in container ? container.fields.values() : [];
+  for (const { fullName, number, type, extendee, isRepeated } of [...fields, ...container.extensions]) {
+    checkNumber(fullName, number, extendee === null ? FIELD_NUMBERS : MESSAGE_SET_NUMBERS);
+    if (type.kind === 'message' && type.isMapEntry && !isRepeated)
+      throw invalidSchema(`${fullName} must be repeated, because ${type.fullName} is a map entry`);
+  }
+  for (const { fullName, numbers } of container.enums)
+    for (const [name, number] of numbers) checkNumber(`${fullName}.${name}`, number, ENUM_NUMBERS);
+  if ('fields' in container && container.isMapEntry) validateMapEntry(container);
+}
+
+function checkNumber(fullName: string, number: number, valid: NumberRange): void {
+  if (!contains(valid, number))
+    throw invalidSchema(`The number of ${fullName} must be between ${valid.first} and ${valid.last}`);
+}
+
+function extensionRangesOf({ node }: MessageType): NumberRange[] {
+  return node.extensionRanges.flatMap(({ ranges }) => ranges.map((range) => extensionNumbers(node, range)));
 }
 
 function validateMessage(type: MessageType, isProto3: boolean): void {
@@ -52,13 +80,13 @@ function validateMessage(type: MessageType, isProto3: boolean): void {
       throw invalidSchema(`${field.fullName} and ${other?.fullName} have the same JSON name`);
     }
   }
-  const ranges = node.extensionRanges.flatMap((statement) => statement.ranges);
+  const ranges = extensionRangesOf(type);
   if (isProto3 && ranges.length > 0)
     throw invalidSchema(`${fullName} cannot have extension ranges in proto3`);
   for (const range of ranges) claims.push({ ...range, owner: 'an extension range' });
-  checkClaims(fullName, [...claims, ...reservedClaims(node.reserved)], FIELD_NUMBERS);
+  const valid = isMessageSet(node) ? MESSAGE_SET_NUMBERS : FIELD_NUMBERS;
+  checkClaims(fullName, [...claims, ...reservedClaims(node.reserved)], valid);
   checkReservedNames(fullName, node.reserved, type.fieldsByName);
-  if (type.isMapEntry) validateMapEntry(type);
 }
 
 function validateMapEntry({ fields, fullName }: MessageType): void {
@@ -88,9 +116,6 @@ function validateField(field: Field, isProto3: boolean): void {
   if (isProto3 && field.extendee === null && type.kind === 'enum' && type.isClosed) {
     throw invalidSchema(`${fullName} is in a proto3 file and cannot use the closed enum ${type.fullName}`);
   }
-  if (type.kind === 'message' && type.isMapEntry && !field.isRepeated) {
-    throw invalidSchema(`${fullName} must be repeated, because ${type.fullName} is a map entry`);
-  }
 }
 
 /** @param cache the sorted extension ranges of each extended message */
@@ -101,7 +126,7 @@ function validateExtension(field: Field, isProto3: boolean, cache: Map<MessageTy
   if (isProto3 && !/^google\.protobuf\.\w+Options$/.test(extendee.fullName)) {
     throw invalidSchema(`${fullName} cannot extend ${extendee.fullName}; proto3 can only extend options`);
   }
-  const ranges = cache.get(extendee) ?? sorted(extendee.node.extensionRanges.flatMap((node) => node.ranges));
+  const ranges = cache.get(extendee) ?? sorted(extensionRangesOf(extendee));
   cache.set(extendee, ranges);
   if (!anyContains(ranges, number)) {
     throw invalidSchema(

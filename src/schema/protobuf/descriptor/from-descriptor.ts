@@ -12,10 +12,11 @@ import {
   emptyFile,
   type FieldNode,
   type FileNode,
-  IDENTIFIER,
   type ImportNode,
   invalidSchema,
   type Label,
+  LENIENT_IDENTIFIER,
+  LENIENT_TYPE_NAME,
   type MessageNode,
   type OneofNode,
   type OptionNode,
@@ -23,7 +24,6 @@ import {
   plainField,
   type Reserved,
   type ServiceNode,
-  TYPE_NAME,
   type Visibility,
 } from '../syntax/ast.ts';
 import { Tokens } from '../syntax/tokens.ts';
@@ -38,15 +38,19 @@ const SCALAR_NAMES = new Map<number, string>(
   Object.entries(TYPE_NUMBERS).flatMap(([name, number]) => (isScalarName(name) ? [[number, name]] : [])),
 );
 
-/**
- * Every name is checked, so that the printed tree cannot contain statements that the descriptor does not.
- * @param pool defines the custom options; others are dropped
- */
-export function fromDescriptor(bytes: Buffer, pool: Pool): FileNode {
-  const file = new WireDecoder(pool, MAX_DESCRIPTOR_DEPTH).decode(
-    descriptorType('FileDescriptorProto'),
-    bytes,
-  );
+/** Every `.proto` statement contains a character that base64 lacks. */
+export function isDescriptor(text: string): boolean {
+  return /^[A-Za-z\d+/]+={0,2}$/.test(text.trim());
+}
+
+/** @param pool defines the custom options; others are dropped */
+export function decodeDescriptor(base64: string, pool: Pool): Message {
+  const decoder = new WireDecoder(pool, MAX_DESCRIPTOR_DEPTH);
+  return decoder.decode(descriptorType('FileDescriptorProto'), Buffer.from(base64, 'base64'));
+}
+
+/** Every name is checked, so that the printed tree cannot contain statements that the descriptor does not. */
+export function fromDescriptor(file: Message): FileNode {
   const known = ['name', 'package', 'message_type', 'enum_type', 'dependency', 'syntax'];
   if (!known.some((name) => file.has(name))) throw invalidSchema('it is empty');
   const syntax = syntaxOf(file);
@@ -54,7 +58,7 @@ export function fromDescriptor(bytes: Buffer, pool: Pool): FileNode {
   return {
     ...emptyFile(),
     syntax,
-    packageName: file.string('package') === '' ? '' : checked(file.string('package'), TYPE_NAME),
+    packageName: file.string('package') === '' ? '' : checked(file.string('package'), LENIENT_TYPE_NAME),
     imports: importsOf(file),
     options: optionsOf(file),
     extendBlocks: members.extendBlocks(file),
@@ -84,7 +88,7 @@ class Members {
   extendBlocks(parent: Message): ExtendNode[] {
     const groups = Map.groupBy(parent.messages('extension'), (field) => field.string('extendee'));
     return [...groups].map(([extendee, fields]) => ({
-      extendee: checked(extendee, TYPE_NAME),
+      extendee: checked(extendee, LENIENT_TYPE_NAME),
       fields: fields.map((field) => this.field(field, false)),
     }));
   }
@@ -93,7 +97,7 @@ class Members {
     const type = SCALAR_NAMES.get(field.has('type') ? field.number('type') : 0) ?? field.string('type_name');
     const label = isInOneof ? null : this.#label(field);
     return {
-      ...plainField(label, checked(type, TYPE_NAME), nameOf(field), field.number('number')),
+      ...plainField(label, checked(type, LENIENT_TYPE_NAME), nameOf(field), field.number('number')),
       options: optionsOf(field),
       defaultValue: field.has('default_value') && this.#syntax !== 'proto3' ? defaultOf(field, type) : null,
       jsonName: field.string('json_name') === '' ? null : field.string('json_name'),
@@ -163,11 +167,11 @@ function toService(service: Message): ServiceNode {
   const methods = service.messages('method').map((method) => ({
     name: nameOf(method),
     request: {
-      type: checked(method.string('input_type'), TYPE_NAME),
+      type: checked(method.string('input_type'), LENIENT_TYPE_NAME),
       isStream: method.get('client_streaming') === true,
     },
     response: {
-      type: checked(method.string('output_type'), TYPE_NAME),
+      type: checked(method.string('output_type'), LENIENT_TYPE_NAME),
       isStream: method.get('server_streaming') === true,
     },
     options: optionsOf(method),
@@ -206,7 +210,7 @@ function reservedOf(node: Message, endOffset: number, syntax: string | null): Re
     ...node
       .messages('reserved_range')
       .map((range) => [{ first: range.number('start'), last: range.number('end') - endOffset }]),
-    ...node.strings('reserved_name').map((name) => [isQuoted ? name : checked(name, IDENTIFIER)]),
+    ...node.strings('reserved_name').map((name) => [isQuoted ? name : checked(name, LENIENT_IDENTIFIER)]),
   ];
 }
 
@@ -228,7 +232,7 @@ function optionsOf(node: Message): OptionNode[] {
 }
 
 function nameOf(node: Message): string {
-  return checked(node.string('name'), IDENTIFIER);
+  return checked(node.string('name'), LENIENT_IDENTIFIER);
 }
 
 function checked(name: string, pattern: RegExp): string {

@@ -1,5 +1,6 @@
 /** Converts between options in a syntax tree and the `*Options` messages of a descriptor. */
 import { isUtf8 } from 'node:buffer';
+import { attempt, SchemaError } from '../../format.ts';
 import { floatText, Message, type Value } from '../codec/message.ts';
 import { encodeMessage } from '../codec/wire.ts';
 import { basePool, descriptorType, type Pool } from '../pool.ts';
@@ -33,6 +34,8 @@ export interface InterpretedOptions {
    * Options that no imported file defines. Like Confluent, we keep them in the text but not the descriptor.
    */
   readonly unknown: OptionNode[];
+  /** Why a known option's value is invalid, if one is. That option counts as unknown. */
+  readonly error: SchemaError | null;
 }
 
 const BOOLEANS = new Map([
@@ -41,7 +44,6 @@ const BOOLEANS = new Map([
 ]);
 const UNINTERPRETED_OPTION = 'uninterpreted_option';
 
-/** @throws SchemaError if the value of a known option has the wrong type */
 export function interpretOptions(
   pool: Pool,
   kind: OptionsKind,
@@ -50,13 +52,24 @@ export function interpretOptions(
 ): InterpretedOptions {
   const message = new Message(descriptorType(`${kind}Options`));
   const unknown: OptionNode[] = [];
+  let error: SchemaError | null = null;
   for (const option of options) {
     const fields = resolvePath(message.type, option.path, scope);
     const last = fields?.pop();
-    if (fields === null || last === undefined) unknown.push(option);
-    else assign(pool, fields.reduce(childOf, message), last, { value: option.value, scope });
+    if (fields === null || last === undefined) {
+      unknown.push(option);
+      continue;
+    }
+    const result = attempt(() => {
+      // The first pass keeps a partly valid value out of the message.
+      for (const target of [new Message(message.type), message])
+        assign(pool, fields.reduce(childOf, target), last, { value: option.value, scope });
+    });
+    if (!(result instanceof SchemaError)) continue;
+    unknown.push(option);
+    error ??= result;
   }
-  return { message, unknown };
+  return { message, unknown, error };
 }
 
 /** Lists the standard options in the order of descriptor.proto, and then the custom options by number. */

@@ -1,9 +1,11 @@
 /** Builds the `FileDescriptorProto` of a linked file, as protoc would. */
+import { attempt, orThrow, SchemaError } from '../../format.ts';
 import { Message, type Value } from '../codec/message.ts';
 import { descriptorType, type Pool } from '../pool.ts';
 import { resolveMessage } from '../scopes.ts';
 import {
   defaultJsonName,
+  extensionNumbers,
   IMPORT_KINDS,
   type ImportNode,
   invalidSchema,
@@ -39,7 +41,7 @@ export const EDITION_NUMBERS: ReadonlyMap<string, number> = new Map([
 
 type Members = Parameters<typeof Message.of>[1];
 
-/** @throws SchemaError if an option or default has a value of the wrong type */
+/** @throws SchemaError if an option or default has a value of the wrong type, unless the file is lenient */
 export function toDescriptor(pool: Pool, file: LinkedFile): Message {
   return new DescriptorBuilder(pool, file).build();
 }
@@ -56,8 +58,10 @@ class DescriptorBuilder {
   build(): Message {
     const file = this.#file;
     const { node } = file;
+    // Clients cannot build a descriptor that has a missing dependency.
+    const imports = node.imports.filter(({ path }) => this.#pool.load(path) !== null);
     const paths = (kind: ImportNode['kind']): Set<string> =>
-      new Set(node.imports.filter((entry) => entry.kind === kind).map(({ path }) => path));
+      new Set(imports.filter((entry) => entry.kind === kind).map(({ path }) => path));
     const linkedKinds = IMPORT_KINDS.filter((kind) => kind !== 'option');
     const dependencies = [...new Set(linkedKinds.flatMap((kind) => [...paths(kind)]))];
     const indexes = (subset: Set<string>): number[] =>
@@ -98,7 +102,8 @@ class DescriptorBuilder {
       ...this.#enumsAndExtensions(type),
       extension_range: node.extensionRanges.flatMap((statement) => {
         const options = this.#options('ExtensionRange', statement.options, scope);
-        return statement.ranges.map(({ first, last }) => {
+        return statement.ranges.map((range) => {
+          const { first, last } = extensionNumbers(node, range);
           return create('DescriptorProto.ExtensionRange', { start: first, end: last + 1, options });
         });
       }),
@@ -113,6 +118,7 @@ class DescriptorBuilder {
   #oneofs({ node, scope, fields }: MessageType): Map<OneofNode | Field, Message> {
     const oneofs = new Map<OneofNode | Field, Message>();
     for (const oneof of node.oneofs) {
+      if (oneof.fields.length === 0) continue;
       const options = this.#options('Oneof', oneof.options, scope);
       oneofs.set(oneof, create('OneofDescriptorProto', { name: oneof.name, options }));
     }
@@ -136,12 +142,19 @@ class DescriptorBuilder {
       label: LABEL_NUMBERS[field.isRepeated ? 'repeated' : (node.label ?? 'optional')],
       type: TYPE_NUMBERS[node.group === null ? type.kind : 'group'],
       type_name: type.kind === 'message' || type.kind === 'enum' ? typeName(type) : null,
-      default_value: defaultText(field),
+      default_value: this.#default(field),
       options: this.#options('Field', node.options, scope),
       oneof_index: oneofIndex,
       json_name: node.jsonName ?? defaultJsonName(node.name),
       proto3_optional: this.#isProto3Optional(field) ? true : null,
     });
+  }
+
+  #default(field: Field): Value | null {
+    const { syntax, isLenient } = this.#file.node;
+    if (syntax === 'proto3') return null;
+    const text = attempt(() => defaultText(field));
+    return isLenient && text instanceof SchemaError ? null : orThrow(text);
   }
 
   #isProto3Optional(field: Field): boolean {
@@ -184,7 +197,8 @@ class DescriptorBuilder {
 
   #options(kind: OptionsKind, options: readonly OptionNode[], scope: Scope): Message | null {
     if (options.length === 0) return null;
-    const { message } = interpretOptions(this.#pool, kind, options, scope);
+    const { message, error } = interpretOptions(this.#pool, kind, options, scope);
+    if (error !== null && !this.#file.node.isLenient) throw error;
     return message.values.size === 0 ? null : message;
   }
 }

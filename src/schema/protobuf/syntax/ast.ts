@@ -6,11 +6,15 @@
 import { SchemaError } from '../../format.ts';
 
 export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
+export const MAX_MESSAGE_SET_NUMBER = 2 ** 31 - 2;
 export const MAX_ENUM_NUMBER = 2 ** 31 - 1;
 
 export const IDENTIFIER = /^[A-Za-z_]\w*$/;
 /** A dotted name. A leading dot makes it fully qualified. */
 export const TYPE_NAME = /^\.?[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*$/;
+/** Confluent's parser also allows hyphens and leading digits. */
+export const LENIENT_IDENTIFIER = /^\w[\w-]*$/;
+export const LENIENT_TYPE_NAME = /^\.?\w[\w-]*(?:\.\w[\w-]*)*$/;
 
 export const IMPORT_KINDS = ['plain', 'public', 'weak', 'option'] as const;
 export const EDITIONS: readonly string[] = ['2023', '2024'];
@@ -22,6 +26,8 @@ export interface FileNode extends Declarations {
   packageName: string;
   readonly imports: ImportNode[];
   readonly services: ServiceNode[];
+  /** Set for a stored schema, whose mistakes are tolerated unless they make its encoding ambiguous. */
+  readonly isLenient: boolean;
 }
 
 export interface ImportNode {
@@ -136,8 +142,8 @@ export type OptionValue =
   /** The keys of extensions keep their brackets. */
   | { readonly kind: 'message'; readonly entries: Map<string, OptionValue> };
 
-export function emptyFile(): FileNode {
-  return { syntax: null, packageName: '', imports: [], services: [], ...emptyDeclarations() };
+export function emptyFile(isLenient = false): FileNode {
+  return { syntax: null, packageName: '', imports: [], services: [], isLenient, ...emptyDeclarations() };
 }
 
 export function emptyMessage(name: string, visibility: Visibility = null): MessageNode {
@@ -159,6 +165,16 @@ export function plainField(label: Label | null, type: string, name: string, numb
 
 export function isEdition(file: FileNode): boolean {
   return file.syntax !== null && EDITIONS.includes(file.syntax);
+}
+
+export function isMessageSet(message: MessageNode): boolean {
+  return literalOption(message.options, 'message_set_wire_format') === 'true';
+}
+
+/** Returns the numbers that an extension range covers. In a MessageSet, `max` is higher. */
+export function extensionNumbers(message: MessageNode, range: NumberRange): NumberRange {
+  const isExtended = range.last === MAX_FIELD_NUMBER && isMessageSet(message);
+  return isExtended ? { first: range.first, last: MAX_MESSAGE_SET_NUMBER } : range;
 }
 
 /** Returns the number or identifier that a standard option such as `features.enum_type` is set to. */

@@ -30,17 +30,18 @@ import { parseOptionList, parseOptionStatement } from './parse-options.ts';
 import { Tokens } from './tokens.ts';
 
 /** @throws SchemaError `SCHEMA_INVALID` */
-export function parseProtoText(text: string): FileNode {
-  return new Parser(new Tokens(text)).parse();
+export function parseProtoText(text: string, isLenient = false): FileNode {
+  return new Parser(new Tokens(text, isLenient)).parse();
 }
 
 class Parser {
   readonly #tokens: Tokens;
-  readonly #file = emptyFile();
+  readonly #file: FileNode;
   #depth = 0;
 
   constructor(tokens: Tokens) {
     this.#tokens = tokens;
+    this.#file = emptyFile(tokens.isLenient);
   }
 
   parse(): FileNode {
@@ -198,7 +199,8 @@ class Parser {
         oneof.fields.push(this.#field(null));
       } else throw tokens.syntaxError('a field in a oneof cannot have a label');
     });
-    if (oneof.fields.length === 0) throw tokens.syntaxError(`oneof ${oneof.name} has no fields`);
+    if (oneof.fields.length === 0 && !tokens.isLenient)
+      throw tokens.syntaxError(`oneof ${oneof.name} has no fields`);
     return oneof;
   }
 

@@ -1,7 +1,7 @@
 /** A cursor over the tokens of a `.proto` file, which protobufjs's tokenizer produces. */
 import protobuf from 'protobufjs';
 import type { SchemaError } from '../../format.ts';
-import { IDENTIFIER, invalidSchema, TYPE_NAME } from './ast.ts';
+import { IDENTIFIER, invalidSchema, LENIENT_IDENTIFIER, LENIENT_TYPE_NAME, TYPE_NAME } from './ast.ts';
 
 /** Maximum length of a name or number, and of a fully qualified name. */
 export const MAX_NAME_LENGTH = 1_024;
@@ -21,11 +21,13 @@ interface Token {
 }
 
 export class Tokens {
+  readonly isLenient: boolean;
   readonly #tokens: Token[] = [];
   #position = 0;
 
-  constructor(text: string) {
-    const tokenizer = protobuf.tokenize(prepare(text), false);
+  constructor(text: string, isLenient = false) {
+    this.isLenient = isLenient;
+    const tokenizer = protobuf.tokenize(prepare(text, isLenient), false);
     for (let token = tokenizer.next(); token !== null; token = tokenizer.next()) {
       const { line } = tokenizer;
       if (token === '"' || token === "'") {
@@ -74,16 +76,16 @@ export class Tokens {
   }
 
   identifier(): string {
-    return this.word(IDENTIFIER, 'a name');
+    return this.word(this.isLenient ? LENIENT_IDENTIFIER : IDENTIFIER, 'a name');
   }
 
   /** Whitespace may surround the dots. */
   typeName(): string {
-    let name = this.word(/^[\w.]+$/, 'a type name');
+    let name = this.word(/^[\w.-]+$/, 'a type name');
     while (name.length <= MAX_NAME_LENGTH && (name.endsWith('.') || this.peek().startsWith('.'))) {
-      name += this.word(/^[\w.]+$/, 'a type name');
+      name += this.word(/^[\w.-]+$/, 'a type name');
     }
-    if (name.length > MAX_NAME_LENGTH || !TYPE_NAME.test(name))
+    if (name.length > MAX_NAME_LENGTH || !(this.isLenient ? LENIENT_TYPE_NAME : TYPE_NAME).test(name))
       throw this.syntaxError(`invalid name '${name}'`);
     return name;
   }
@@ -130,7 +132,7 @@ export function parseInteger(text: string): bigint | null {
  * The tokenizer turns an octal escape into one character, lacks `\u`, and does not end a word at a comment.
  * It therefore gets one character per UTF-8 byte, with the comments removed and `\u` rewritten in octal.
  */
-function prepare(text: string): string {
+function prepare(text: string, isLenient: boolean): string {
   const bytes = Buffer.from(text.replace(/^\uFEFF/, '')).toString('latin1');
   const prepareToken = (
     all: string,
@@ -147,8 +149,10 @@ function prepare(text: string): string {
       return ` ${all.replace(/[^\n]+/g, '')}`;
     }
     if (end === '') fail('unterminated string');
+    const unknown = (escape: string): string =>
+      isLenient ? escape.slice(1) : fail(`invalid escape '${escape}'`);
     const rewrite = (escape: string, utf16?: string, codePoint?: string, plain?: string): string =>
-      plain === undefined ? (unicodeInOctal(utf16, codePoint) ?? fail(`invalid escape '${escape}'`)) : escape;
+      plain === undefined ? (unicodeInOctal(utf16, codePoint) ?? unknown(escape)) : escape;
     return quote + body.replace(ESCAPE, rewrite) + quote;
   };
   return bytes.replace(STRING_OR_COMMENT, prepareToken);
