@@ -2,7 +2,11 @@
  * Prints JSON the way Jackson does. Schemas are identified by their text, so one that is registered again
  * must match, character for character, what a Java registry stored.
  */
-import { type Json, type JsonNumber, printJson } from './json-tree.ts';
+import { SchemaError } from './format.ts';
+import { excerpt, type Json, type JsonNumber, printJson } from './json-tree.ts';
+
+/** The largest exponent that `parseJson` reads. */
+const MAX_EXPONENT = 999_999_999;
 
 /** @param printFraction prints the numbers that have a fraction or an exponent */
 export function printLikeJackson(json: Json, printFraction: (number: JsonNumber) => string): string {
@@ -37,6 +41,8 @@ export function printBigDecimal(number: JsonNumber): string {
     return `${sign}${digits.slice(0, integerDigits)}.${digits.slice(integerDigits)}`;
   }
   if (exponent < 0 && integerDigits > -6) return `${sign}0.${'0'.repeat(-integerDigits)}${digits}`;
+  if (Math.abs(integerDigits - 1) > MAX_EXPONENT)
+    throw new SchemaError('SCHEMA_INVALID', `The exponent of ${excerpt(number)} is out of range`);
   const fraction = digits.length > 1 ? `.${digits.slice(1)}` : '';
   return `${sign}${digits[0]}${fraction}E${integerDigits > 0 ? '+' : ''}${integerDigits - 1}`;
 }

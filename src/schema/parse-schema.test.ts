@@ -82,7 +82,10 @@ test('a Protobuf schema that only Confluent accepts is fully usable once stored,
 });
 
 test('a stored Protobuf schema may use a built-in type that it does not import', () => {
-  const stored = parseStoredSchema('PROTOBUF', source('message M { optional google.protobuf.Duration d = 1; }'));
+  const stored = parseStoredSchema(
+    'PROTOBUF',
+    source('message M { optional google.protobuf.Duration d = 1; }'),
+  );
   assert.equal(stored.decode(stored.encode('{"d":"5s"}')), '{"d":"5s"}');
 });
 
@@ -97,4 +100,10 @@ test('a stored schema with unresolved types has a canonical text, but no verdict
     assert.throws(() => schema.incompatibilitiesWith(schema), invalid(/missing/));
     assert.throws(() => schema.encode('{}'), { code: 'VALUE_INVALID', message: /missing/ });
   }
+});
+
+test('a number is rejected if its canonical text could not be parsed again', () => {
+  const proto = `message M { reserved 1${'0'.repeat(24)}; }`;
+  assert.throws(() => parseStoredSchema('PROTOBUF', source(proto)), invalid(/out of range/));
+  assert.throws(() => parseStoredSchema('JSON', source('{"const":12e999999999}')), invalid(/out of range/));
 });

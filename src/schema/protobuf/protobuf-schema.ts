@@ -134,7 +134,9 @@ class ProtobufSchema implements ParsedSchema {
   get messages(): SchemaMessages {
     return {
       names: () =>
-        withNested(this.#recordFile).flatMap((type) => ('kind' in type && !type.isMapEntry ? type.fullName : [])),
+        withNested(this.#recordFile).flatMap((type) =>
+          'kind' in type && !type.isMapEntry ? type.fullName : [],
+        ),
       nameOf: (payload, preferred) =>
         guarded(
           'VALUE_INVALID',

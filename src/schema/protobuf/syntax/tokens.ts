@@ -94,6 +94,7 @@ export class Tokens {
     const sign = this.accept('-') ? '-' : '';
     const value = parseInteger(sign + this.peek());
     if (value === null) throw this.unexpected('an integer');
+    if (!Number.isSafeInteger(Number(value))) throw this.syntaxError(`${value} is out of range`);
     this.#position++;
     return Number(value);
   }
