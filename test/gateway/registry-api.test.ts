@@ -1,7 +1,7 @@
 /** The schema registry's REST API. Each test has its own topic on a shared broker. */
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
-import { MAX_REFERENCE_DEPTH } from '../../src/gateway/registry/state/schema-parser.ts';
+import { MAX_REFERENCE_DEPTH } from '../../src/gateway/registry/state/references.ts';
 import { Broker } from '../../src/index.ts';
 import { MAX_SCHEMA_BYTES } from '../../src/schema/format.ts';
 import {
@@ -391,4 +391,63 @@ test('each context has its own IDs, subjects and settings', async (t) => {
     for (const query of ['', '?permanent=true']) await api.ok(`DELETE /subjects/${subject}${query}`);
   assert.equal(await api.code('DELETE /contexts/:.test:'), 0);
   assert.deepEqual(await api.ok('GET /contexts'), ['.']);
+});
+
+test('a lookup distinguishes empty rules from none, and prefers an unpinned version', async (t) => {
+  const api = open(t);
+  const versionOf = async (subject: string, fields = {}): Promise<number> =>
+    (await api.ok(`POST /subjects/${subject}`, { schema: V1, ...fields })).version;
+  await api.register('ruled', V1, { ruleSet: { domainRules: [] } });
+  await api.register('ruled', '', { ruleSet: { domainRules: [{ name: 'check', type: 'CEL' }] } });
+  assert.deepEqual([await versionOf('ruled'), await versionOf('ruled', { ruleSet: {} })], [2, 1]);
+
+  await api.register('pinned', V1);
+  await api.register('pinned', V1, { version: 2 });
+  assert.equal(await versionOf('pinned'), 1);
+  for (const version of [1, 2])
+    assert.equal(
+      await versionOf('pinned', { metadata: { properties: { 'confluent:version': version } } }),
+      version,
+    );
+});
+
+test('a normalized Avro schema is found with its references inlined', async (t) => {
+  const api = open(t);
+  const outer = OUTER.replace(/}$/, ',"z":1,"a":2}');
+  await api.register('inner', INNER);
+  const { id } = await api.ok('POST /subjects/outer/versions?normalize=true', {
+    schema: outer,
+    references: [INNER_REFERENCE],
+  });
+  const schema = outer.replace('"Inner"', INNER);
+  for (const path of ['', '?normalize=true', '/versions?normalize=true'])
+    assert.equal((await api.ok(`POST /subjects/outer${path}`, { schema })).id, id);
+  assert.equal(await api.code('POST /subjects/outer', { schema: schema.replace('"x"', '"y"') }), 40403);
+});
+
+test('a null mode clears the mode, and schemas are listed with their aliases', async (t) => {
+  const api = open(t);
+  await api.ok('PUT /mode/a', { mode: 'READONLY' });
+  await api.ok('PUT /mode/a', { mode: null });
+  assert.equal(await api.code('GET /mode/a'), 40409);
+  for (const subject of ['a', 'b']) await api.register(subject, V1);
+  await api.ok('PUT /config/nickname', { alias: 'b' });
+  const list = async (query: string): Promise<string[]> =>
+    (await api.ok<{ subject: string; aliases?: string[] }[]>(`GET /schemas?${query}`)).map(
+      ({ subject, aliases = [] }) => [subject, ...aliases].join(),
+    );
+  assert.deepEqual(await list(''), ['a', 'b']);
+  assert.deepEqual(await list('aliases=true'), ['a', 'b,nickname']);
+  assert.deepEqual(await list('aliases=true&subjectPrefix=nick'), ['b,nickname']);
+});
+
+test('a GUID, or an ID with a subject, finds a schema in any context', async (t) => {
+  const api = open(t);
+  await api.register('refunds', V1);
+  const { guid } = await api.register(':.iot:readings', INNER);
+  assert.equal((await api.ok(`GET /schemas/guids/${guid}`)).schema, INNER);
+  assert.deepEqual(await api.ok(`GET /schemas/guids/${guid}/ids`), [{ context: '.iot', id: 1 }]);
+  assert.equal((await api.ok('GET /schemas/ids/1?subject=readings')).subject, ':.iot:readings');
+  assert.equal((await api.ok('GET /schemas/ids/1?subject=unknown')).subject, 'refunds');
+  assert.deepEqual(await api.ok('GET /contexts/.iot/contexts'), ['.', '.iot']);
 });

@@ -1,8 +1,9 @@
 /** The schema registry: Confluent's REST API over a compacted topic. See docs/guides/schema-registry.md. */
 import { AccessControl } from './access.ts';
+import { Analyzer } from './analysis/analyzer.ts';
+import { SubjectQueue } from './analysis/subject-queue.ts';
 import { createApp } from './rest/app.ts';
 import type { RegistryOptions, RegistryService } from './service.ts';
-import { SchemaParser } from './state/schema-parser.ts';
 import { Lifetime } from './store/lifetime.ts';
 import { SchemasPartition } from './store/schemas-partition.ts';
 import { StoreReader } from './store/store-reader.ts';
@@ -15,8 +16,16 @@ export function startRegistry(options: RegistryOptions): RegistryService {
   const partition = new SchemasPartition(ports, clientOptions, topic);
   const reader = new StoreReader(options, partition, lifetime);
   const writer = new StoreWriter(ports, partition, reader, lifetime);
+  const analyzer = new Analyzer(options.workers, ports.secrets);
   const app = createApp(
-    { reader, writer, parser: new SchemaParser(), access: new AccessControl(lifetime) },
+    {
+      reader,
+      writer,
+      lifetime,
+      analyzer,
+      registrations: new SubjectQueue(),
+      access: new AccessControl(lifetime),
+    },
     options,
   );
   const polling = reader.poll(() => (options.readOnly ? Promise.resolve() : writer.repair()));

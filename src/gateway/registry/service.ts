@@ -2,6 +2,7 @@
 import type { Logger } from '../../base/logger.ts';
 import type { ClientOptions } from '../../client/cluster.ts';
 import type { Caller, GatewayPorts } from '../auth/caller.ts';
+import type { Workers } from '../workers/tasks.ts';
 
 export interface RegistryOptions {
   readonly ports: GatewayPorts;
@@ -10,6 +11,8 @@ export interface RegistryOptions {
   readonly topic: string;
   /** Rejects every change, for a read-only console. */
   readonly readOnly: boolean;
+  /** Parse and compare schemas. The caller closes them. */
+  readonly workers: Pick<Workers, 'run'>;
   readonly logger: Logger;
 }
 

@@ -4,6 +4,7 @@ import type { WorkerPool } from './worker-pool.ts';
 
 export const TASKS = {
   runRoute: async () => (await import('../offload/route-task.ts')).runRoute,
+  analyzeSchema: async () => (await import('../registry/analysis/tasks.ts')).runSchemaTask,
 } satisfies TaskTable;
 
 export type Workers = WorkerPool<typeof TASKS>;

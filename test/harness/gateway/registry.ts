@@ -1,16 +1,29 @@
 /** Runs a schema registry in the test's thread and calls its REST API without a socket. */
 import assert from 'node:assert/strict';
-import { LineLogger, type LogFields } from '../../../src/base/logger.ts';
+import { after } from 'node:test';
+import { LineLogger, type LogFields, nullLogger } from '../../../src/base/logger.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { Caller } from '../../../src/gateway/auth/caller.ts';
 import { startRegistry } from '../../../src/gateway/registry/registry.ts';
-import type { RegistryService } from '../../../src/gateway/registry/service.ts';
+import type { RegistryOptions, RegistryService } from '../../../src/gateway/registry/service.ts';
+import type { Workers } from '../../../src/gateway/workers/tasks.ts';
+import { POOL_LIMITS, WorkerPool } from '../../../src/gateway/workers/worker-pool.ts';
+import { NodeClock } from '../../../src/io/node/clock.ts';
 import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import type { PeerSecurity } from '../../../src/security/peer-security.ts';
 import { realPorts } from '../clients/real-ports.ts';
 import { reportLog } from '../error-guard.ts';
 
+/** Shared by a file's registries, because a worker takes longer to start than most tests take to run. */
+export const sharedWorkers: Workers = new WorkerPool({
+  ...POOL_LIMITS,
+  clock: new NodeClock({}),
+  logger: nullLogger,
+});
+after(() => sharedWorkers.close());
+
 export interface TestRegistryOptions {
+  readonly workers?: RegistryOptions['workers'];
   readonly topic?: string;
   readonly readOnly?: boolean;
   /** Identifies the registry's own requests, for `failNext`. */
@@ -91,13 +104,13 @@ export class TestRegistry {
   #closing: Promise<void> | null = null;
 
   constructor(bootstrap: string, options: TestRegistryOptions = {}) {
-    const { topic = '_schemas', readOnly = false, clientId = 'registry' } = options;
+    const { topic = '_schemas', readOnly = false, clientId = 'registry', workers = sharedWorkers } = options;
     const logger = new LineLogger({}, (level, message, _inherited, fields = {}) => {
       this.logs.push({ fields });
       reportLog(level, message, fields);
     });
     const clientOptions = { bootstrap: bootstrap.split(','), clientId };
-    this.#service = startRegistry({ ports: this.#ports, clientOptions, topic, readOnly, logger });
+    this.#service = startRegistry({ ports: this.#ports, clientOptions, topic, readOnly, workers, logger });
     this.admin = new Admin(this.#ports, { bootstrap: clientOptions.bootstrap });
     this.api = this.connect(bootstrap);
   }

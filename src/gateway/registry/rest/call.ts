@@ -1,20 +1,26 @@
 /** One request to the REST API: its parameters, and the registry on behalf of its caller. */
 import type { Context } from 'hono';
-import { z } from 'zod';
+import type { z } from 'zod';
 import type { Caller } from '../../auth/caller.ts';
+import { safeParseBounded } from '../../http/validation.ts';
 import type { AccessControl, SubjectOperation } from '../access.ts';
+import { Analysis } from '../analysis/analysis.ts';
+import type { Analyzer } from '../analysis/analyzer.ts';
+import type { SubjectQueue } from '../analysis/subject-queue.ts';
 import { type ErrorName, registryError } from '../errors.ts';
 import { describeIssue } from '../state/records.ts';
 import { type Decision, LATEST, type RegistryState } from '../state/registry-state.ts';
-import type { SchemaParser } from '../state/schema-parser.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify, type Scope } from '../../../schema/subjects.ts';
+import type { Lifetime } from '../store/lifetime.ts';
 import type { StoreReader } from '../store/store-reader.ts';
 import type { StoreWriter } from '../store/store-writer.ts';
 
 export interface RegistryParts {
   readonly reader: StoreReader;
   readonly writer: StoreWriter;
-  readonly parser: SchemaParser;
+  readonly lifetime: Lifetime;
+  readonly analyzer: Analyzer;
+  readonly registrations: SubjectQueue;
   readonly access: AccessControl;
 }
 
@@ -51,14 +57,14 @@ const REQUEST_TYPES: ReadonlySet<string> = new Set([...MEDIA_TYPES, 'application
 export class Call {
   readonly caller: Caller;
   readonly reader: StoreReader;
-  readonly parser: SchemaParser;
+  readonly analysis: Analysis;
   readonly #parts: RegistryParts;
   readonly #request: Context<RegistryEnv>['req'];
 
   constructor(parts: RegistryParts, context: Context<RegistryEnv>) {
     this.caller = context.env.caller;
     this.reader = parts.reader;
-    this.parser = parts.parser;
+    this.analysis = new Analysis(parts.analyzer, parts.lifetime, this.caller.name);
     this.#parts = parts;
     this.#request = context.req;
   }
@@ -119,15 +125,9 @@ export class Call {
       throw registryError('UNSUPPORTED_MEDIA_TYPE', `Content-Type must be one of ${MEDIA_TYPES.join(', ')}`);
     const text = await this.#request.text();
     if (text.trim() === '') throw registryError('UNPROCESSABLE', 'The request body is empty');
-    try {
-      return type.parse(JSON.parse(text));
-    } catch (error) {
-      if (error instanceof z.ZodError)
-        throw registryError(invalid, `Invalid request: ${describeIssue(error)}`);
-      if (error instanceof SyntaxError)
-        throw registryError('BAD_REQUEST', 'The request body is not valid JSON');
-      throw error;
-    }
+    const result = safeParseBounded(type, parseBody(text));
+    if (!result.success) throw registryError(invalid, `Invalid request: ${describeIssue(result.error)}`);
+    return result.data;
   }
 
   /** Catches up, follows the alias of the subject in the path, and authorizes the operation on the result. */
@@ -149,12 +149,30 @@ export class Call {
     return this.#parts.access.readable(this.caller, items, ({ subject }) => subject);
   }
 
+  /** Runs a query that uses `analysis` on `state`, or on a later state if it has to wait for a worker. */
+  analyze<T>(state: RegistryState, query: (state: RegistryState) => T): Promise<T> {
+    return this.analysis.settle(async (isRepeat) => query(isRepeat ? await this.reader.catchUp() : state));
+  }
+
+  /** Like `write`, for a decision that uses `analysis`. Other subjects' writes do not wait for its workers. */
+  writeAnalyzed<T>(subject: string, decide: (state: RegistryState) => Decision<T>): Promise<T> {
+    return this.#parts.registrations.run(subject, () => this.analysis.settle(() => this.write(decide)));
+  }
+
   write<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
     return this.#parts.writer.write(decide);
   }
 
   restore(): Promise<number> {
     return this.#parts.writer.restore();
+  }
+}
+
+function parseBody(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw registryError('BAD_REQUEST', 'The request body is not valid JSON');
   }
 }
 

@@ -1,21 +1,21 @@
 /** Schemas as they appear in requests and responses. */
 import { z } from 'zod';
-import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
+import { MAX_SCHEMA_BYTES, type SchemaType } from '../../../schema/format.ts';
 import { isRegistryError, registryError } from '../errors.ts';
 import { guidOf } from '../state/content.ts';
 import { Metadata, optional, optionalObject, RuleSet, ruleSetProblem } from '../state/contract.ts';
 import { References, SchemaTypeName, type SchemaVersion } from '../state/records.ts';
 import type { Registration } from '../state/registration.ts';
 import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
-import {
-  checked,
-  invalidSchema,
-  MAX_REFERENCES,
-  resolveReferences,
-  type SubjectSchema,
-} from '../state/schema-parser.ts';
+import { invalidSchema, MAX_REFERENCES, resolveReferences, type SubjectSchema } from '../state/references.ts';
 import { contextOf, qualify } from '../../../schema/subjects.ts';
 import type { Call } from './call.ts';
+
+const FORMATS: Readonly<Record<SchemaType, readonly string[]>> = {
+  AVRO: ['default', 'resolved'],
+  PROTOBUF: ['default', 'serialized', 'ignore_extensions'],
+  JSON: [],
+};
 
 const SchemaBody = z.object({
   schema: optional(z.string()),
@@ -68,11 +68,11 @@ export function requireValidRules(ruleSet: RuleSet | undefined): void {
 /** Returns the schema's text in the requested `format`. An unknown format yields the stored text. */
 export async function schemaText(call: Call, state: RegistryState, entry: SubjectSchema): Promise<string> {
   const format = call.query('format')?.trim().toLowerCase();
-  if (!format) return entry.schema;
+  // Some clients request Protobuf's format for every schema.
+  if (!format || !FORMATS[entry.schemaType].includes(format)) return entry.schema;
   // This format reveals the referenced schemas.
   if (format === 'resolved') await requireReadableReferences(call, state, entry);
-  const parsed = call.parser.parse(state, entry);
-  return checked(() => parsed.formattedText(format)) ?? entry.schema;
+  return (await call.analysis.format(state, entry, format)) ?? entry.schema;
 }
 
 export async function schemaJson(

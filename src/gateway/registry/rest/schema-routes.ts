@@ -34,12 +34,23 @@ interface Found {
 async function listSchemas(call: Call): Promise<object[]> {
   const state = await call.reader.catchUp();
   const ruleType = call.query('ruleType');
-  const entries = (await matchingSubjects(call, state, ''))
+  const names = call.flag('aliases') ? await matchingSubjects(call, state.aliases(), '') : [];
+  const aliases = Map.groupBy(names, (name) => followAlias(state, name));
+  // A subject is also listed if only its alias matches the prefix.
+  const aliased = await call.readable([...aliases.keys()].map((subject) => ({ subject })));
+  const subjects = new Set(await matchingSubjects(call, state.subjects(), ''));
+  for (const { subject } of aliased) subjects.add(subject);
+  const entries = [...subjects]
+    .sort()
     .flatMap((subject) =>
       state.versions(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0),
     )
     .filter(({ ruleSet }) => !ruleType || rulesOf(ruleSet).some(({ type }) => type === ruleType));
-  return await Promise.all(call.page(entries).map((entry) => schemaJson(call, state, entry)));
+  const schemas: object[] = [];
+  // One at a time, because a format may need a worker.
+  for (const entry of call.page(entries))
+    schemas.push({ ...(await schemaJson(call, state, entry)), aliases: aliases.get(entry.subject) });
+  return schemas;
 }
 
 async function getById(call: Call): Promise<object> {

@@ -10,6 +10,7 @@ export const SERVER_ROUTES: readonly RestRoute[] = [
   { method: 'GET', path: '/', handle: () => Promise.resolve({}) },
   { method: 'POST', path: '/', isReadOnly: true, handle: () => Promise.resolve({}) },
   { method: 'GET', path: '/contexts', handle: listContexts },
+  { method: 'GET', path: '/contexts/:base/contexts', handle: listContexts },
   { method: 'DELETE', path: '/contexts/:context', handle: removeContext },
   { method: 'POST', path: '/restore', handle: restoreSchemas },
   { method: 'GET', path: '/v1/metadata/id', handle: getClusterIds },

@@ -19,7 +19,7 @@ const SETTABLE_MODES: readonly Mode[] = ['READWRITE', 'READONLY', 'READONLY_OVER
 
 /** Requests call the level `compatibility`. */
 const ConfigBody = Config.omit({ compatibilityLevel: true }).extend({ compatibility: z.string().nullish() });
-const ModeBody = z.object({ mode: z.string() });
+const ModeBody = z.object({ mode: z.string().nullable() });
 
 export const SETTINGS_ROUTES: readonly RestRoute[] = ['', '/:subject'].flatMap((suffix): RestRoute[] => [
   { method: 'GET', path: `/config${suffix}`, handle: getConfig },
@@ -77,7 +77,12 @@ async function getMode(call: Call): Promise<object> {
 async function putMode(call: Call): Promise<object> {
   const scope = await alterScope(call);
   const body = await call.body(ModeBody, 'INVALID_MODE');
-  const mode = SETTABLE_MODES.find((name) => name === body.mode.toUpperCase());
+  if (body.mode === null)
+    return await call.write((state) => ({
+      records: state.tombstones({ type: 'MODE', subject: scope }),
+      response: {},
+    }));
+  const mode = SETTABLE_MODES.find((name) => name === body.mode?.toUpperCase());
   if (mode === undefined)
     throw registryError('INVALID_MODE', `Invalid mode. Valid values are ${SETTABLE_MODES.join(', ')}`);
   if (mode === 'IMPORT') await call.requireAdmin();

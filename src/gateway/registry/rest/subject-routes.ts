@@ -3,7 +3,7 @@ import { isRegistryError, registryError, subjectNotFound, versionNotFound } from
 import { incompatibilities } from '../state/compatibility.ts';
 import { deleteSubject, deleteVersion } from '../state/deletion.ts';
 import { canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
-import { register } from '../state/registration.ts';
+import { findRegistered, register } from '../state/registration.ts';
 import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
 import {
   CONTEXT_WILDCARD,
@@ -33,21 +33,21 @@ export const SUBJECT_ROUTES: readonly RestRoute[] = [
   { method: 'POST', path: `/compatibility${VERSION}`, isReadOnly: true, handle: testCompatibility },
 ];
 
-/** Returns the subjects that match `subjectPrefix` and that the caller may read. */
+/** Returns those of `subjects` that match `subjectPrefix` and that the caller may read. */
 export async function matchingSubjects(
   call: Call,
-  state: RegistryState,
+  subjects: readonly string[],
   defaultPrefix: string,
 ): Promise<string[]> {
   const prefix = call.query('subjectPrefix') ?? (call.context === DEFAULT_CONTEXT ? defaultPrefix : '');
   const qualified = prefix.startsWith(CONTEXT_WILDCARD) ? prefix : qualify(prefix, call.context);
-  const matches = state.subjects().filter((subject) => matchesPrefix(subject, qualified));
+  const matches = subjects.filter((subject) => matchesPrefix(subject, qualified));
   return (await call.readable(matches.map((subject) => ({ subject })))).map(({ subject }) => subject);
 }
 
 async function listSubjects(call: Call): Promise<string[]> {
   const state = await call.reader.catchUp();
-  const subjects = await matchingSubjects(call, state, CONTEXT_WILDCARD);
+  const subjects = await matchingSubjects(call, state.subjects(), CONTEXT_WILDCARD);
   const isListed = deletionFilter(call);
   return call.page(subjects.filter((subject) => isListed(state.versions(subject).length === 0)));
 }
@@ -71,9 +71,9 @@ async function registerVersion(call: Call): Promise<object> {
   if (request.id !== undefined) await call.requireAdmin();
   if (request.force) await call.require('ALTER_CONFIGS', [subject]);
   // Most requests repeat a registration. They need no write and should not wait behind one.
-  const { records, response } = register(state, call.parser, request);
   const entry =
-    records.length === 0 ? response : await call.write((current) => register(current, call.parser, request));
+    (await call.analyze(state, (current) => findRegistered(current, call.analysis, request))) ??
+    (await call.writeAnalyzed(subject, (current) => register(current, call.analysis, request)));
   const json = await schemaJson(call, call.reader.state, entry);
   return { id: entry.id, ...json, subject: undefined, ts: undefined, deleted: undefined };
 }
@@ -82,7 +82,9 @@ async function lookUp(call: Call): Promise<object> {
   const { state, subject } = await call.subject('DESCRIBE');
   const request = await readSchema(call, state, subject);
   const includeDeleted = call.flag('deleted');
-  const entry = lookUpSchema(state, call.parser, request, includeDeleted);
+  const entry = await call.analyze(state, (current) =>
+    lookUpSchema(current, call.analysis, request, includeDeleted),
+  );
   return await schemaJson(call, state, entry ?? throwSchemaNotFound(state, subject, includeDeleted));
 }
 
@@ -132,14 +134,16 @@ async function testCompatibility(call: Call): Promise<object> {
   const version = call.param('version') === undefined ? null : call.version;
   const { state, subject } = await call.subject('DESCRIBE');
   const request = await readSchema(call, state, subject);
-  const versions =
-    version === null ? state.versions(subject) : [state.version(subject, version) ?? []].flat();
-  if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
   const verbose = call.flag('verbose');
   try {
-    const candidate = canonicalize(state, call.parser, request);
-    validateAsNew(state, call.parser, candidate);
-    const messages = incompatibilities(state, call.parser, candidate, versions);
+    const messages = await call.analyze(state, (current) => {
+      const versions =
+        version === null ? current.versions(subject) : [current.version(subject, version) ?? []].flat();
+      if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
+      const candidate = canonicalize(current, call.analysis, request);
+      validateAsNew(current, candidate);
+      return incompatibilities(current, call.analysis, candidate, versions);
+    });
     return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
   } catch (error) {
     if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;

@@ -1,20 +1,13 @@
-/** Canonicalizes the schema in a request and finds it among a subject's versions. */
-import type { ParsedSchema, SchemaReference } from '../../../schema/format.ts';
+/** Canonicalizes the schema in a request and finds it among a subject's versions, without validating it. */
+import type { SchemaReference } from '../../../schema/format.ts';
+import { contextOf, qualify } from '../../../schema/subjects.ts';
+import type { Analysis } from '../analysis/analysis.ts';
+import type { Canonical, Form } from '../analysis/types.ts';
 import { isSameJson, type SchemaContent } from './content.ts';
 import { mergeMetadata, mergeRuleSets, pinnedVersion, withPinnedVersion } from './contract.ts';
+import { invalidSchema, type SubjectSchema } from './references.ts';
 import { LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
-import {
-  checked,
-  invalidSchema,
-  missingReference,
-  type SchemaParser,
-  type SubjectSchema,
-} from './schema-parser.ts';
 import { isImporting } from './settings.ts';
-import { contextOf, qualify } from '../../../schema/subjects.ts';
-
-/** A Protobuf schema that is sent as a descriptor. */
-const BASE64 = /^\s*[A-Za-z\d+/]+={0,2}\s*$/;
 
 export interface SchemaRequest extends SubjectSchema {
   /** If false, the subject's config decides. */
@@ -22,112 +15,147 @@ export interface SchemaRequest extends SubjectSchema {
 }
 
 /** A requested schema in the form in which it would be stored. */
-export interface Candidate extends SubjectSchema {
-  readonly parsed: ParsedSchema;
-  /** The text before canonicalization. */
-  readonly sentText: string;
-  readonly isNormalized: boolean;
-}
+export type Candidate = SubjectSchema & Canonical & { readonly sentText: string };
+
+export type Contract = Pick<SchemaContent, 'metadata' | 'ruleSet'>;
 
 /**
  * Accepts whatever may already be stored, so that it can be found. See `validateAsNew`.
- * @throws RegistryError if the schema is invalid
+ * @throws RegistryError if the schema is malformed
  */
-export function canonicalize(state: RegistryState, parser: SchemaParser, request: SchemaRequest): Candidate {
+export function canonicalize(state: RegistryState, analysis: Analysis, request: SchemaRequest): Candidate {
   const { subject, schemaType, metadata, ruleSet } = request;
   if (request.schema.trim() === '') throw invalidSchema('the schema is empty');
-  const wantsNormalized = request.normalize || state.effectiveConfig(subject).normalize === true;
-  const isNormalized = wantsNormalized && !isImporting(state, subject);
-  const references = request.references.map((reference) => {
-    if (reference.version !== LATEST) return reference;
-    const target = qualify(reference.subject, contextOf(subject));
-    const latest = state.version(target, LATEST);
-    if (latest === undefined) throw missingReference(target, LATEST);
-    return { ...reference, version: latest.version };
-  });
-  const parsed = parser.parse(state, { ...request, references });
-  const schema = isNormalized ? checked(() => parsed.normalizedText()) : parsed.canonicalText;
+  const normalize = shouldNormalize(state, request);
+  const canonical = analysis.canonicalize(state, request, normalize);
+  const pinned = pinReferences(state, request);
   // The order of Avro references matters, because each may use the types of those before it.
-  const ordered = isNormalized && schemaType !== 'AVRO' ? sortReferences(references) : references;
-  const content = { schemaType, schema, references: ordered, metadata, ruleSet };
-  return { ...content, subject, parsed, sentText: request.schema, isNormalized };
+  const references = normalize && schemaType !== 'AVRO' ? sortReferences(pinned) : pinned;
+  return { ...canonical, subject, schemaType, references, metadata, ruleSet, sentText: request.schema };
 }
 
 /** @throws RegistryError for a mistake that is tolerated only in stored and imported schemas */
-export function validateAsNew(state: RegistryState, parser: SchemaParser, candidate: Candidate): void {
-  if (state.effectiveConfig(candidate.subject).validateNewSchemas === false) return;
-  parser.parse(state, { ...candidate, schema: candidate.sentText }, true);
+export function validateAsNew(state: RegistryState, { subject, mistake, defect }: Candidate): void {
+  if (defect !== null) throw invalidSchema(mistake ?? defect);
+  if (mistake !== null && state.effectiveConfig(subject).validateNewSchemas !== false)
+    throw invalidSchema(`${mistake} (set validateNewSchemas to false in the subject's config to allow this)`);
 }
 
 /** Applies the config's defaults and overrides, and inherits omitted parts from the latest version. */
-export function inheritContract(state: RegistryState, candidate: Candidate): Candidate {
-  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } = state.effectiveConfig(
-    candidate.subject,
-  );
-  const latest = state.version(candidate.subject, LATEST);
+export function inheritContract(
+  state: RegistryState,
+  { subject, metadata, ruleSet }: SubjectSchema,
+): Contract {
+  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } =
+    state.effectiveConfig(subject);
+  const latest = state.version(subject, LATEST);
   return {
-    ...candidate,
-    metadata: mergeMetadata(defaultMetadata, candidate.metadata ?? latest?.metadata, overrideMetadata),
-    ruleSet: mergeRuleSets(defaultRuleSet, candidate.ruleSet ?? latest?.ruleSet, overrideRuleSet),
+    metadata: mergeMetadata(defaultMetadata, metadata ?? latest?.metadata, overrideMetadata),
+    ruleSet: mergeRuleSets(defaultRuleSet, ruleSet ?? latest?.ruleSet, overrideRuleSet),
   };
 }
 
-/** Returns the last of `versions` that is the candidate. */
+/**
+ * Returns the versions that have one of the contracts, best match first. As in Confluent, an equal contract
+ * precedes one that differs in its version pin, and otherwise the later version wins. A contract that differs
+ * only in having an empty part instead of none comes last.
+ */
+export function withContract(
+  versions: readonly StoredVersion[],
+  contracts: readonly Contract[],
+): StoredVersion[] {
+  const tiers = contracts.map((contract) =>
+    Map.groupBy(versions.toReversed(), (entry) => likeness(contract, entry)),
+  );
+  const close = tiers.flatMap((tier) => [...(tier.get('equal') ?? []), ...(tier.get('exceptPin') ?? [])]);
+  return [...new Set([...close, ...tiers.flatMap((tier) => tier.get('exceptEmpty') ?? [])])];
+}
+
+/** Returns the first of `versions` that has the closest spelling of the requested schema. */
 export function findMatch(
   state: RegistryState,
-  parser: SchemaParser,
-  candidate: Candidate,
+  analysis: Analysis,
+  request: SchemaRequest,
   versions: readonly StoredVersion[],
 ): StoredVersion | undefined {
-  const { schema, references, isNormalized } = candidate;
-  const comparable = versions.filter((entry) => hasSameContract(candidate, entry));
-  const identical = comparable.findLast(
-    (entry) => entry.schema === schema && isSameJson(entry.references, references),
-  );
-  if (identical !== undefined) return identical;
-  const isDescriptor = candidate.schemaType === 'PROTOBUF' && BASE64.test(candidate.sentText);
-  const descriptor = isDescriptor ? candidate.parsed.formattedText('serialized') : null;
-  // Another registry may have stored a different spelling, so compare both in this registry's form.
-  return comparable.findLast((entry) => {
-    // Avro serializers send the schema with its references inlined.
-    if (entry.schemaType === 'AVRO' && references.length === 0 && entry.references.length > 0)
-      return parser.textOf(state, entry, 'resolved') === candidate.parsed.canonicalText;
-    // A descriptor has fully qualified type names, so it does not print as the text that it came from.
-    const hasSameReferences = isSameJson(entry.references, references);
-    if (descriptor !== null && hasSameReferences && parser.textOf(state, entry, 'serialized') === descriptor)
-      return true;
-    if (!isNormalized) return hasSameReferences && parser.textOf(state, entry, 'canonical') === schema;
-    return (
-      isSameJson(sortReferences(entry.references), sortReferences(references)) &&
-      parser.textOf(state, entry, 'normalized') === schema
-    );
-  });
+  const normalize = shouldNormalize(state, request);
+  const referencesOf = (schema: SubjectSchema): string => {
+    const pinned = pinReferences(state, schema);
+    return JSON.stringify(normalize ? sortReferences(pinned) : pinned);
+  };
+  const references = referencesOf(request);
+  const sameType = versions.filter(({ schemaType }) => schemaType === request.schemaType);
+  const peers = sameType.filter((entry) => referencesOf(entry) === references);
+  const identical = peers.find(({ schema }) => schema === request.schema);
+  // The stored text needs no worker, and is found even if this registry cannot parse it.
+  if (identical !== undefined && (!normalize || peers.length === 1)) return identical;
+
+  const { spellings } = canonicalize(state, analysis, request);
+  const forms = [...new Set(spellings.map(({ form }) => form))];
+  for (const spelling of spellings) {
+    const { form, value } = spelling;
+    const entries = isInlined(form) ? sameType.filter((entry) => entry.references.length > 0) : peers;
+    const verbatim = entries.find((entry) => analysis.isStoredAs(entry, spelling));
+    if (verbatim !== undefined) return verbatim;
+    // Another registry may have stored a different spelling, so compare both in this registry's form.
+    const index = analysis
+      .spell(
+        state,
+        entries,
+        forms.filter((other) => isInlined(other) === isInlined(form)),
+      )
+      .findIndex((stored) => stored.some((other) => other.form === form && other.value === value));
+    if (index >= 0) return entries[index];
+  }
+  return undefined;
 }
 
 /** Finds the schema as it was sent, or else as it would be registered. */
 export function lookUpSchema(
   state: RegistryState,
-  parser: SchemaParser,
+  analysis: Analysis,
   request: SchemaRequest,
   includeDeleted: boolean,
 ): StoredVersion | undefined {
   const versions = state.versions(request.subject, includeDeleted);
   if (versions.length === 0) return undefined;
-  const candidate = canonicalize(state, parser, request);
-  return (
-    findMatch(state, parser, candidate, versions) ??
-    findMatch(state, parser, inheritContract(state, candidate), versions)
+  const match = findMatch(
+    state,
+    analysis,
+    request,
+    withContract(versions, [request, inheritContract(state, request)]),
   );
+  if (match !== undefined) return match;
+  const { defect } = canonicalize(state, analysis, request);
+  if (defect !== null) throw invalidSchema(defect);
+  return undefined;
 }
 
-/** A candidate that is not pinned to a version matches an entry that is. */
-function hasSameContract(candidate: SchemaContent, entry: SchemaContent): boolean {
-  const pin = pinnedVersion(candidate.metadata) ?? pinnedVersion(entry.metadata);
-  const metadata = pin === undefined ? candidate.metadata : withPinnedVersion(candidate.metadata, pin);
-  return (
-    candidate.schemaType === entry.schemaType &&
-    isSameJson([metadata ?? {}, candidate.ruleSet ?? {}], [entry.metadata ?? {}, entry.ruleSet ?? {}])
-  );
+function likeness(contract: Contract, entry: StoredVersion): 'equal' | 'exceptPin' | 'exceptEmpty' | null {
+  const hasSameRules = isSameJson(contract.ruleSet, entry.ruleSet);
+  if (hasSameRules && isSameJson(contract.metadata, entry.metadata)) return 'equal';
+  const [wantedPin, storedPin] = [pinnedVersion(contract.metadata), pinnedVersion(entry.metadata)];
+  const pin = storedPin ?? entry.version;
+  const wanted = [withPinnedVersion(contract.metadata, wantedPin ?? pin), contract.ruleSet ?? {}];
+  if (!isSameJson(wanted, [withPinnedVersion(entry.metadata, pin), entry.ruleSet ?? {}])) return null;
+  return hasSameRules && wantedPin !== storedPin ? 'exceptPin' : 'exceptEmpty';
+}
+
+function shouldNormalize(state: RegistryState, { subject, normalize }: SchemaRequest): boolean {
+  return (normalize || state.effectiveConfig(subject).normalize === true) && !isImporting(state, subject);
+}
+
+function isInlined(form: Form): boolean {
+  return form === 'inlined' || form === 'inlinedNormalized';
+}
+
+/** Replaces `LATEST` with the current version. */
+function pinReferences(state: RegistryState, { subject, references }: SubjectSchema): SchemaReference[] {
+  return references.map((reference) => {
+    if (reference.version !== LATEST) return reference;
+    const latest = state.version(qualify(reference.subject, contextOf(subject)), LATEST);
+    return { ...reference, version: latest?.version ?? LATEST };
+  });
 }
 
 function sortReferences(references: readonly SchemaReference[]): SchemaReference[] {

@@ -1,20 +1,21 @@
 /** Decides the ID and version of a schema that is registered or imported. */
 import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
+import type { Analysis } from '../analysis/analysis.ts';
 import { registryError } from '../errors.ts';
 import { incompatibilities } from './compatibility.ts';
 import { guidOf, isSameContent } from './content.ts';
 import { pinnedVersion, withPinnedVersion } from './contract.ts';
 import {
-  type Candidate,
   canonicalize,
   findMatch,
   inheritContract,
   type SchemaRequest,
   validateAsNew,
+  withContract,
 } from './lookup.ts';
 import { encodeRecord, schemaKey, schemaRecord, type SchemaVersion, TENANT } from './records.ts';
 import { type Decision, LATEST, type RegistryState } from './registry-state.ts';
-import { invalidSchema, missingReference, type SchemaParser } from './schema-parser.ts';
+import { invalidSchema, missingReference } from './references.ts';
 import { isImporting, requireWritable } from './settings.ts';
 import { contextOf, qualify } from '../../../schema/subjects.ts';
 
@@ -29,22 +30,18 @@ export interface Registration extends SchemaRequest {
 
 const MAX_INT32 = 0x7fff_ffff;
 
-/** @throws RegistryError */
-export function register(
+/**
+ * Finds the version that a registration repeats. That succeeds in every mode, which keeps auto-registering
+ * producers working.
+ */
+export function findRegistered(
   state: RegistryState,
-  parser: SchemaParser,
+  analysis: Analysis,
   request: Registration,
-): Decision<SchemaVersion> {
+): SchemaVersion | undefined {
   const { subject, id, version } = request;
   const live = state.versions(subject);
-  const latest = live.at(-1);
-  // A request without a schema changes only the metadata or rules of the latest version.
-  const { schemaType, schema, references } = request.schema.trim() === '' ? (latest ?? request) : request;
-  const sent = canonicalize(state, parser, { ...request, schemaType, schema, references });
-  const inherited = id === undefined ? inheritContract(state, sent) : sent;
-
-  // Registering an existing schema succeeds in every mode, which keeps auto-registering producers working.
-  const wanted = version === LATEST ? latest?.version : version;
+  const wanted = version === LATEST ? live.at(-1)?.version : version;
   const eligible = live.filter(
     (entry) => (id ?? entry.id) === entry.id && (wanted ?? entry.version) === entry.version,
   );
@@ -52,9 +49,19 @@ export function register(
     state.effectiveConfig(subject);
   const isConfigured =
     (defaultMetadata ?? overrideMetadata ?? defaultRuleSet ?? overrideRuleSet) !== undefined;
-  const existing =
-    (isConfigured ? undefined : findMatch(state, parser, sent, eligible)) ??
-    findMatch(state, parser, inherited, eligible);
+  const inherited = id === undefined ? inheritContract(state, request) : request;
+  const contracts = isConfigured ? [inherited] : [request, inherited];
+  return findMatch(state, analysis, withSchema(state, request), withContract(eligible, contracts));
+}
+
+/** @throws RegistryError */
+export function register(
+  state: RegistryState,
+  analysis: Analysis,
+  request: Registration,
+): Decision<SchemaVersion> {
+  const { subject, id, version } = request;
+  const existing = findRegistered(state, analysis, request);
   if (existing !== undefined) return { records: [], response: existing };
 
   requireWritable(state, subject);
@@ -65,8 +72,11 @@ export function register(
   const next = (state.version(subject, LATEST, true)?.version ?? 0) + 1;
   const entry =
     id === undefined
-      ? evolve(state, parser, inherited, { ...request, next })
-      : importVersion(state, parser, sent, { id, version: version === LATEST ? next : (version ?? next) });
+      ? evolve(state, analysis, request, next)
+      : importVersion(state, analysis, withSchema(state, request), {
+          id,
+          version: version === LATEST ? next : (version ?? next),
+        });
   if (entry.id > MAX_INT32 || entry.version > MAX_INT32)
     throw registryError('OPERATION_NOT_PERMITTED', `No schema ID or version is left for subject ${subject}`);
   // A longer text could be stored, but never parsed again.
@@ -75,15 +85,24 @@ export function register(
   return store(state, entry);
 }
 
+/** A request without a schema changes only the metadata or rules of the latest version. */
+function withSchema(state: RegistryState, request: SchemaRequest): SchemaRequest {
+  const latest = request.schema.trim() === '' ? state.version(request.subject, LATEST) : undefined;
+  if (latest === undefined) return request;
+  return { ...request, schemaType: latest.schemaType, schema: latest.schema, references: latest.references };
+}
+
 function evolve(
   state: RegistryState,
-  parser: SchemaParser,
-  candidate: Candidate,
-  { version, force, next }: Pick<Registration, 'version' | 'force'> & { readonly next: number },
+  analysis: Analysis,
+  request: Registration,
+  next: number,
 ): SchemaVersion {
-  const { subject } = candidate;
+  const { subject, version, force } = request;
   const context = contextOf(subject);
-  validateAsNew(state, parser, candidate);
+  const complete = withSchema(state, request);
+  const candidate = { ...canonicalize(state, analysis, complete), ...inheritContract(state, request) };
+  if (complete === request) validateAsNew(state, candidate);
   if (version !== undefined && version !== LATEST && version !== next)
     throw invalidSchema(`the next version of subject '${subject}' is ${next}, not ${version}`);
   for (const reference of candidate.references) {
@@ -91,7 +110,7 @@ function evolve(
     if (state.version(target, reference.version) === undefined)
       throw missingReference(target, reference.version);
   }
-  const reasons = force ? [] : incompatibilities(state, parser, candidate, state.versions(subject));
+  const reasons = force ? [] : incompatibilities(state, analysis, candidate, state.versions(subject));
   if (reasons.length > 0) {
     throw registryError(
       'INCOMPATIBLE_SCHEMA',
@@ -111,19 +130,23 @@ function evolve(
 
 function importVersion(
   state: RegistryState,
-  parser: SchemaParser,
-  candidate: Candidate,
+  analysis: Analysis,
+  request: SchemaRequest,
   { id, version }: Pick<SchemaVersion, 'id' | 'version'>,
 ): SchemaVersion {
-  const { subject } = candidate;
+  const { subject } = request;
   const [owner] = state.withId(contextOf(subject), id);
-  if (owner !== undefined && findMatch(state, parser, candidate, [owner]) === undefined)
+  if (
+    owner !== undefined &&
+    findMatch(state, analysis, request, withContract([owner], [request])) === undefined
+  )
     throw registryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with id ${id} is not permitted.`);
   if ((state.version(subject, version, true)?.id ?? id) !== id) {
     const message = `Version ${version} of subject ${subject} already has a different schema`;
     throw registryError('OPERATION_NOT_PERMITTED', message);
   }
-  const { schemaType, schema, references, metadata, ruleSet } = owner ?? candidate;
+  const { schemaType, schema, references, metadata, ruleSet } =
+    owner ?? canonicalize(state, analysis, request);
   return { subject, version, id, schemaType, schema, references, metadata, ruleSet, deleted: false };
 }
 

@@ -136,6 +136,13 @@ export class RegistryState {
     return [...this.#configs.view().keys()].map((scope) => scope || null);
   }
 
+  /** Returns the subject names that stand for another subject, in order. */
+  aliases(): string[] {
+    return [...this.#configs.view()]
+      .flatMap(([scope, { alias }]) => (scope && alias !== undefined ? scope : []))
+      .sort();
+  }
+
   /** Each field comes from the nearest scope that sets it. An alias is not inherited. */
   effectiveConfig(scope: Scope): EffectiveConfig {
     const fields = scopeChain(scope)
