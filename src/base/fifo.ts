@@ -14,6 +14,10 @@ export class Fifo<T> {
     return this.#head === null;
   }
 
+  peek(): T | undefined {
+    return this.#head?.item;
+  }
+
   push(item: T): void {
     const link = { item, next: null };
     if (this.#tail === null) this.#head = link;

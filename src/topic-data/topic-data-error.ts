@@ -3,6 +3,7 @@ import { BrokerError } from '../base/broker-error.ts';
 export type TopicDataErrorKind =
   | 'invalid' // the request, filter or file is malformed
   | 'conflict' // the topic has changed since the request was prepared
+  | 'not-found'
   | 'too-large'
   | 'unprocessable' // the request is valid, but cannot be applied to a record
   | 'unavailable'; // a retry may succeed

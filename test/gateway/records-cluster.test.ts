@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { operationByName } from '../../src/security/acl/acl-names.ts';
@@ -119,6 +120,40 @@ test('reads continue after a leader change, and report an offline partition unti
   ]);
 });
 
+test('a tail reports a truncation and reads the records that replaced the lost ones', async () => {
+  const topic = 'truncated';
+  await fixture.createTopic(topic, 1, { 'min.insync.replicas': '1' }, 2);
+  const describe = async () =>
+    (await fixture.admin.describeTopics([topic]))[0]?.partitions[0] ?? assert.fail();
+  const [first, second] = (await describe()).replicas.map((id) =>
+    cluster.nodes.find(({ nodeId }) => nodeId === id),
+  );
+  assert.ok(first !== undefined && second !== undefined);
+  await fixture.write(topic, [{ value: 'kept' }]);
+  await second.stop();
+  await fixture.write(topic, [{ value: 'lost' }, { value: 'lost' }]);
+  const { cursor } = await fixture.poll(topic, '');
+  await first.kill();
+  await second.start();
+  const isElected = async (): Promise<boolean> => {
+    await electLeaders(fixture.admin, 'unclean', [{ topic, partition: 0 }]);
+    return (await describe()).leader === second.nodeId;
+  };
+  await eventually('the stale replica is the leader', isElected, WAIT);
+  await fixture.write(
+    topic,
+    ['a', 'b', 'c'].map((value) => ({ value })),
+    fixture.producer(),
+  );
+  const { records, status } = await fixture.poll(topic, `cursor=${cursor}`);
+  assert.deepEqual(valuesOf(records), ['a', 'b', 'c']);
+  assert.deepEqual(
+    status.omitted.map(({ reason, offset, count }) => [reason, offset, count]),
+    [['truncated', '1', 2]],
+  );
+  await first.start();
+});
+
 test('reading requires READ even on an empty topic, and revoking it ends a tail', async () => {
   const [plainPort, saslPort] = await reservePorts(2);
   await using _broker = await Broker.start({
@@ -145,7 +180,7 @@ test('reading requires READ even on an empty topic, and revoking it ends a tail'
     await api.fails(denied, 'POST /topics/guarded/records', body);
     assert.equal((await api.ok(ProduceResponse, 'POST /topics/writable/records', body)).failed, 0);
     for (const topic of ['guarded', 'writable'])
-      for (const route of ['', '/tail', '/search?q=v', '/export', '/0/0', '/0/0/raw'])
+      for (const route of ['', '/tail', '/search?q=v', '/export', '/latest?key=k', '/0/0', '/0/0/raw'])
         await api.fails(denied, `GET /topics/${topic}/records${route}`);
 
     await createAcls(superUser.admin, [allow('guarded', 'read')]);

@@ -279,7 +279,7 @@ test('an export or a search that fails midway does not look complete', async () 
     const { end } = await fixture.search('failing', 'q=v');
     assert.deepEqual([end.reason, end.errors[0]?.code], ['error', 'UNKNOWN_SERVER_ERROR']);
     assert.notEqual(end.cursor, null);
-    await assert.rejects(async () => await (await fetch(fixture.url('failing', '/export'))).text());
+    await fixture.api.fails(/^502 UNKNOWN_SERVER_ERROR/, 'GET /topics/failing/records/export');
   } finally {
     broker.clearFaults();
   }

@@ -2,9 +2,11 @@
 import { Command, Option } from 'commander';
 import { joinValues, withConnectionOptions } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
+import { withDecodingOptions } from '../schemas/codec-options.ts';
 import { withRegistryOptions } from '../schemas/registry-options.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
+import { SEARCH_HELP, withSearchOptions } from './search-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -20,6 +22,11 @@ const EXAMPLES: readonly Example[] = [
   ['Consume as a member of a group', 'odradek consume orders --group billing --follow'],
   ['Take ten records from a queue', 'odradek consume jobs --share-group workers -n 10'],
   ['Print Avro, Protobuf or JSON Schema records as JSON', 'odradek consume orders --decode'],
+  [
+    'Find the ten newest large orders',
+    "odradek consume orders --filter 'value.amount > 100' --newest-first -n 10",
+  ],
+  ['Print the latest record for a key', 'odradek consume orders --key order-17 --latest'],
 ];
 
 const SHARE_GROUP_HELP = `
@@ -59,10 +66,6 @@ export function consumeCommand(): Command {
     )
     .option('--from-beginning', 'same as --offset earliest')
     .option('--newest <count>', 'start this many records before the end of each partition')
-    .option(
-      '--since <time>',
-      'start at this time: a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or an age (e.g. 90m, 7d)',
-    )
     .option('-F, --follow', 'keep waiting for new records until interrupted')
     .option('-n, --max-messages <count>', 'exit after this many records')
     .option(
@@ -90,7 +93,7 @@ export function consumeCommand(): Command {
     .addOption(
       new Option('--decode-only <part>', 'like --decode, for only one part').choices(['key', 'value']),
     )
-    .addHelpText('after', [FORMAT_HELP, JSON_HELP, SHARE_GROUP_HELP, DECODING_HELP].join('\n'))
+    .addHelpText('after', [FORMAT_HELP, JSON_HELP, SEARCH_HELP, SHARE_GROUP_HELP, DECODING_HELP].join('\n'))
     .action(consume);
-  return withExamples(withRegistryOptions(command), EXAMPLES);
+  return withExamples(withRegistryOptions(withDecodingOptions(withSearchOptions(command))), EXAMPLES);
 }

@@ -7,9 +7,9 @@ import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import type { ConsumedRecord, RecordDecoder } from './format.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
+import type { RecordFormatter } from './printer.ts';
 
 export interface ShareGroupFlags {
   readonly shareGroup?: string;
@@ -38,8 +38,7 @@ export interface ShareGroupOptions {
 export interface ShareConsumeOptions extends ShareGroupOptions {
   readonly topics: readonly string[];
   readonly maxMessages: number | null;
-  readonly formatRecord: (consumed: ConsumedRecord) => Buffer;
-  readonly decode: RecordDecoder | null;
+  readonly formatRecord: RecordFormatter;
 }
 
 const MAX_RECORDS_PER_POLL = 500;
@@ -108,7 +107,7 @@ async function printRecords(
   consumer: ShareConsumer,
   options: ShareConsumeOptions,
 ): Promise<number> {
-  const { maxMessages, formatRecord, decode, acknowledgeType } = options;
+  const { maxMessages, formatRecord, acknowledgeType } = options;
   const shutdown = new ShutdownSignal();
   const idle = new IdleTimer(session, consumer, options);
   const limit = maxMessages ?? Number.POSITIVE_INFINITY;
@@ -122,10 +121,14 @@ async function printRecords(
     );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
-    const decoded = decode === null ? records : await decode(records);
-    if (!(await writeBytes(Buffer.concat(decoded.map(formatRecord)), shutdown.abortSignal))) break;
-    count += records.length;
-    for (const record of records) consumer.acknowledge(record, acknowledgeType);
+    const lines: (Buffer | null)[] = [];
+    for (const record of records) lines.push(await formatRecord(record));
+    const printed = lines.filter((line) => line !== null);
+    if (!(await writeBytes(Buffer.concat(printed), shutdown.abortSignal))) break;
+    count += printed.length;
+    // An unmatched record that was released would return to this member until it was archived.
+    for (const [i, record] of records.entries())
+      consumer.acknowledge(record, lines[i] === null ? 'accept' : acknowledgeType);
     reportFailures(session, await consumer.commit());
     idle.restart();
     showProgress(`${count} records read`, { printing: true });

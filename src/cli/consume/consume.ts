@@ -2,11 +2,12 @@ import { ErrorCode, isRetriable } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
-import type { RegistryFlags } from '../schemas/registry-options.ts';
+import { type DecodingFlags, wantsDecoding, wantsSchemas } from '../schemas/codec-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { withSession, type Session } from '../session.ts';
-import { compileFormat, type ConsumedRecord, formatJsonLine, type RecordDecoder } from './format.ts';
+import { compileFormat, type ConsumedRecord } from './format.ts';
 import { consumeInGroup, type GroupConsumeOptions } from './consume-in-group.ts';
 import {
   consumeInShareGroup,
@@ -14,12 +15,13 @@ import {
   type ShareGroupFlags,
 } from './consume-in-share-group.ts';
 import { parseStartPosition, type StartPosition, type StartPositionFlags } from './offset-ranges.ts';
-import { RecordPrinter } from './printer.ts';
+import { type RecordFormatter, RecordPrinter } from './printer.ts';
 import { consumeWithoutGroup } from './consume-without-group.ts';
 import { POLL_TIMEOUT_MS, type ConsumeContext } from './poll.ts';
+import { checkSearchOptions, type SearchFlags } from './search-options.ts';
 import { Subscription, type TopicFinder } from './subscription.ts';
 
-export interface ConsumeFlags extends RegistryFlags, StartPositionFlags, ShareGroupFlags {
+export interface ConsumeFlags extends DecodingFlags, SearchFlags, StartPositionFlags, ShareGroupFlags {
   readonly partition?: string;
   readonly follow?: boolean;
   readonly maxMessages?: string;
@@ -53,14 +55,17 @@ export interface ConsumePlan {
   readonly maxMessages: number | null;
   readonly isolationLevel: keyof typeof ISOLATION_LEVELS;
   readonly rack: string | undefined;
-  readonly formatRecord: (consumed: ConsumedRecord) => Buffer;
-  readonly decode: RecordDecoder | null;
+  readonly formatRecord: RecordFormatter;
 }
 
 /** Implements `odradek consume`. */
 export async function consume(topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const start = parseStartPosition(flags);
-  const formatRecord = flags.json === true ? formatJsonLine : compileFormat(flags.format);
+  const isSearch = checkSearchOptions(flags);
+  const format =
+    flags.json === true
+      ? (consumed: ConsumedRecord) => Buffer.from(formatJsonLine(consumed))
+      : compileFormat(flags.format);
   const partitions =
     flags.partition?.split(',').map((text) => parseInteger('--partition', text.trim())) ?? null;
   const maxMessages =
@@ -71,13 +76,11 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
-    const decode = await loadDecoder(session, flags);
-    if (share !== null) {
-      // With --follow, wait for a missing topic to be created.
-      if (flags.follow !== true) checkTopics(await session.admin.describeTopics(topics), null);
-      await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord, decode });
-      return;
-    }
+    const decoding = await withDecoding(session, flags, format);
+    const search = isSearch
+      ? new (await import('./search.ts')).Search(session, topics, flags, decoding)
+      : null;
+    const output = { formatRecord: search?.formatRecord ?? decoding, maxMessages };
     const { follow = false, rack } = flags;
     const group =
       flags.group === undefined
@@ -93,8 +96,19 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       return described;
     };
     const source = { findTopics, partitions, group, start, follow, isolationLevel, rack };
-    const count = await consumeRecords(session, { ...source, formatRecord, decode, maxMessages });
-    if (count === 0 && !follow && !session.json && maxMessages !== 0) session.note('No records found.');
+    const isScan = search !== null && group === null && share === null && !follow;
+    // With --follow, a share group waits for a missing topic to be created.
+    if (isScan || (share !== null && !follow)) await findTopics(session.admin);
+    await search?.printHeader();
+    try {
+      if (share !== null) return await consumeInShareGroup(session, { ...share, ...output, topics });
+      const count = isScan
+        ? await search.scan({ partitions, start, maxMessages, isolation: isolationLevel })
+        : await consumeRecords(session, { ...source, ...output });
+      if (count === 0 && !follow && !session.json && maxMessages !== 0) session.note('No records found.');
+    } finally {
+      search?.reportOmissions();
+    }
   });
 }
 
@@ -110,7 +124,7 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
     ...(rack === undefined ? {} : { rack }),
   });
   const shutdown = new ShutdownSignal();
-  const printer = new RecordPrinter(shutdown.abortSignal, plan.formatRecord, plan.maxMessages, plan.decode);
+  const printer = new RecordPrinter(shutdown.abortSignal, plan.formatRecord, plan.maxMessages);
   let lastProgress = { count: 0, timeMs: ports.clock.monotonicMs() };
   const isIdle = (): boolean => {
     const nowMs = ports.clock.monotonicMs();
@@ -139,11 +153,17 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
   return printer.count;
 }
 
-/** Returns null unless an option requests decoding, which naming a registry does too. */
-async function loadDecoder(session: Session, flags: ConsumeFlags): Promise<RecordDecoder | null> {
-  if ((flags.decode ?? flags.decodeOnly ?? flags.schemaRegistryUrl) === undefined) return null;
-  const { createRecordDecoder } = await import('../schemas/record-decoder.ts');
-  return createRecordDecoder(session, flags, flags.decodeOnly ?? null);
+/** Returns `format` unless an option requests decoding, which naming a registry does too. */
+async function withDecoding(
+  session: Session,
+  flags: ConsumeFlags,
+  format: (consumed: ConsumedRecord) => Buffer,
+): Promise<RecordFormatter> {
+  const usesRegistry =
+    (flags.decode ?? flags.decodeOnly ?? flags.schemaRegistryUrl) !== undefined || wantsSchemas(flags);
+  if (!usesRegistry && !wantsDecoding(flags)) return format;
+  const decode = (await import('./record-decoder.ts')).createRecordDecoder(session, flags, usesRegistry);
+  return async (consumed) => format(await decode(consumed));
 }
 
 /**

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { UsageError } from '../command-options.ts';
-import { compileFormat, formatJsonLine, type ConsumedRecord } from './format.ts';
+import { compileFormat, type ConsumedRecord } from './format.ts';
 
 const consumedRecord = (key: Buffer | null, value: Buffer | null): ConsumedRecord => ({
   topic: 'orders',
@@ -40,9 +41,7 @@ test('rejects unknown specifiers and escape sequences', () => {
 });
 
 test('JSON output encodes binary data as base64', () => {
-  const line = JSON.parse(
-    formatJsonLine(consumedRecord(Buffer.from('k'), Buffer.from([0xff]))).toString(),
-  ) as object;
+  const line = JSON.parse(formatJsonLine(consumedRecord(Buffer.from('k'), Buffer.from([0xff])))) as object;
   assert.deepEqual(line, {
     topic: 'orders',
     partition: 2,

@@ -1,4 +1,5 @@
 import type { RecordView } from '../../records/reader.ts';
+import type { ExportRecord } from '../../topic-data/export/json-lines.ts';
 import { UsageError } from '../command-options.ts';
 
 /** Help text for `--format`. */
@@ -13,34 +14,18 @@ Format specifiers (compatible with kcat):
   rpk's %v, %V and %d are the same as %s, %S and %T.
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
-export interface ConsumedRecord {
-  readonly topic: string;
-  readonly partition: number;
+export interface ConsumedRecord extends ExportRecord {
   readonly record: RecordView;
-  /** Present only in a share group. */
-  readonly deliveryCount?: number;
-  readonly decodedKey?: Decoded | null;
-  readonly decodedValue?: Decoded | null;
 }
-
-/** A key or value that was decoded with its schema. */
-export interface Decoded {
-  readonly schemaId: number;
-  /** Has no line breaks. */
-  readonly json: string;
-}
-
-/** Returns the records with `decodedKey` and `decodedValue` set. */
-export type RecordDecoder = (records: readonly ConsumedRecord[]) => Promise<ConsumedRecord[]>;
 
 type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);
 
 const EMPTY_BUFFER = Buffer.alloc(0);
 
 const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | string>> = {
-  s: ({ record, decodedValue }) => decodedValue?.json ?? record.value ?? EMPTY_BUFFER,
+  s: ({ record, decodedValue }) => decodedValue?.text ?? record.value ?? EMPTY_BUFFER,
   S: ({ record }) => String(record.value?.length ?? -1),
-  k: ({ record, decodedKey }) => decodedKey?.json ?? record.key ?? EMPTY_BUFFER,
+  k: ({ record, decodedKey }) => decodedKey?.text ?? record.key ?? EMPTY_BUFFER,
   K: ({ record }) => String(record.key?.length ?? -1),
   t: ({ topic }) => topic,
   p: ({ partition }) => String(partition),
@@ -91,33 +76,4 @@ function parseEscape(escape: string): Buffer {
   throw new UsageError(
     `unknown escape sequence \\${escape} in --format; expected one of \\n, \\r, \\t, \\0, \\\\, \\xNN`,
   );
-}
-
-/**
- * Formats a record as one line of JSON. Bytes that are not valid UTF-8 are base64-encoded under a separate
- * key, such as `valueBase64`, so the output is lossless.
- */
-export function formatJsonLine(consumed: ConsumedRecord): Buffer {
-  const { topic, partition, record, deliveryCount, decodedKey, decodedValue } = consumed;
-  const { offset, timestampMs, key, value, headers } = record;
-  const line = {
-    topic,
-    partition,
-    offset,
-    deliveryCount,
-    timestampMs,
-    ...(decodedKey ? { keySchemaId: decodedKey.schemaId } : bytesField('key', key)),
-    ...(decodedValue ? { valueSchemaId: decodedValue.schemaId } : bytesField('value', value)),
-    headers: headers.map((header) => ({ key: header.key, ...bytesField('value', header.value) })),
-  };
-  // Decoded JSON is inserted as text, because parsing it would round 64-bit integers.
-  const keyJson = decodedKey ? `,"key":${decodedKey.json}` : '';
-  const valueJson = decodedValue ? `,"value":${decodedValue.json}` : '';
-  return Buffer.from(`${JSON.stringify(line).slice(0, -1)}${keyJson}${valueJson}}\n`);
-}
-
-function bytesField(name: string, bytes: Buffer | null): Record<string, string | null> {
-  if (bytes === null) return { [name]: null };
-  const text = bytes.toString('utf8');
-  return Buffer.from(text).equals(bytes) ? { [name]: text } : { [`${name}Base64`]: bytes.toString('base64') };
 }

@@ -6,6 +6,7 @@ import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
 import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import { parseTimestampMs } from '../groups/reset-target.ts';
 import type { Session } from '../session.ts';
+import { AGE } from './filter-options.ts';
 
 /** Mutually exclusive options that select the start position. */
 export interface StartPositionFlags {
@@ -39,7 +40,7 @@ export function parseStartPosition(flags: StartPositionFlags): StartPosition | n
     throw new UsageError('--offset, --newest and --since are mutually exclusive; specify only one');
   if (newest !== undefined) return { kind: 'newest', count: parseInteger('--newest', newest) };
   if (since !== undefined) {
-    return /^\d+(\.\d+)?(ms|s|m|h|d)$/.test(since)
+    return AGE.test(since)
       ? { kind: 'relative', ms: parseDurationMs('--since', since) }
       : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
   }

@@ -2,27 +2,24 @@ import { partitionKey } from '../../base/partition-key.ts';
 import type { FetchedRecords } from '../../client/consumer/consumer.ts';
 import type { OffsetToCommit } from '../../client/consumer/group-member.ts';
 import { writeBytes } from '../../io/process/output.ts';
-import type { ConsumedRecord, RecordDecoder } from './format.ts';
+import type { RecordView } from '../../records/reader.ts';
+import type { ConsumedRecord } from './format.ts';
+
+/** Returns null for a record that is consumed without being printed. */
+export type RecordFormatter = (consumed: ConsumedRecord) => Buffer | Promise<Buffer | null>;
 
 /** Prints records up to an optional limit and tracks the next offset to commit for each partition. */
 export class RecordPrinter {
   readonly #signal: AbortSignal;
-  readonly #formatRecord: (consumed: ConsumedRecord) => Buffer;
+  readonly #formatRecord: RecordFormatter;
   /** Null if there is no limit. */
   readonly #maxRecords: number | null;
-  readonly #decode: RecordDecoder | null;
   readonly #uncommitted = new Map<string, OffsetToCommit>();
   #count = 0;
   #isPrinting = false;
   #isOpen = true;
 
-  constructor(
-    signal: AbortSignal,
-    formatRecord: (consumed: ConsumedRecord) => Buffer,
-    maxRecords: number | null,
-    decode: RecordDecoder | null,
-  ) {
-    this.#decode = decode;
+  constructor(signal: AbortSignal, formatRecord: RecordFormatter, maxRecords: number | null) {
     this.#signal = signal;
     this.#formatRecord = formatRecord;
     this.#maxRecords = maxRecords;
@@ -45,17 +42,21 @@ export class RecordPrinter {
 
   /** Prints the fetched records of one partition, up to the remaining limit. */
   async print({ topic, partition, records, leaderEpoch: epoch }: FetchedRecords): Promise<void> {
-    const toPrint = this.#maxRecords === null ? records : records.slice(0, this.#maxRecords - this.#count);
-    const last = toPrint.at(-1);
-    if (last === undefined || !this.#isOpen) return;
-    this.#count += toPrint.length;
-    const consumed = toPrint.map((record) => ({ topic, partition, record }));
+    if (this.isDone || records.length === 0) return;
     this.#isPrinting = true;
-    const decoded = this.#decode === null ? consumed : await this.#decode(consumed);
-    this.#isOpen = await writeBytes(Buffer.concat(decoded.map(this.#formatRecord)), this.#signal);
+    const lines: Buffer[] = [];
+    let last = records[0] as RecordView;
+    for (last of records) {
+      const formatted = this.#formatRecord({ topic, partition, record: last });
+      const line = formatted instanceof Promise ? await formatted : formatted;
+      if (line === null) continue;
+      lines.push(line);
+      if (++this.#count === this.#maxRecords) break;
+    }
+    this.#isOpen = await writeBytes(Buffer.concat(lines), this.#signal);
     this.#isPrinting = false;
     // The leader epoch is known only for the last fetched record.
-    const leaderEpoch = toPrint.length === records.length ? epoch : -1;
+    const leaderEpoch = last === records.at(-1) ? epoch : -1;
     // If the output was closed, the records may not have been printed and must not be committed.
     if (this.#isOpen)
       this.#uncommitted.set(partitionKey(topic, partition), {

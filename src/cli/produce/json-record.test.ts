@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { formatJsonLine } from '../consume/format.ts';
+import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { parseJsonRecord } from '../../topic-data/write/file/json-record.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
 import type { RecordTemplate } from '../../topic-data/write/file/record-template.ts';
@@ -46,7 +46,7 @@ const record = fc.record(
 test('records round-trip through consume --json and produce --json', () => {
   fc.assert(
     fc.property(record, fc.nat(2_147_483_647), (consumed, partition) => {
-      const line = formatJsonLine({ topic: 'from', partition, record: consumed });
+      const line = Buffer.from(formatJsonLine({ topic: 'from', partition, record: consumed }));
       assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');
       const { key, value, headers, timestampMs } = consumed;
       const expected = { topic: 'to', key, value, headers, timestampMs };

@@ -51,6 +51,7 @@ const STATUS_BY_ERROR_NAME: readonly (readonly [RegExp, ErrorStatus])[] = [
 
 const STATUS_BY_KIND = {
   invalid: 400,
+  'not-found': 404,
   conflict: 409,
   'too-large': 413,
   unprocessable: 422,

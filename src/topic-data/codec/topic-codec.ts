@@ -29,19 +29,35 @@ export interface CodecDependencies {
 export class TopicCodec {
   readonly topic: string;
   readonly #registry: RegistryClient | null;
+  readonly #clock: Clock;
   readonly #options: CodecOptions;
   readonly #decoder: SchemaDecoder | null;
   readonly #encoders = new SizedCache<string, Encoder>(MAX_ENCODER_BYTES);
+  #logicalView: TopicCodec | undefined;
 
   constructor(topic: string, { registry, clock }: CodecDependencies, options: CodecOptions = {}) {
     this.topic = topic;
     this.#registry = registry;
+    this.#clock = clock;
     this.#options = options;
     this.#decoder = registry === null ? null : new SchemaDecoder(topic, registry, clock, options);
   }
 
   get hasRegistry(): boolean {
     return this.#registry !== null;
+  }
+
+  get logicalTypes(): boolean {
+    return this.#options.logicalTypes ?? false;
+  }
+
+  withLogicalTypes(): TopicCodec {
+    if (this.logicalTypes) return this;
+    const dependencies = { registry: this.#registry, clock: this.#clock };
+    return (this.#logicalView ??= new TopicCodec(this.topic, dependencies, {
+      ...this.#options,
+      logicalTypes: true,
+    }));
   }
 
   formatOf(part: Part): Format {

@@ -3,7 +3,7 @@ import { RE2JS } from 're2js';
 import { compileBoundedPattern } from '../../base/bounded-pattern.ts';
 import { MAX_PATTERN_LENGTH } from '../query-limits.ts';
 import { TopicDataError } from '../topic-data-error.ts';
-import { MAX_PROBE_BYTES, probesOf } from './probes.ts';
+import { MAX_PROBE_BYTES, mayMatchBase64, probesOf } from './probes.ts';
 
 export type MatchMode = 'substring' | 'case-insensitive' | 'regex';
 
@@ -15,6 +15,7 @@ const WINDOW_BYTES = 64 * 1024;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 export class Pattern {
+  readonly mayMatchBase64: boolean;
   readonly #text: string;
   readonly #bytes: Buffer;
   readonly #mode: MatchMode;
@@ -27,12 +28,14 @@ export class Pattern {
     this.#bytes = Buffer.from(text);
     this.#mode = mode;
     this.#regex = compile(text, mode);
+    this.mayMatchBase64 = mayMatchBase64(this.#regex);
     this.#probes = probesOf(this.#regex).map((probe) => new ProbeScan(probe));
   }
 
-  /** Starts a new sequence of `mayOccurIn` calls. */
-  reset(): void {
-    for (const probe of this.#probes) probe.reset(NO_BYTES);
+  /** Returns false only if the text does not match, whatever the whitespace around JSON's punctuation. */
+  mayOccurInText(text: string): boolean {
+    const bytes = Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
+    return this.#probes.every(({ probe }) => bytes.search(probe) >= 0);
   }
 
   /**
@@ -80,7 +83,7 @@ function compile(text: string, mode: MatchMode): RE2JS {
 
 /** Finds the occurrences of one probe in a buffer, in ascending order. */
 class ProbeScan {
-  readonly #probe: RegExp;
+  readonly probe: RegExp;
   #buffer = NO_BYTES;
   #window = '';
   #windowStart = 0;
@@ -90,10 +93,10 @@ class ProbeScan {
   #isFound = false;
 
   constructor(probe: RegExp) {
-    this.#probe = probe;
+    this.probe = probe;
   }
 
-  reset(buffer: Buffer): void {
+  #reset(buffer: Buffer): void {
     this.#buffer = buffer;
     this.#window = '';
     this.#windowStart = -WINDOW_BYTES;
@@ -103,7 +106,7 @@ class ProbeScan {
 
   /** Whether an occurrence starts in `[start, end)`. */
   occursIn(buffer: Buffer, start: number, end: number): boolean {
-    if (buffer !== this.#buffer) this.reset(buffer);
+    if (buffer !== this.#buffer) this.#reset(buffer);
     if (this.#next < start) {
       this.#next = start;
       this.#isFound = false;
@@ -118,8 +121,8 @@ class ProbeScan {
       // Windows overlap, so an occurrence is complete in the window in which it starts.
       this.#window = this.#buffer.toString('latin1', this.#next, this.#next + WINDOW_BYTES + MAX_PROBE_BYTES);
     }
-    this.#probe.lastIndex = this.#next - this.#windowStart;
-    const index = this.#probe.exec(this.#window)?.index ?? WINDOW_BYTES;
+    this.probe.lastIndex = this.#next - this.#windowStart;
+    const index = this.probe.exec(this.#window)?.index ?? WINDOW_BYTES;
     this.#isFound = index < WINDOW_BYTES;
     this.#next = this.#windowStart + Math.min(index, WINDOW_BYTES);
   }

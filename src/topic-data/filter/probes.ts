@@ -2,6 +2,8 @@
  * Derives probes from a compiled RE2 program. A probe is a native regular expression over bytes (as Latin-1)
  * that occurs in every match of the program, so data without it can be skipped at native speed. It consists
  * of a few fixed-length alternatives and has no repetition, so it runs in linear time too.
+ *
+ * A probe contains no whitespace or JSON punctuation, so reformatting JSON does not change whether it occurs.
  */
 import type { RE2JS } from 're2js';
 
@@ -34,6 +36,8 @@ const Op = { ALT: 1, ALT_MATCH: 2, FAIL: 5, MATCH: 6, RUNE: 8, RUNE1: 9 } as con
 const FOLD_CASE_FLAG = 1;
 /** RE2 reads an invalid UTF-8 byte as this character. */
 const REPLACEMENT_CHARACTER = 0xfffd;
+const JSON_LAYOUT = new Set(Buffer.from(' \t\r\n{}[]:,'));
+const BASE64_CHARACTER = /[A-Za-z\d+/=]/;
 const PRINTABLE_ASCII_CHARACTERS = 95;
 
 interface Alternative {
@@ -65,6 +69,20 @@ export function probesOf(regex: RE2JS): RegExp[] {
     .sort(([, a], [, b]) => b - a)
     .slice(0, MAX_PROBES)
     .map(([source]) => new RegExp(source, 'g'));
+}
+
+/** Returns false only if every match contains a character that base64 lacks. */
+export function mayMatchBase64(regex: RE2JS): boolean {
+  const { inst, start } = regex.re2().prog as Program;
+  const reachable = new Set([start]);
+  for (const pc of reachable) {
+    const instruction = inst[pc] as Instruction;
+    if (instruction.op === Op.MATCH) return true;
+    const characters = charactersOf(instruction);
+    if (characters === null || BASE64_CHARACTER.test(String.fromCodePoint(...characters)))
+      for (const next of successorsOf(instruction)) reachable.add(next);
+  }
+  return false;
 }
 
 function successorsOf({ op, out, arg }: Instruction): number[] {
@@ -114,7 +132,8 @@ function extend({ inst }: Program, alternative: Alternative): Alternative[] {
       continue;
     }
     const characters = charactersOf(instruction);
-    if (characters === null) return [{ ...alternative, next: null }];
+    if (characters === null || characters.some((rune) => JSON_LAYOUT.has(rune)))
+      return [{ ...alternative, next: null }];
     if (characters.length === 0) continue;
     extended.push({
       source: alternative.source + sourceOf(characters),

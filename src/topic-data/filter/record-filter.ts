@@ -1,125 +1,108 @@
-/**
- * Matches a pattern against keys, values and headers. A key or value in the schema registry's wire format is
- * matched on its decoded JSON, and anything else on its bytes.
- */
-import type { RecordBlock } from '../../records/reader.ts';
+/** Selects records by time, key, text and CEL expression. All of the given conditions must hold. */
 import type { RecordCursor } from '../../records/record-cursor.ts';
-import { headersOf } from '../scan/log-record.ts';
-import type { Decoded, Part } from '../codec/formats.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
+import { TopicDataError } from '../topic-data-error.ts';
+import { type Condition, decodeParts, throwIfRegistryFailed, type Verdict } from './condition.ts';
+import { type DecodedParts, Expression, type FilterRecord, Undecided, Variables } from './expression.ts';
+import { KeyCondition } from './key-condition.ts';
 import { type MatchMode, Pattern } from './pattern.ts';
+import { type Scope, TextCondition } from './text-condition.ts';
+import { typeNameOf } from './values.ts';
 
 export interface FilterQuery {
+  readonly filter?: string | undefined;
+  readonly key?: string | undefined;
   readonly q?: string | undefined;
-  readonly match: MatchMode;
-  readonly in?: readonly ('key' | 'value' | 'headers')[] | undefined;
-  readonly keyFormat?: string;
-  readonly valueFormat?: string;
+  readonly match?: MatchMode | undefined;
+  readonly in?: readonly Scope[] | undefined;
+  /** Milliseconds since the epoch, as decimal strings. `until` is exclusive. */
+  readonly since?: string | undefined;
+  readonly until?: string | undefined;
 }
 
-/** The magic byte and the schema ID. */
-const WIRE_HEADER_BYTES = 5;
-
-/** Returns null if the query has no pattern. */
+/**
+ * Returns null if the query selects every record.
+ * @throws TopicDataError if the query is invalid
+ */
 export function filterOf(query: FilterQuery, codec: TopicCodec): RecordFilter | null {
-  return query.q === undefined ? null : new RecordFilter(new Pattern(query.q, query.match), query, codec);
+  const { filter, key, q, since, until } = query;
+  return (filter ?? key ?? q ?? since ?? until) === undefined ? null : new RecordFilter(query, codec);
 }
 
 export class RecordFilter {
-  /** Records whose schema could not be applied. */
+  /** Includes the records that matched anyway. */
   undecodedRecords = 0;
-  readonly #pattern: Pattern;
-  readonly #codec: TopicCodec;
-  readonly #decoded: Record<Part, Decoded | null> = { key: null, value: null };
-  readonly #searchesKey: boolean;
-  readonly #searchesValue: boolean;
-  readonly #searchesHeaders: boolean;
-  readonly #decodesKey: boolean;
-  readonly #decodesValue: boolean;
+  readonly #conditions: Condition[] = [];
+  readonly #sinceMs: number;
+  readonly #untilMs: number;
+  #isUndecoded = false;
 
-  constructor(pattern: Pattern, query: FilterQuery, codec: TopicCodec) {
-    const searches = (field: 'key' | 'value' | 'headers'): boolean =>
-      query.in === undefined || query.in.length === 0 || query.in.includes(field);
-    const decodes = (format = 'auto'): boolean =>
-      codec.hasRegistry && (format === 'auto' || format === 'schema');
-    this.#pattern = pattern;
-    this.#codec = codec;
-    this.#searchesKey = searches('key');
-    this.#searchesValue = searches('value');
-    this.#searchesHeaders = searches('headers');
-    this.#decodesKey = this.#searchesKey && decodes(query.keyFormat);
-    this.#decodesValue = this.#searchesValue && decodes(query.valueFormat);
+  constructor(query: FilterQuery, codec: TopicCodec) {
+    const { filter, key, q, match = 'substring' } = query;
+    this.#sinceMs = Number(query.since ?? Number.NEGATIVE_INFINITY);
+    this.#untilMs = Number(query.until ?? Number.POSITIVE_INFINITY);
+    if (this.#sinceMs > this.#untilMs)
+      throw new TopicDataError('invalid', 'INVALID_REQUEST', 'The time range ends before it starts');
+    if (key !== undefined) this.#conditions.push(new KeyCondition(key, codec));
+    if (q !== undefined)
+      this.#conditions.push(new TextCondition(new Pattern(q, match), query.in ?? [], codec));
+    if (filter !== undefined)
+      this.#conditions.push(this.#conditionOf(new Expression(filter, 'filter'), codec));
   }
 
-  /** Must be called before each chunk. Within one, blocks and records must be passed in order. */
-  reset(): void {
-    this.#pattern.reset();
+  /** Returns false only if `test` would. The records of one buffer must be passed in order. */
+  isCandidate(record: RecordCursor, timestampMs: number): boolean {
+    if (!this.#isInRange(timestampMs)) return false;
+    for (const condition of this.#conditions) if (!condition.isCandidate(record)) return false;
+    return true;
   }
 
-  /** Whether no record of the block can match. If records may need decoding, their bytes prove nothing. */
-  excludesBlock({ buffer, start, end }: RecordBlock): boolean {
-    return !this.#decodesKey && !this.#decodesValue && !this.#pattern.mayOccurIn(buffer, start, end);
+  /**
+   * Returns a promise only if a schema must be fetched.
+   * @throws RegistryError if the registry is unavailable
+   */
+  test(record: FilterRecord): Verdict | Promise<Verdict> {
+    this.#isUndecoded = false;
+    return this.#testFrom(0, record, this.#isInRange(record.timestampMs));
   }
 
-  /** A fast test that returns false only if the record cannot match. */
-  isCandidate(record: RecordCursor): boolean {
-    if (this.#keySchemaId(record) > 0 || this.#valueSchemaId(record) > 0) return true;
-    return this.#pattern.mayOccurIn(record.buffer, record.recordStart, record.recordEnd);
-  }
-
-  /** Must precede `matches`. Returns null if there is nothing to wait for. */
-  loadSchemas(record: RecordCursor): Promise<void> | null {
-    const key = this.#load(record, this.#keySchemaId(record), 'key');
-    const value = this.#load(record, this.#valueSchemaId(record), 'value');
-    return key === null || value === null ? (key ?? value) : Promise.all([key, value]).then(() => undefined);
-  }
-
-  matches(record: RecordCursor): boolean {
-    const undecodedBefore = this.undecodedRecords;
-    const isMatch =
-      (this.#searchesKey && this.#matchesField(record.key(), this.#decoded.key)) ||
-      (this.#searchesValue && this.#matchesField(record.value(), this.#decoded.value)) ||
-      (this.#searchesHeaders && record.headerCount > 0 && this.#matchesHeaders(record));
-    this.undecodedRecords = Math.min(this.undecodedRecords, undecodedBefore + 1);
-    return isMatch;
-  }
-
-  #matchesField(bytes: Buffer | null, decoded: Decoded | null): boolean {
-    if (bytes === null) return false;
-    if (decoded?.failure) this.undecodedRecords++;
-    else if (decoded?.schema) return this.#pattern.test(decoded.text);
-    return this.#pattern.test(bytes);
-  }
-
-  #matchesHeaders(record: RecordCursor): boolean {
-    for (const { key, value } of headersOf(record))
-      if (this.#pattern.test(key) || (value !== null && this.#pattern.test(value))) return true;
-    return false;
-  }
-
-  #load(record: RecordCursor, schemaId: number, part: Part): Promise<void> | null {
-    const store = (result: Decoded | null): void => {
-      this.#decoded[part] = result;
+  /** As with CEL's `&&`, a false condition outweighs an undecided one. */
+  #testFrom(index: number, record: FilterRecord, earlier: Verdict): Verdict | Promise<Verdict> {
+    const condition = this.#conditions[index];
+    if (condition === undefined || earlier === false) {
+      if (this.#isUndecoded) this.undecodedRecords++;
+      return earlier;
+    }
+    const proceed = (decoded: DecodedParts): Verdict | Promise<Verdict> => {
+      throwIfRegistryFailed(decoded);
+      this.#isUndecoded ||= Boolean(decoded.key?.failure ?? decoded.value?.failure);
+      const verdict = condition.test(record, decoded);
+      return this.#testFrom(index + 1, record, verdict === true ? earlier : verdict);
     };
-    const decoded =
-      schemaId > 0
-        ? this.#codec.decode({ key: record.key(), value: record.value(), headers: [] }, part)
-        : null;
-    if (decoded instanceof Promise) return decoded.then(store);
-    store(decoded);
-    return null;
+    const decoded = decodeParts(condition.codec, record, condition.parts);
+    return decoded instanceof Promise ? decoded.then(proceed) : proceed(decoded);
   }
 
-  #keySchemaId({ buffer, keyStart, keyEnd }: RecordCursor): number {
-    return this.#decodesKey ? schemaIdAt(buffer, keyStart, keyEnd) : 0;
+  #isInRange(timestampMs: number): boolean {
+    return timestampMs >= this.#sinceMs && timestampMs < this.#untilMs;
   }
 
-  #valueSchemaId({ buffer, valueStart, valueEnd }: RecordCursor): number {
-    return this.#decodesValue ? schemaIdAt(buffer, valueStart, valueEnd) : 0;
+  #conditionOf(expression: Expression, codec: TopicCodec): Condition {
+    return {
+      codec: codec.withLogicalTypes(),
+      parts: expression.parts,
+      // Bytes cannot tell a record that does not match from one that lacks the field.
+      isCandidate: () => true,
+      test: (record, decoded) => {
+        const result = expression.evaluate(new Variables(record, decoded, false));
+        if (result instanceof Undecided) return result;
+        if (typeof result !== 'boolean')
+          return new Undecided(
+            result === null ? 'missing-field' : 'filter-error',
+            `Expected a condition, but got ${typeNameOf(result)}`,
+          );
+        return result;
+      },
+    };
   }
-}
-
-/** `schemaIdOf` without a view for each record. The result is positive only for the wire format. */
-function schemaIdAt(buffer: Buffer, start: number, end: number): number {
-  return end - start >= WIRE_HEADER_BYTES && buffer[start] === 0 ? buffer.readInt32BE(start + 1) : 0;
 }

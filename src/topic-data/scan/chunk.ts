@@ -20,6 +20,8 @@ export interface Chunk {
   readonly batches: readonly number[];
   /** The chunk covers the offsets up to this one. It equals the fetch offset if no batch is complete. */
   readonly nextOffset: number;
+  /** The leader epoch of the last batch, or -1. */
+  readonly lastEpoch: number;
 }
 
 export interface ChunkSource {
@@ -40,6 +42,7 @@ export function toChunk(
   const batch = new BatchView();
   const batches: number[] = [];
   let nextOffset = fetchOffset;
+  let lastEpoch = -1;
   for (let position = 0; position + HEADER_BYTES_TO_MAGIC <= bytes.length; position += batch.sizeBytes) {
     batch.moveTo(bytes, position);
     if (batch.magic !== CURRENT_MAGIC || batch.sizeBytes < BATCH_HEADER_BYTES) {
@@ -51,15 +54,16 @@ export function toChunk(
     if (nextOffset > fetchOffset && batch.baseOffset < nextOffset)
       return malformedBatch(batch.baseOffset, 'overlaps the previous one');
     const hasRecords = !filter.shouldSkip(batch) && !batch.isControl && batch.recordCount > 0;
-    // `Scanner` checks the CRCs of only the visible batches.
+    // `BatchScanner` checks the CRCs of only the visible batches.
     if (hasRecords && batch.endOffset > fetchOffset) batches.push(position);
     else if (!isCrcValid(compute, bytes, position, batch.sizeBytes)) {
       if (nextOffset > fetchOffset) break;
       return malformedBatch(batch.baseOffset, 'has an invalid CRC');
     }
     if (batch.endOffset > fetchOffset) nextOffset = batch.endOffset;
+    lastEpoch = batch.partitionLeaderEpoch;
   }
-  return { partition, bytes, batches, nextOffset };
+  return { partition, bytes, batches, nextOffset, lastEpoch };
 }
 
 export function malformedBatch(baseOffset: number, problem: string): ClientError {

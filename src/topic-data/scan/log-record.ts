@@ -46,6 +46,35 @@ export function fieldsOf({ bytes }: LogRecord): RecordCursor {
   return cursor;
 }
 
+export interface RecordContent extends Pick<LogRecord, 'partition' | 'offset' | 'timestampMs'> {
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers: Iterable<RawHeader>;
+}
+
+export function contentOf(record: LogRecord): RecordContent {
+  const { partition, offset, timestampMs } = record;
+  const fields = fieldsOf(record);
+  return {
+    partition,
+    offset,
+    timestampMs,
+    key: fields.key(),
+    value: fields.value(),
+    headers: lazyHeadersOf(fields),
+  };
+}
+
+/** Can be iterated repeatedly, until the cursor moves. */
+export function lazyHeadersOf(cursor: RecordCursor): Iterable<RawHeader> {
+  return cursor.headerCount === 0 ? [] : { [Symbol.iterator]: () => headersOf(cursor) };
+}
+
+export function someHeader(cursor: RecordCursor, predicate: (header: RawHeader) => boolean): boolean {
+  for (const header of headersOf(cursor)) if (predicate(header)) return true;
+  return false;
+}
+
 /** Lazy, because a large record can have millions of headers. */
 export function* headersOf(cursor: RecordCursor): Generator<RawHeader, void, void> {
   const { buffer, recordEnd, headerCount } = cursor;

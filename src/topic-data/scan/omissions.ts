@@ -30,6 +30,18 @@ export class Omissions {
     else entry.count += omission.count;
   }
 
+  addRecord(
+    partition: number,
+    offset: number,
+    { reason, message }: Pick<Omission, 'reason' | 'message'>,
+  ): void {
+    this.add({ reason, count: 1, partition, offset, message });
+  }
+
+  get failure(): Omission | undefined {
+    return this.#byReason.size === 0 ? undefined : this.list().find(isFailure);
+  }
+
   get(reason: OmissionReason): Omission | undefined {
     const entry = this.#byReason.get(reason);
     return entry && { ...entry.first, count: entry.count };
@@ -39,4 +51,39 @@ export class Omissions {
   list(): Omission[] {
     return OMISSION_REASONS.flatMap((reason) => this.get(reason) ?? []);
   }
+}
+
+/** Whether a record could not be evaluated. A missing field is normal, as in a tombstone. */
+export function isFailure({ reason }: Omission): boolean {
+  return reason === 'undecodable' || reason === 'filter-error';
+}
+
+const SUMMARIES: Readonly<Record<OmissionReason, readonly [unit: string, predicate: string]>> = {
+  undecodable: ['record', 'could not be decoded'],
+  'missing-field': ['record', 'lacked a field of the filter'],
+  'filter-error': ['record', 'could not be evaluated'],
+  'open-transaction': ['offset', 'could not be read yet'],
+  deleted: ['offset', 'could no longer be read'],
+  truncated: ['offset', 'disappeared from the log'],
+};
+
+export function describeOmission({ reason, count, partition, offset, message }: Omission): string {
+  const [unit, predicate] = SUMMARIES[reason];
+  const summary = count === 1 ? `1 ${unit} ${predicate},` : `${count} ${unit}s ${predicate}, the first`;
+  return `${summary} at offset ${offset} of partition ${partition}: ${message}`;
+}
+
+export function deletedOffsets(partition: number, from: number, to: number): Omission {
+  const message = `Offsets ${from} to ${to - 1} were deleted before they were read`;
+  return { reason: 'deleted', count: to - from, partition, offset: from, message };
+}
+
+export function truncatedOffsets(partition: number, from: number, to: number): Omission {
+  const message = `The log was truncated to offset ${from} after it had been read up to ${to}`;
+  return { reason: 'truncated', count: to - from, partition, offset: from, message };
+}
+
+export function unstableOffsets(partition: number, from: number, to: number): Omission {
+  const message = `Offsets ${from} to ${to - 1} are hidden until an open transaction ends`;
+  return { reason: 'open-transaction', count: to - from, partition, offset: from, message };
 }

@@ -1,125 +1,241 @@
-/** Reads a fixed range of offsets forward, a few partitions at a time, with one fetch of read-ahead. */
+/**
+ * Reads a range of offsets from each partition, in either direction, and merges them by partition time. Each
+ * partition stays in offset order, so one position per partition is enough to resume the scan.
+ *
+ * It holds two rounds of fetches, one decompressed batch and the queued hits, however many partitions it reads.
+ */
 import { ClientError } from '../../client/client-error.ts';
 import type { RecordFilter } from '../filter/record-filter.ts';
+import { Pacer } from '../pacer.ts';
+import { BatchScanner } from './batch-scanner.ts';
 import { encodeCursor } from './cursor.ts';
 import type { LogRecord } from './log-record.ts';
+import { Omissions } from './omissions.ts';
+import { PartitionScan, type ScanState } from './partition-scan.ts';
+import { findPartitionTimes } from './partition-time.ts';
 import type { ReadPlan } from './read-plan.ts';
-import { Scanner } from './scanner.ts';
-import { type ByPartition, type Fetched, MAX_FETCH_BYTES, type TopicReader } from './topic-reader.ts';
+import {
+  type ByPartition,
+  type Fetched,
+  type FetchTarget,
+  MAX_FETCH_BYTES,
+  type TimedOffset,
+  type TopicReader,
+} from './topic-reader.ts';
 
-const MAX_ACTIVE_PARTITIONS = 8;
-/** Holds a batch of the default `max.message.bytes`. */
-const MIN_PARTITION_FETCH_BYTES = 1024 * 1024 + 1024;
+export interface ScanOptions {
+  /** The most records that the caller will take from one partition. It limits the read-ahead. */
+  readonly maxRecords?: number | undefined;
+  /** The scan stops reading at the first batch boundary beyond this, and yields what it has queued. */
+  readonly maxScannedBytes?: number;
+  /** Reads one partition after the other, which fetches less if there are many with large batches. */
+  readonly isByPartition?: boolean;
+}
 
-interface Range {
-  readonly partition: number;
-  readonly end: number;
-  fetchOffset: number;
+interface Round {
+  readonly targets: readonly FetchTarget[];
+  readonly results: Promise<ByPartition<Fetched>>;
 }
 
 export class RangeScan {
-  readonly scanner: Scanner;
+  /** The partitions that could not be read to the end. The scan continues with the others. */
   readonly errors: Map<number, ClientError>;
+  readonly omissions = new Omissions();
   readonly totalOffsets: number;
-  scannedOffsets = 0;
   readonly #reader: TopicReader;
   readonly #plan: ReadPlan;
-  readonly #positions: Map<number, number>;
-  /** The ranges that are not being read yet, in reverse order. */
-  readonly #waiting: Range[];
-  #active: Range[] = [];
+  readonly #state: ScanState;
+  readonly #isByPartition: boolean;
+  readonly #partitions = new Map<number, PartitionScan>();
+  /** The unfinished partitions. The next in the merge is last. */
+  readonly #pending: PartitionScan[];
+  #preferred: PartitionScan | undefined;
+  #readAhead: Round | null = null;
 
-  constructor(reader: TopicReader, plan: ReadPlan, filter: RecordFilter | null) {
-    this.scanner = new Scanner(reader.ports, filter);
-    this.errors = new Map(plan.errors);
+  constructor(reader: TopicReader, plan: ReadPlan, filter: RecordFilter | null, options: ScanOptions = {}) {
     this.#reader = reader;
     this.#plan = plan;
-    this.#positions = new Map(plan.cursor.positions);
-    this.#waiting = [...plan.bounds]
-      .map(([partition, { endOffset: end }]) => ({
-        partition,
-        end,
-        fetchOffset: this.#positionOf(partition),
-      }))
-      .filter(({ fetchOffset, end }) => fetchOffset < end)
-      .reverse();
-    this.totalOffsets = this.#waiting.reduce((sum, { fetchOffset, end }) => sum + end - fetchOffset, 0);
+    this.#isByPartition = options.isByPartition ?? false;
+    this.errors = new Map(plan.errors);
+    for (const omission of plan.omissions) this.omissions.add(omission);
+    const { readsBackward: isBackward, positions, floors } = plan.cursor;
+    const ranges = [...plan.bounds].map(([partition, { startOffset, endOffset }]) => {
+      const position = positions.get(partition) as number;
+      if (!isBackward) return { partition, from: position, to: endOffset };
+      return { partition, from: floors?.get(partition) ?? startOffset, to: Math.min(position, endOffset) };
+    });
+    this.#state = {
+      scanner: new BatchScanner(reader.ports, filter),
+      omissions: this.omissions,
+      isBackward,
+      nowMs: reader.ports.clock.wallMs(),
+      width: this.#isByPartition ? 1 : ranges.filter(({ from, to }) => from < to).length,
+      maxQueuedRecords: options.maxRecords ?? Number.POSITIVE_INFINITY,
+      maxScannedBytes: options.maxScannedBytes ?? Number.POSITIVE_INFINITY,
+      queuedBytes: 0,
+    };
+    for (const { partition, from, to } of ranges)
+      this.#partitions.set(partition, new PartitionScan(this.#state, partition, from, to));
+    this.#pending = [...this.#partitions.values()];
+    this.totalOffsets = this.#remainingOffsets;
+  }
+
+  /** Includes the read-ahead, as does `scannedBytes`. */
+  get scannedRecords(): number {
+    return this.#state.scanner.scannedRecords;
+  }
+
+  get scannedBytes(): number {
+    return this.#state.scanner.scannedBytes;
+  }
+
+  get scannedOffsets(): number {
+    return this.totalOffsets - this.#remainingOffsets;
+  }
+
+  get queuedBytes(): number {
+    return this.#state.queuedBytes;
   }
 
   get isComplete(): boolean {
-    return this.scannedOffsets === this.totalOffsets && this.errors.size === 0;
+    return this.#remainingOffsets === 0 && this.errors.size === 0;
   }
 
-  /** Continues after the record last yielded. */
+  get isAtScanLimit(): boolean {
+    return this.scannedBytes >= this.#state.maxScannedBytes;
+  }
+
+  /** Where each partition continues after the record last yielded. */
+  get positions(): Map<number, number> {
+    const positions = new Map(this.#plan.cursor.positions);
+    for (const { partition, position } of this.#partitions.values()) positions.set(partition, position);
+    return positions;
+  }
+
   get cursor(): string {
-    const cursor = { ...this.#plan.cursor, listsBackward: false, readsBackward: false };
-    return encodeCursor({ ...cursor, positions: this.#positions });
+    return encodeCursor({ ...this.#plan.cursor, positions: this.positions });
   }
 
-  /**
-   * Yields the matching records, and null whenever the scan has waited, to let the caller report progress.
-   * A partition that fails is added to `errors`, and the scan continues with the others.
-   */
+  /** Reads this partition before all others. Null restores the merge. */
+  prefer(partition: number | null): void {
+    this.#preferred = partition === null ? undefined : this.#partitions.get(partition);
+  }
+
+  /** Removes a partition's offsets below `offset` from a backward scan. Call it only after a record. */
+  raiseStart(partition: number, offset: number): void {
+    this.#partitions.get(partition)?.raiseStart(offset);
+  }
+
+  /** Yields the matching records, and null whenever the scan has waited, to let the caller report progress. */
   async *records(): AsyncGenerator<LogRecord | null, void, void> {
-    for (let fetching = this.#fetchNext(); fetching !== null; ) {
-      const results = await fetching;
-      const ranges = this.#active;
-      for (const range of ranges) {
-        const result = results.get(range.partition) as Fetched | ClientError;
-        range.fetchOffset = result instanceof ClientError ? range.end : result.nextOffset;
+    const pacer = new Pacer(this.#reader.ports.clock);
+    const pending = this.#pending.sort((a, b) => this.#compare(b, a));
+    for (let next = pending.at(-1); next !== undefined; next = pending.at(-1)) {
+      if (next.hasHits) {
+        const { offset, outcome } = next.take();
+        this.#reinsertLast();
+        if ('bytes' in outcome) yield outcome;
+        else this.omissions.addRecord(next.partition, offset, outcome);
+        if (pacer.isDue) await pacer.pause();
+      } else if (next.needsFetch && !this.isAtScanLimit) {
+        yield* this.#readRound();
+        yield null;
+        pending.sort((a, b) => this.#compare(b, a));
+      } else {
+        pending.pop();
       }
-      fetching = this.#fetchNext();
-      for (const range of ranges) {
-        const result = results.get(range.partition) as Fetched | ClientError;
-        if (this.errors.has(range.partition)) continue;
-        if (result instanceof ClientError) this.errors.set(range.partition, result);
-        else yield* this.#scanChunk(result, range.end);
-        if (this.scanner.scannedBytes >= this.scanner.maxScannedBytes) return;
-      }
-      yield null;
     }
   }
 
-  async *#scanChunk(chunk: Fetched, end: number): AsyncGenerator<LogRecord | null, void, void> {
-    const { partition } = chunk;
-    try {
-      for (const step of this.scanner.scan(chunk, this.#positionOf(partition), end)) {
-        this.#savePosition(partition);
-        if (step instanceof Promise) await step;
-        this.#reader.throwIfCancelled();
-        yield step instanceof Promise ? null : step;
+  get #remainingOffsets(): number {
+    return [...this.#partitions.values()].reduce((sum, { remainingOffsets }) => sum + remainingOffsets, 0);
+  }
+
+  /** Ties are broken by partition, so that one direction is the reverse of the other. */
+  #compare(a: PartitionScan, b: PartitionScan): number {
+    if (a === this.#preferred || b === this.#preferred) return a === this.#preferred ? -1 : 1;
+    const order = (this.#isByPartition ? 0 : a.nextTimeMs - b.nextTimeMs) || a.partition - b.partition;
+    return this.#state.isBackward ? -order : order;
+  }
+
+  #reinsertLast(): void {
+    const pending = this.#pending;
+    const moved = pending.pop() as PartitionScan;
+    let low = 0;
+    for (let high = pending.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#compare(pending[middle] as PartitionScan, moved) > 0) low = middle + 1;
+      else high = middle;
+    }
+    pending.splice(low, 0, moved);
+  }
+
+  async *#readRound(): AsyncGenerator<null, void, void> {
+    const round = this.#readAhead ?? this.#send(this.#nextTargets(new Map()));
+    const results = await round.results;
+    const chunks = new Map<PartitionScan, Fetched>();
+    for (const { partition, offset } of round.targets) {
+      const scan = this.#partitions.get(partition) as PartitionScan;
+      const result = results.get(partition) as Fetched | ClientError;
+      // The read-ahead may have been mispredicted.
+      if (!scan.needsFetch || scan.target.offset !== offset) continue;
+      if (result instanceof ClientError) this.#fail(scan, result);
+      else chunks.set(scan, result);
+    }
+    if (this.#state.isBackward && this.#state.width > 1) await this.#findPeaks(chunks);
+    const targets = this.#nextTargets(chunks);
+    this.#readAhead = targets.length === 0 ? null : this.#send(targets);
+    for (const [scan, chunk] of chunks) {
+      try {
+        for (const pause of scan.consume(chunk)) {
+          await pause;
+          this.#reader.throwIfCancelled();
+          yield null;
+        }
+      } catch (error) {
+        if (!(error instanceof ClientError) || error.reason !== 'MALFORMED_RECORDS') throw error;
+        this.#fail(scan, error);
       }
-    } catch (error) {
-      if (!(error instanceof ClientError) || error.reason !== 'MALFORMED_RECORDS') throw error;
-      this.errors.set(partition, error);
-    } finally {
-      this.#savePosition(partition);
     }
   }
 
-  #savePosition(partition: number): void {
-    this.scannedOffsets += this.scanner.position - this.#positionOf(partition);
-    this.#positions.set(partition, this.scanner.position);
+  /** Selects the partitions that the merge will need soonest, once the `current` chunks are consumed. */
+  #nextTargets(current: ReadonlyMap<PartitionScan, Fetched>): FetchTarget[] {
+    const first = this.#pending.at(-1) as PartitionScan;
+    const candidates =
+      this.#isByPartition || first === this.#preferred ? [first] : this.#pending.toReversed();
+    const targets: FetchTarget[] = [];
+    let sizeBytes = 0;
+    for (const scan of candidates) {
+      if (!scan.needsFetch || current.has(scan) || (scan.isDeferred && scan !== first)) continue;
+      sizeBytes += scan.target.maxBytes;
+      if (sizeBytes > MAX_FETCH_BYTES) break;
+      targets.push(scan.target);
+    }
+    const chunk = current.get(first);
+    const predicted = targets.length === 0 && chunk !== undefined ? first.targetAfter(chunk) : null;
+    return predicted === null ? targets : [predicted];
   }
 
-  #positionOf(partition: number): number {
-    return this.#positions.get(partition) as number;
-  }
-
-  #fetchNext(): Promise<ByPartition<Fetched>> | null {
-    const active = this.#active.filter(
-      ({ partition, fetchOffset, end }) => fetchOffset < end && !this.errors.has(partition),
-    );
-    while (active.length < MAX_ACTIVE_PARTITIONS && this.#waiting.length > 0)
-      active.push(this.#waiting.pop() as Range);
-    this.#active = active;
-    if (active.length === 0) return null;
-    const maxBytes = Math.max(MIN_PARTITION_FETCH_BYTES, Math.floor(MAX_FETCH_BYTES / active.length));
-    const fetching = this.#reader.fetch(
-      active.map(({ partition, fetchOffset }) => ({ partition, offset: fetchOffset, maxBytes })),
-    );
+  #send(targets: readonly FetchTarget[]): Round {
+    const results = this.#reader.fetch(targets);
     // The scan may end before it awaits its read-ahead.
-    fetching.catch(() => undefined);
-    return fetching;
+    results.catch(() => undefined);
+    return { targets, results };
+  }
+
+  async #findPeaks(chunks: ReadonlyMap<PartitionScan, Fetched>): Promise<void> {
+    const starts = new Map<number, TimedOffset>();
+    for (const [scan, chunk] of chunks) {
+      const start = scan.windowStart(chunk);
+      if (start !== null) starts.set(scan.partition, start);
+    }
+    const peaks = await findPartitionTimes(this.#reader, starts);
+    for (const scan of chunks.keys()) scan.peak = peaks.get(scan.partition) ?? scan.peak;
+  }
+
+  #fail(scan: PartitionScan, error: ClientError): void {
+    scan.hasFailed = true;
+    this.errors.set(scan.partition, error);
   }
 }

@@ -1,10 +1,12 @@
 /** Resolves the range parameters of a request to offsets. */
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { OffsetSpec } from '../../client/list-offsets.ts';
+import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
+import { MAX_READ_PARTITIONS } from '../query-limits.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { type Cursor, decodeCursor, type Start, UNRESOLVED } from './cursor.ts';
-import type { ByPartition, TopicReader } from './topic-reader.ts';
+import { deletedOffsets, type Omission, unstableOffsets } from './omissions.ts';
+import type { TopicReader } from './topic-reader.ts';
 
 /** Offsets and times are decimal strings. */
 export interface StartQuery {
@@ -17,9 +19,16 @@ export interface StartQuery {
   readonly direction?: 'forward' | 'backward' | undefined;
 }
 
-export interface EndQuery {
+export interface ScanQuery extends StartQuery {
   readonly endOffset?: string | undefined;
   readonly endTimestamp?: string | undefined;
+  /** Skips to the first record that a filter with this `since` can include. */
+  readonly since?: string | undefined;
+  readonly order?: 'oldest-first' | 'newest-first' | 'by-partition' | undefined;
+}
+
+interface Limits extends Pick<ScanQuery, 'endTimestamp' | 'since'> {
+  readonly endOffsetOf?: (partition: number) => number | undefined;
 }
 
 export interface Bounds {
@@ -33,6 +42,7 @@ export interface ReadPlan {
   /** Every partition of the cursor is in either `bounds` or `errors`. */
   readonly bounds: ReadonlyMap<number, Bounds>;
   readonly errors: ReadonlyMap<number, ClientError>;
+  readonly omissions: readonly Omission[];
 }
 
 /** Converts a non-negative int64. No offset or time reaches 2^53, so larger values are equivalent. */
@@ -106,47 +116,108 @@ function startOf({ from, offset, timestamp, last, direction }: StartQuery): Star
   return isFromEnd ? { kind: 'last', value: last ?? 0 } : { kind: 'offset', value: 0 };
 }
 
+/** Plans a scan of the query's range. A cursor continues in its own order. */
+export async function planScan(reader: TopicReader, query: ScanQuery): Promise<ReadPlan> {
+  const cursor = await cursorOf(reader, query, MAX_READ_PARTITIONS);
+  const { floors } = cursor;
+  const starts = new Map(
+    [...cursor.positions].map(([partition, position]) => [partition, floors?.get(partition) ?? position]),
+  );
+  const endOffsetOf = (partition: number): number | undefined => {
+    const position = cursor.positions.get(partition);
+    if (floors !== undefined && position !== UNRESOLVED) return position;
+    return query.endOffset === undefined ? undefined : toSafeInteger(query.endOffset);
+  };
+  const forward = { ...cursor, positions: starts, listsBackward: false, readsBackward: false };
+  const plan = await planRead(reader, forward, { ...query, endOffsetOf });
+  if (query.cursor === undefined ? query.order !== 'newest-first' : floors === undefined) return plan;
+  const positions = new Map(cursor.positions);
+  for (const [partition, { endOffset }] of plan.bounds) positions.set(partition, endOffset);
+  return {
+    ...plan,
+    cursor: { ...cursor, positions, floors: plan.cursor.positions, listsBackward: true, readsBackward: true },
+  };
+}
+
+/** Plans a forward scan of at most one range in each partition. */
+export async function planRanges(
+  reader: TopicReader,
+  ranges: readonly (Bounds & { readonly partition: number })[],
+): Promise<ReadPlan> {
+  const sorted = ranges.toSorted((a, b) => a.partition - b.partition);
+  const positions = new Map(sorted.map(({ partition, startOffset }) => [partition, startOffset]));
+  if (positions.size < ranges.length)
+    throw new TopicDataError('invalid', 'INVALID_REQUEST', 'A partition has more than one range');
+  const ends = new Map(ranges.map(({ partition, endOffset }) => [partition, endOffset]));
+  const cursor = await cursorOf(reader, { partition: [...positions.keys()] }, MAX_READ_PARTITIONS);
+  return await planRead(
+    reader,
+    { ...cursor, positions },
+    { endOffsetOf: (partition) => ends.get(partition) },
+  );
+}
+
 /** Looks up the bounds of the cursor's partitions and resolves their positions. */
-export async function planRead(reader: TopicReader, cursor: Cursor, end: EndQuery = {}): Promise<ReadPlan> {
+export async function planRead(reader: TopicReader, cursor: Cursor, limits: Limits = {}): Promise<ReadPlan> {
+  const { start } = cursor;
+  const positions = new Map(cursor.positions);
   const errors = new Map<number, ClientError>();
-  const collect = (results: ByPartition<number>): Map<number, number> => {
+  const lookUp = async (timestampMs: number, level?: IsolationLevel): Promise<Map<number, number>> => {
+    const available = [...positions.keys()].filter((partition) => !errors.has(partition));
     const offsets = new Map<number, number>();
-    for (const [partition, result] of results) {
+    for (const [partition, result] of await reader.offsets(available, timestampMs, level)) {
       if (result instanceof ClientError) errors.set(partition, result);
       else if (result >= 0) offsets.set(partition, result);
     }
     return offsets;
   };
-  const lookUp = async (partitions: Iterable<number>, timestampMs: number): Promise<Map<number, number>> => {
-    const available = [...partitions].filter((partition) => !errors.has(partition));
-    return collect(await reader.offsets(available, timestampMs));
-  };
-  const { start } = cursor;
-  const positions = new Map(cursor.positions);
-  const starts = await lookUp(positions.keys(), OffsetSpec.EARLIEST);
-  // The ends precede the timestamp lookups, so a record appended in between comes after an end used instead.
-  const ends = await lookUp(positions.keys(), OffsetSpec.LATEST);
-  const unresolved = [...positions.keys()].filter((partition) => positions.get(partition) === UNRESOLVED);
-  const byTime = start.kind === 'timestamp' ? await lookUp(unresolved, start.value) : null;
+  const starts = await lookUp(OffsetSpec.EARLIEST);
+  // In this order, a record that is appended between two lookups is neither reported as hidden nor skipped.
+  const highWatermarks = await lookUp(OffsetSpec.LATEST, IsolationLevel.READ_UNCOMMITTED);
+  const ends = await lookUp(OffsetSpec.LATEST);
+  const byTime =
+    start.kind === 'timestamp' && [...positions.values()].includes(UNRESOLVED)
+      ? await lookUp(start.value)
+      : null;
+  const since = limits.since === undefined ? null : await lookUp(toSafeInteger(limits.since));
   const endsByTime =
-    end.endTimestamp === undefined ? null : await lookUp(positions.keys(), toSafeInteger(end.endTimestamp));
-  const maxEnd = end.endOffset === undefined ? Number.POSITIVE_INFINITY : toSafeInteger(end.endOffset);
+    limits.endTimestamp === undefined ? null : await lookUp(toSafeInteger(limits.endTimestamp));
 
   const bounds = new Map<number, Bounds>();
+  const omissions: Omission[] = [];
   for (const [partition, position] of positions) {
     if (errors.has(partition)) continue;
     const startOffset = starts.get(partition) ?? 0;
     const logEnd = ends.get(partition) ?? 0;
-    const endOffset = Math.min(logEnd, maxEnd, endsByTime?.get(partition) ?? logEnd);
-    bounds.set(partition, { startOffset, endOffset });
+    const maxEnd = Math.min(
+      limits.endOffsetOf?.(partition) ?? Infinity,
+      endsByTime?.get(partition) ?? Infinity,
+    );
+    bounds.set(partition, { startOffset, endOffset: Math.min(logEnd, maxEnd) });
     const first = {
       offset: start.value,
       timestamp: byTime?.get(partition) ?? logEnd,
       last: logEnd - start.value,
     }[start.kind];
-    positions.set(partition, Math.max(startOffset, position === UNRESOLVED ? first : position));
+    const requested = position === UNRESOLVED ? first : position;
+    positions.set(
+      partition,
+      Math.max(startOffset, requested, since === null ? 0 : (since.get(partition) ?? logEnd)),
+    );
+    const isExact = position !== UNRESOLVED || (start.kind === 'offset' && start.value > 0);
+    if (isExact && !cursor.readsBackward)
+      omissions.push(deletedOffsets(partition, requested, Math.min(startOffset, maxEnd)));
+    const hiddenFrom = cursor.readsBackward ? logEnd : Math.max(logEnd, requested);
+    omissions.push(
+      unstableOffsets(partition, hiddenFrom, Math.min(highWatermarks.get(partition) ?? 0, maxEnd)),
+    );
   }
   const [probed] = bounds.keys();
   if (probed !== undefined) await reader.authorize(probed, ends.get(probed) ?? 0);
-  return { cursor: { ...cursor, positions }, bounds, errors };
+  return {
+    cursor: { ...cursor, positions },
+    bounds,
+    errors,
+    omissions: omissions.filter(({ count }) => count > 0),
+  };
 }

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import { type Cursor, encodeCursor, UNRESOLVED } from './cursor.ts';
+import { deletedOffsets, type Omission, Omissions, truncatedOffsets, unstableOffsets } from './omissions.ts';
 import { checkPartitionCount, planRead, type ReadPlan } from './read-plan.ts';
 import type { Fetched, TopicReader } from './topic-reader.ts';
 
@@ -28,9 +29,16 @@ interface Failure {
 export class TopicFollower {
   /** The next offset to process in each partition. The caller advances these as it processes chunks. */
   readonly positions: Map<number, number>;
+  /** The caller adds the records that its filter could not decide. */
+  readonly omissions = new Omissions();
   readonly #reader: TopicReader;
   readonly #cursor: Cursor;
   readonly #endOffsets = new Map<number, number>();
+  readonly #epochs: Map<number, number>;
+  readonly #unstable = new Map<number, Omission>();
+  /** The partitions whose positions the leader has not validated yet. */
+  readonly #unfetched: Set<number>;
+  readonly #fetchWaitMs: number;
   readonly #failures = new Map<number, Failure>();
   /** Neither being fetched nor awaiting processing. A partition that returned data moves to the back. */
   readonly #idle: Set<number>;
@@ -41,9 +49,16 @@ export class TopicFollower {
   #refreshAtMs: number;
   #wake: () => void = () => undefined;
 
-  constructor(reader: TopicReader, plan: ReadPlan) {
+  constructor(reader: TopicReader, plan: ReadPlan, waitsForRecords: boolean) {
     this.#reader = reader;
-    this.#cursor = { ...plan.cursor, listsBackward: false, readsBackward: false };
+    this.#cursor = { ...plan.cursor, listsBackward: false, readsBackward: false, floors: undefined };
+    this.#epochs = new Map(plan.cursor.epochs);
+    this.#unfetched = new Set(plan.bounds.keys());
+    this.#fetchWaitMs = waitsForRecords ? FETCH_WAIT_MS : 0;
+    for (const omission of plan.omissions) {
+      if (omission.reason === 'open-transaction') this.#unstable.set(omission.partition, omission);
+      else this.omissions.add(omission);
+    }
     this.positions = new Map(plan.cursor.positions);
     this.#idle = new Set(this.positions.keys());
     this.#refreshAtMs = this.#nowMs + REFRESH_INTERVAL_MS;
@@ -52,7 +67,19 @@ export class TopicFollower {
   }
 
   get cursor(): string {
-    return encodeCursor({ ...this.#cursor, positions: this.positions });
+    return encodeCursor({ ...this.#cursor, positions: this.positions, epochs: this.#epochs });
+  }
+
+  /** `omissions`, and what open transactions are hiding now. */
+  get omitted(): Omission[] {
+    const all = new Omissions();
+    for (const omission of [...this.omissions.list(), ...this.#unstable.values()]) all.add(omission);
+    return all.list();
+  }
+
+  /** Whether each partition has been fetched and polled at least once, or has failed. */
+  get hasFetchedAll(): boolean {
+    return this.#unfetched.size === 0;
   }
 
   get lag(): number {
@@ -89,7 +116,10 @@ export class TopicFollower {
     if (this.#fatal !== null) throw this.#fatal.error;
     const chunks = this.#ready;
     this.#ready = [];
-    for (const { partition } of chunks) this.#idle.add(partition);
+    for (const { partition } of chunks) {
+      this.#idle.add(partition);
+      this.#unfetched.delete(partition);
+    }
     return chunks;
   }
 
@@ -125,18 +155,20 @@ export class TopicFollower {
       partition,
       offset: this.positionOf(partition),
       maxBytes: PARTITION_FETCH_BYTES,
+      lastEpoch: this.#epochs.get(partition),
     }));
+    const leaderEpochs = new Map(partitions.map((id) => [id, this.#reader.leaderEpochOf(id)]));
     const chunks: Fetched[] = [];
-    for (const [partition, result] of await this.#reader.fetchFrom(leader, targets, FETCH_WAIT_MS)) {
+    for (const [partition, result] of await this.#reader.fetchFrom(leader, targets, this.#fetchWaitMs)) {
       if (result instanceof ClientError) {
         if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#rewindToEnd(partition);
         else if (!result.retriable && result.errorCode !== ErrorCode.UNKNOWN_SERVER_ERROR) throw result;
-        this.#onFailure(partition, result, ERROR_GRACE_MS);
+        this.#onFailure(partition, result, this.#fetchWaitMs === 0 ? 0 : ERROR_GRACE_MS);
         this.#idle.add(partition);
         continue;
       }
       this.#failures.delete(partition);
-      if (result.endOffset >= 0) this.#endOffsets.set(partition, result.endOffset);
+      this.#onFetched(result, leaderEpochs.get(partition) as number);
       if (result.nextOffset > this.positionOf(partition)) chunks.push(result);
       else this.#idle.add(partition);
     }
@@ -144,13 +176,44 @@ export class TopicFollower {
     this.#busyLeaders.delete(leader);
   }
 
+  #onFetched(
+    { partition, nextOffset, lastEpoch, endOffset, highWatermark, gap }: Fetched,
+    leaderEpoch: number,
+  ): void {
+    const position = this.positionOf(partition);
+    // Until a batch is read, the leader that accepted the position vouches for it.
+    if (lastEpoch >= 0 || gap !== undefined) this.#epochs.set(partition, lastEpoch);
+    else if (!this.#hasEpoch(partition) && endOffset >= 0) this.#epochs.set(partition, leaderEpoch);
+    if (gap !== undefined) {
+      this.omissions.add(
+        gap === 'deleted'
+          ? deletedOffsets(partition, position, nextOffset)
+          : truncatedOffsets(partition, nextOffset, position),
+      );
+      this.positions.set(partition, nextOffset);
+    }
+    if (endOffset < 0) return;
+    if (nextOffset === position) this.#unfetched.delete(partition);
+    this.#endOffsets.set(partition, endOffset);
+    this.#unstable.set(partition, unstableOffsets(partition, endOffset, highWatermark));
+  }
+
+  #hasEpoch(partition: number): boolean {
+    return (this.#epochs.get(partition) ?? -1) >= 0;
+  }
+
   /** The position is beyond the log: the request asked for that, or an unclean election truncated the log. */
   async #rewindToEnd(partition: number): Promise<void> {
     const end = (await this.#reader.offsets([partition], OffsetSpec.LATEST)).get(partition);
-    if (typeof end === 'number' && end < this.positionOf(partition)) this.positions.set(partition, end);
+    if (typeof end !== 'number') return;
+    const position = this.positionOf(partition);
+    if (this.#hasEpoch(partition)) this.omissions.add(truncatedOffsets(partition, end, position));
+    this.#epochs.delete(partition);
+    this.positions.set(partition, Math.min(end, position));
   }
 
   #onFailure(partition: number, error: ClientError, graceMs: number): void {
+    this.#unfetched.delete(partition);
     const retryAtMs = this.#nowMs + RETRY_BACKOFF_MS;
     const reportAtMs = this.#failures.get(partition)?.reportAtMs ?? this.#nowMs + graceMs;
     this.#failures.set(partition, { error, reportAtMs, retryAtMs });

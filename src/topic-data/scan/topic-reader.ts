@@ -30,11 +30,21 @@ export interface FetchTarget {
   readonly partition: number;
   readonly offset: number;
   readonly maxBytes: number;
+  /** The leader epoch in which the log had reached `offset`. It lets the leader detect a truncation. */
+  readonly lastEpoch?: number | undefined;
 }
 
 export interface Fetched extends Chunk {
   /** The last stable offset, or the high watermark for `read_uncommitted`. -1 if it was not reported. */
   readonly endOffset: number;
+  readonly highWatermark: number;
+  /** Why the chunk has no batches although `nextOffset` is after or before the fetch offset. */
+  readonly gap?: 'deleted' | 'truncated';
+}
+
+export interface TimedOffset {
+  readonly offset: number;
+  readonly timestampMs: number;
 }
 
 export type ByPartition<T> = Map<number, T | ClientError>;
@@ -43,7 +53,9 @@ export type ByPartition<T> = Map<number, T | ClientError>;
 export const MAX_FETCH_BYTES = 4 * 1024 * 1024;
 const MAX_THROTTLE_MS = 30_000;
 const LAST_VERSION_WITH_TOPIC_NAMES = 12;
+const FIRST_VERSION_WITH_DIVERGENCE = 12;
 const NO_BYTES = Buffer.alloc(0);
+const NO_BATCHES = { bytes: NO_BYTES, batches: [], lastEpoch: -1, endOffset: -1, highWatermark: -1 };
 
 const DENIALS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
@@ -88,6 +100,10 @@ export class TopicReader {
     return this.#cluster.metadata.leader(this.topic, partition);
   }
 
+  leaderEpochOf(partition: number): number {
+    return this.#cluster.metadata.leaderEpoch(this.topic, partition);
+  }
+
   /** Refreshes the leaders and the partition count. They stay unchanged if the cluster is unreachable. */
   async refresh(): Promise<void> {
     try {
@@ -106,15 +122,40 @@ export class TopicReader {
   }
 
   /** Looks up a timestamp or an `OffsetSpec`. The offset is -1 if no record has such a timestamp. */
-  offsets(partitions: readonly number[], timestampMs: number): Promise<ByPartition<number>> {
-    return this.#retry(partitions, async (pending) => {
-      const queries = pending.map((partition) => ({ topic: this.topic, partition, timestampMs }));
-      const results = await toPromise<ByPartition<number>>((done) => {
+  async offsets(
+    partitions: readonly number[],
+    timestampMs: number,
+    isolationLevel = this.#isolationLevel,
+  ): Promise<ByPartition<number>> {
+    const results = await this.lookUp(
+      new Map(partitions.map((partition) => [partition, timestampMs])),
+      isolationLevel,
+    );
+    return new Map(
+      [...results].map(([partition, found]) => [
+        partition,
+        found instanceof ClientError ? found : found.offset,
+      ]),
+    );
+  }
+
+  /** Like `offsets`, with a timestamp for each partition. */
+  lookUp(
+    timestampsMs: ReadonlyMap<number, number>,
+    isolationLevel = this.#isolationLevel,
+  ): Promise<ByPartition<TimedOffset>> {
+    return this.#retry([...timestampsMs.keys()], async (pending) => {
+      const queries = pending.map((partition) => ({
+        topic: this.topic,
+        partition,
+        timestampMs: timestampsMs.get(partition) as number,
+      }));
+      const results = await toPromise<ByPartition<TimedOffset>>((done) => {
         listOffsets(
           this.#cluster,
           queries,
-          (found) => done(new Map(found.map(({ partition, offset, error }) => [partition, error ?? offset]))),
-          this.#isolationLevel,
+          (found) => done(new Map(found.map((result) => [result.partition, result.error ?? result]))),
+          isolationLevel,
         );
       });
       return this.#throwIfDenied(results);
@@ -174,25 +215,27 @@ export class TopicReader {
   ): Promise<FetchResponse | ClientError> {
     if (leader < 0) return responseError(`fetch from ${this.topic}`, ErrorCode.LEADER_NOT_AVAILABLE);
     const { topic, topicId } = this;
-    const partitions = targets.map(({ partition, offset, maxBytes }) => ({
-      partition,
-      fetchOffset: offset,
-      currentLeaderEpoch: this.#cluster.metadata.leaderEpoch(topic, partition),
-      partitionMaxBytes: maxBytes,
-    }));
-    const request = {
+    const partitions = (version: number) =>
+      targets.map(({ partition, offset, maxBytes, lastEpoch = -1 }) => ({
+        partition,
+        fetchOffset: offset,
+        currentLeaderEpoch: this.leaderEpochOf(partition),
+        lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastEpoch,
+        partitionMaxBytes: maxBytes,
+      }));
+    const request = (version: number) => ({
       maxWaitMs,
       minBytes: 1,
       maxBytes: MAX_FETCH_BYTES,
       isolationLevel: this.#isolationLevel,
-      topics: [{ topic, topicId, partitions }],
-    };
+      topics: [{ topic, topicId, partitions: partitions(version) }],
+    });
     const options = {
       maxVersion: topicId === ZERO_UUID ? LAST_VERSION_WITH_TOPIC_NAMES : Number.POSITIVE_INFINITY,
       timeoutMs: maxWaitMs + this.#cluster.requestTimeoutMs,
     };
     const response = await new Promise<FetchResponse | ClientError>((resolve) => {
-      this.#cluster.send(leader, FETCH, () => request, options, resolve);
+      this.#cluster.send(leader, FETCH, request, options, resolve);
     });
     if (response instanceof ClientError) return response;
     if (response.throttleTimeMs > 0)
@@ -220,11 +263,22 @@ export class TopicReader {
         continue;
       }
       this.#isAuthorized ||= data !== undefined;
+      if (data !== undefined && data.divergingEpoch.endOffset >= 0) {
+        const { epoch: lastEpoch, endOffset } = data.divergingEpoch;
+        const nextOffset = Math.min(endOffset, fetchOffset);
+        results.set(partition, { ...NO_BATCHES, partition, nextOffset, lastEpoch, gap: 'truncated' });
+        continue;
+      }
       const aborted = (isCommitted ? data?.abortedTransactions : null) ?? [];
       const bytes = data?.records ?? NO_BYTES;
       const chunk = toChunk({ partition, fetchOffset, bytes, aborted }, this.ports.compute);
       const endOffset = (isCommitted ? data?.lastStableOffset : data?.highWatermark) ?? -1;
-      results.set(partition, chunk instanceof ClientError ? chunk : { ...chunk, endOffset });
+      results.set(
+        partition,
+        chunk instanceof ClientError
+          ? chunk
+          : { ...chunk, endOffset, highWatermark: data?.highWatermark ?? -1 },
+      );
     }
     if (outOfRange.length > 0) await this.#skipDeleted(outOfRange, results);
     return this.#throwIfDenied(results);
@@ -237,7 +291,7 @@ export class TopicReader {
       const start = starts.get(partition) ?? -1;
       if (start instanceof ClientError) results.set(partition, start);
       else if (start > offset)
-        results.set(partition, { partition, bytes: NO_BYTES, batches: [], nextOffset: start, endOffset: -1 });
+        results.set(partition, { ...NO_BATCHES, partition, nextOffset: start, gap: 'deleted' });
     }
   }
 

@@ -115,6 +115,20 @@ export class RecordsFixture {
     return pages.flatMap(({ records }) => records);
   }
 
+  /** Reads a tail with `follow=false`. */
+  async poll(
+    topic: string,
+    query: string,
+  ): Promise<{ records: TopicRecord[]; status: Extract<TailEvent, { type: 'status' }>; cursor: string }> {
+    const text = await (await fetch(this.url(topic, `/tail?follow=false&${query}`))).text();
+    const matches = [...text.matchAll(/^id: (.+)\ndata: (.+)/gm)];
+    const events = matches.map(([, , data = '']) => TailEvent.parse(JSON.parse(data)));
+    const status = events.at(-1);
+    assert.ok(status?.type === 'status', text);
+    const records = events.flatMap((event) => (event.type === 'records' ? event.records : []));
+    return { records, status, cursor: matches.at(-1)?.[1] ?? '' };
+  }
+
   async search(topic: string, query: string): Promise<{ matches: TopicRecord[]; end: SearchEnd }> {
     const response = await fetch(this.url(topic, `/search?${query}`));
     const text = await response.text();

@@ -83,7 +83,6 @@ function runConsumer(flags: ConsumerFlags): Promise<void> {
     rack: properties.get('client.rack'),
     follow: true,
     ignoresDeletedTopics: true,
-    decode: null,
     formatRecord: createFormatter(parseFormat(flags)),
   };
   const find = createTopicFinder(flags, isEnabled(properties, 'allow.auto.create.topics', true));

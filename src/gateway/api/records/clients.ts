@@ -1,7 +1,6 @@
-/** The Kafka and registry clients that the records routes use on behalf of a caller. */
+/** The Kafka clients that the records routes use on behalf of a caller. */
 import { Cluster } from '../../../client/cluster.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
-import { ApiError } from '../../http/api-error.ts';
 import type { RouteContext } from '../../http/route.ts';
 import { describeTopic, type ReaderOptions, TopicReader } from '../../../topic-data/scan/topic-reader.ts';
 
@@ -10,35 +9,16 @@ export type ReadContext<Query = unknown> = RouteContext<
   Query & Pick<ReaderOptions, 'isolation'>
 >;
 
-/** Maximum concurrent requests of one user for pages and single records. */
-export const MAX_CONCURRENT_READS = 16;
 /** How long a page waits for an unavailable partition before reporting it. */
 export const PAGE_RETRY_MS = 2000;
-
-class SharedClients {
-  /** For requests that the broker answers immediately. */
-  readonly cluster: Cluster;
-  activeReads = 0;
-
-  constructor(caller: Caller) {
-    this.cluster = newCluster(caller);
-  }
-
-  close(): void {
-    this.cluster.close();
-  }
-}
-
-function createSharedClients(caller: Caller): SharedClients {
-  return new SharedClients(caller);
-}
 
 function newCluster({ ports, clientOptions }: Caller): Cluster {
   return new Cluster(ports, { ...clientOptions, requestTimeoutMs: CLUSTER_TIMEOUT_MS });
 }
 
+/** For requests that the broker answers immediately. */
 export function sharedCluster(caller: Caller): Cluster {
-  return caller.shared(createSharedClients).cluster;
+  return caller.shared(newCluster);
 }
 
 /** Runs a short read on the caller's shared connections. */
@@ -46,17 +26,7 @@ export async function withSharedReader<T>(
   context: ReadContext,
   use: (reader: TopicReader) => Promise<T>,
 ): Promise<T> {
-  const shared = context.caller.shared(createSharedClients);
-  if (shared.activeReads >= MAX_CONCURRENT_READS) {
-    const message = `At most ${MAX_CONCURRENT_READS} record reads may run concurrently for one user`;
-    throw new ApiError(429, 'TOO_MANY_REQUESTS', message);
-  }
-  shared.activeReads++;
-  try {
-    return await use(await openReader(shared.cluster, context, PAGE_RETRY_MS));
-  } finally {
-    shared.activeReads--;
-  }
+  return await use(await openReader(sharedCluster(context.caller), context, PAGE_RETRY_MS));
 }
 
 /**

@@ -1,84 +1,140 @@
-/** Exports records without loss, in the JSON Lines format of `odradek consume --json`. */
-import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
-import { isUtf8 } from 'node:buffer';
+/** Streams a range of records as a file. */
+import { formatCsvRow } from '../../../topic-data/export/csv.ts';
+import { Exporter } from '../../../topic-data/export/exporter.ts';
+import { filterOf } from '../../../topic-data/filter/record-filter.ts';
+import { contentOf, type LogRecord } from '../../../topic-data/scan/log-record.ts';
+import { describeOmission, type Omission } from '../../../topic-data/scan/omissions.ts';
+import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
+import { planScan } from '../../../topic-data/scan/read-plan.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import type { StreamBody } from '../../http/route.ts';
 import { type ReadContext, withStreamReader } from './clients.ts';
 import { codecOf } from './codec.ts';
-import { filterOf } from '../../../topic-data/filter/record-filter.ts';
-import { type ExportQuery } from './model.ts';
-import { problemOf } from './problem.ts';
-import { fieldsOf, headersOf, type LogRecord } from '../../../topic-data/scan/log-record.ts';
-import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
-import { cursorOf, planRead } from '../../../topic-data/scan/read-plan.ts';
+import type { ExportEvent, ExportQuery } from './model.ts';
+import { omittedOf, type Problem, problemOf } from './problem.ts';
 
 /** With JSON escapes, a larger record could exceed the maximum length of a string. */
 export const MAX_EXPORT_RECORD_BYTES = 64 * 1024 * 1024;
-const CHUNK_LENGTH = 64 * 1024;
+const CHUNK_LENGTH = 128 * 1024;
+const FLUSH_INTERVAL_MS = 2000;
+
+type Chunks = AsyncGenerator<string, void, void>;
 
 export async function openExport(context: ReadContext<ExportQuery>): Promise<StreamBody> {
   const { query, params } = context;
-  const filter = filterOf(query, codecOf(context, context.params.topic, context.query));
+  const codec = codecOf(context, params.topic, query);
+  const filter = filterOf(query, codec);
+  const exporter = new Exporter(query.format, query.field ?? [], codec);
   const stream = await withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
-    const plan = await planRead(reader, await cursorOf(reader, query, MAX_READ_PARTITIONS), query);
-    const scan = new RangeScan(reader, plan, filter);
-    throwIfFailed(scan);
-    return exportLines(params.topic, scan, query.limit ?? Number.POSITIVE_INFINITY);
+    const options = { maxRecords: query.limit, isByPartition: query.order === 'by-partition' };
+    const scan = new RangeScan(reader, await planScan(reader, query), filter, options);
+    const run = new Export(context, scan, exporter);
+    if (query.events === true) return run.events();
+    const chunks = run.chunks();
+    // A failure before the first chunk can still be reported with an error status.
+    return asFile((await chunks.next()).value ?? '', chunks, query.format);
   });
-  return { ...stream, fileName: `${params.topic}.jsonl` };
+  if (query.events === true) return stream;
+  return query.format === 'csv'
+    ? { ...stream, fileName: `${params.topic}.csv`, contentType: 'text/csv; charset=utf-8' }
+    : { ...stream, fileName: `${params.topic}.jsonl` };
 }
 
 /** A failure is reported twice: by a last line that is not a record, and by aborting the response. */
-async function* exportLines(
-  topic: string,
-  scan: RangeScan,
-  limit: number,
-): AsyncGenerator<string, void, void> {
-  let pending = '';
-  let count = 0;
+async function* asFile(first: string, rest: Chunks, format: ExportQuery['format']): Chunks {
   try {
-    for await (const record of scan.records()) {
-      throwIfFailed(scan);
-      if (record !== null) pending += formatLine(topic, record);
-      if (record !== null && ++count === limit) break;
-      if (pending.length < (record === null ? 1 : CHUNK_LENGTH)) continue;
-      yield pending;
-      pending = '';
+    if (first !== '') yield first;
+    for await (const chunk of rest) if (chunk !== '') yield chunk;
+  } catch (cause) {
+    const error = problemOf(cause);
+    yield format === 'csv'
+      ? formatCsvRow([`Export failed: ${error.message}`])
+      : `${JSON.stringify({ error })}\n`;
+    throw cause;
+  }
+}
+
+class Export {
+  readonly #context: ReadContext<ExportQuery>;
+  readonly #scan: RangeScan;
+  readonly #exporter: Exporter;
+  /** A start offset below the log start offset is not an error, but a deletion during the export is. */
+  readonly #deletedAtStart: number;
+  #pending: string;
+  #records = 0;
+
+  constructor(context: ReadContext<ExportQuery>, scan: RangeScan, exporter: Exporter) {
+    this.#context = context;
+    this.#scan = scan;
+    this.#exporter = exporter;
+    this.#deletedAtStart = scan.omissions.get('deleted')?.count ?? 0;
+    this.#pending = exporter.header;
+  }
+
+  async *events(): Chunks {
+    const line = (event: ExportEvent): string => `${JSON.stringify(event)}\n`;
+    let error: Problem | null = null;
+    try {
+      for await (const text of this.chunks()) yield line({ type: 'data', text });
+    } catch (cause) {
+      error = problemOf(cause);
+      yield line({ type: 'data', text: this.#pending });
     }
-    throwIfFailed(scan);
-  } catch (error) {
-    yield `${pending}${JSON.stringify({ error: problemOf(error) })}\n`;
-    throw error;
+    yield line({
+      type: 'end',
+      records: this.#records,
+      error,
+      omitted: omittedOf(this.#scan.omissions.list()),
+    });
   }
-  if (pending !== '') yield pending;
-}
 
-function throwIfFailed(scan: RangeScan): void {
-  const [error] = scan.errors.values();
-  if (error !== undefined) throw error;
-}
-
-function formatLine(topic: string, record: LogRecord): string {
-  const { partition, offset, timestampMs } = record;
-  if (record.bytes.length > MAX_EXPORT_RECORD_BYTES) {
-    const message = `The record at offset ${offset} of partition ${partition} is too large to export`;
-    throw new ApiError(413, 'RECORD_TOO_LARGE', message);
+  /** A chunk is empty if nothing has matched for a while. */
+  async *chunks(): Chunks {
+    const { query, caller } = this.#context;
+    const { clock } = caller.ports;
+    let flushAtMs = clock.monotonicMs() + FLUSH_INTERVAL_MS;
+    for await (const record of this.#scan.records()) {
+      const line = record === null ? '' : await this.#lineOf(record);
+      this.#throwIfIncomplete();
+      this.#pending += line;
+      if (record !== null && ++this.#records === query.limit) break;
+      if (record === null ? clock.monotonicMs() < flushAtMs : this.#pending.length < CHUNK_LENGTH) continue;
+      yield this.#pending;
+      this.#pending = '';
+      flushAtMs = clock.monotonicMs() + FLUSH_INTERVAL_MS;
+    }
+    this.#throwIfIncomplete();
+    // An empty file would hide a misspelled field.
+    if (this.#records === 0) this.#reject(this.#scan.omissions.get('missing-field'));
+    yield this.#pending;
   }
-  const fields = fieldsOf(record);
-  const headers = Array.from(
-    headersOf(fields),
-    ({ key, value }) => `{"key":${JSON.stringify(key.toString('utf8'))},${bytesField('value', value)}}`,
-  );
-  return (
-    `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},` +
-    `"timestampMs":${timestampMs},${bytesField('key', fields.key())},` +
-    `${bytesField('value', fields.value())},"headers":[${headers.join(',')}]}\n`
-  );
-}
 
-function bytesField(name: string, bytes: Buffer | null): string {
-  if (bytes === null) return `"${name}":null`;
-  if (isUtf8(bytes)) return `"${name}":${JSON.stringify(bytes.toString('utf8'))}`;
-  return `"${name}Base64":"${bytes.toString('base64')}"`;
+  #lineOf(record: LogRecord): Promise<string> {
+    const { partition, offset } = record;
+    if (record.bytes.length > MAX_EXPORT_RECORD_BYTES) {
+      const message = `The record at offset ${offset} of partition ${partition} is too large to export`;
+      throw new ApiError(413, 'RECORD_TOO_LARGE', message);
+    }
+    const { topic } = this.#context.params;
+    return this.#exporter.line({ topic, partition, record: contentOf(record) }, this.#scan.omissions);
+  }
+
+  #throwIfIncomplete(): void {
+    const { errors, omissions } = this.#scan;
+    const [error] = errors.values();
+    if (error !== undefined) throw error;
+    this.#reject(omissions.failure);
+    const deleted = omissions.get('deleted');
+    if (deleted?.count !== this.#deletedAtStart) this.#reject(deleted);
+  }
+
+  #reject(omission: Omission | undefined): void {
+    if (omission === undefined || this.#context.query.onError === 'skip') return;
+    throw new ApiError(
+      422,
+      'EXPORT_INCOMPLETE',
+      `${describeOmission(omission)}. Set onError=skip to export the rest.`,
+    );
+  }
 }

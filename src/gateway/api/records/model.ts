@@ -7,10 +7,10 @@
  *     GET  /records/{partition}/{offset}/raw  RawQuery      → the bytes of the key or value
  *     GET  /records/tail                      TailQuery     → server-sent events of TailEvent
  *     GET  /records/search                    SearchQuery   → JSON Lines of SearchEvent
- *     POST /records/search                    SearchQuery   → JSON Lines of SearchEvent
  *     GET  /records/export                    ExportQuery   → JSON Lines of ExportedRecord
  *     GET  /records/latest                    LatestQuery   → LatestRecord
  *
+ * Tail, search and export also accept their query as the body of a POST.
  * In a query string, an array is a repeated parameter (`partition=0&partition=2`).
  */
 import { z } from 'zod';
@@ -93,6 +93,7 @@ export const RecordParams = TopicParams.extend({
   offset: NonNegativeInt64,
 });
 
+const flag = z.preprocess((input) => z.stringbool().safeParse(input).data ?? input, z.boolean()).optional();
 const isolation = z.enum(['read_committed', 'read_uncommitted']).default('read_committed');
 
 const start = {
@@ -167,7 +168,7 @@ export const selection = { ...start, ...end, ...filter, ...formats };
 
 // Pages and single records
 
-export const PageQuery = z.object({
+export const PageQuery = z.strictObject({
   ...start,
   direction: z
     .enum(['forward', 'backward'])
@@ -200,13 +201,13 @@ export const RecordPage = z.object({
 });
 export type RecordPage = z.infer<typeof RecordPage>;
 
-export const RecordQuery = z.object({ isolation, ...formats });
+export const RecordQuery = z.strictObject({ isolation, ...formats });
 export type RecordQuery = z.infer<typeof RecordQuery>;
 
-export const RawQuery = z.object({ isolation, part: z.enum(['key', 'value']).default('value') });
+export const RawQuery = z.strictObject({ isolation, part: z.enum(['key', 'value']).default('value') });
 export type RawQuery = z.infer<typeof RawQuery>;
 
-export const LatestQuery = z.object({ key, partition: start.partition, isolation, field, ...formats });
+export const LatestQuery = z.strictObject({ key, partition: start.partition, isolation, field, ...formats });
 export type LatestQuery = z.infer<typeof LatestQuery>;
 
 export const LatestRecord = z.object({
@@ -224,7 +225,13 @@ export type LatestRecord = z.infer<typeof LatestRecord>;
 
 // Live tail
 
-export const TailQuery = z.object({ ...start, ...filter, field, ...formats });
+export const TailQuery = z.strictObject({
+  ...start,
+  ...filter,
+  field,
+  ...formats,
+  follow: flag.describe('If false, ends with a `status` event once it has caught up, or after a second'),
+});
 export type TailQuery = z.infer<typeof TailQuery>;
 
 /** The event's name is its `type`. Its ID is a cursor, which `Last-Event-ID` or `cursor` resumes from. */
@@ -248,7 +255,7 @@ export type TailEvent = z.infer<typeof TailEvent>;
 
 // Search and export
 
-export const SearchQuery = z.object({
+export const SearchQuery = z.strictObject({
   ...selection,
   order,
   field,
@@ -285,9 +292,13 @@ export const SearchEvent = z.discriminatedUnion('type', [
 ]);
 export type SearchEvent = z.infer<typeof SearchEvent>;
 
-export const ExportQuery = z.object({
+export const ExportQuery = z.strictObject({
   ...selection,
-  order,
+  order: z
+    .enum(['oldest-first', 'newest-first', 'by-partition'])
+    .default('oldest-first')
+    .describe('`by-partition` is faster for hundreds of partitions with large batches'),
+  events: flag.describe('Wraps the file in `ExportEvent` lines, the last of which says what was left out'),
   format: z
     .enum(['raw', 'jsonl', 'csv'])
     .default('raw')
@@ -296,10 +307,16 @@ export const ExportQuery = z.object({
   onError: z
     .enum(['fail', 'skip'])
     .default('fail')
-    .describe('What to do with a record that cannot be decoded or on which the filter fails'),
+    .describe('Applies if a filter or field fails on a record, or records are deleted during the export'),
   limit: integer(1, Number.MAX_SAFE_INTEGER).optional().describe('Defaults to every record in the range'),
 });
 export type ExportQuery = z.infer<typeof ExportQuery>;
+
+export const ExportEvent = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('data'), text: z.string().describe('Complete lines of the file') }),
+  z.object({ type: z.literal('end'), records: z.int(), error: Problem.nullable(), omitted }),
+]);
+export type ExportEvent = z.infer<typeof ExportEvent>;
 
 const exportedValue = { value: z.string().nullable().optional(), valueBase64: z.string().optional() };
 

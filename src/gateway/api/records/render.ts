@@ -19,9 +19,6 @@ export const SINGLE_RECORD_LIMITS: RenderLimits = { maxPayloadBytes: 64 * 1024 *
 export const COMPRESSION_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 /** A truncated payload is judged by its first characters. */
 const JSON_START = /^\s*(?:\{\s*"|\[\s*[[{"\d-])/;
-/** An estimate of the JSON around the data of a record or a header. */
-const RECORD_OVERHEAD_LENGTH = 400;
-const HEADER_OVERHEAD_LENGTH = 120;
 
 export class RecordRenderer {
   readonly #codec: TopicCodec;
@@ -74,14 +71,6 @@ export class RecordRenderer {
     }
     return { headers, areHeadersTruncated: false };
   }
-}
-
-/** Estimates the length of a record's JSON. */
-export function renderedLength({ key, value, headers }: TopicRecord): number {
-  let length = RECORD_OVERHEAD_LENGTH + (key?.data.length ?? 0) + (value?.data.length ?? 0);
-  for (const header of headers)
-    length += HEADER_OVERHEAD_LENGTH + header.key.length + (header.value?.data.length ?? 0);
-  return length;
 }
 
 function toPayload(bytes: Buffer, decoded: Decoded, maxBytes: number): Payload {

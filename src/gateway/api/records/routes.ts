@@ -1,14 +1,20 @@
 /** The routes that read, tail, search, export and produce records. */
+import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from '../../../topic-data/filter/pattern.ts';
 import { MAX_PATTERN_LENGTH, MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
+import { fieldsOf } from '../../../topic-data/scan/log-record.ts';
+import { MAX_TAIL_PARTITIONS } from '../../../topic-data/scan/topic-follower.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
-import { MAX_CONCURRENT_READS, PAGE_RETRY_MS } from './clients.ts';
+import { PAGE_RETRY_MS } from './clients.ts';
 import { codecOf } from './codec.ts';
 import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
-import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from '../../../topic-data/filter/pattern.ts';
+import { MAX_KEY_LOOKUP_MS, readLatest } from './latest.ts';
+import { MAX_FIELD_LENGTH } from './list-renderer.ts';
 import {
   ExportedRecord,
   ExportQuery,
+  LatestQuery,
+  LatestRecord,
   MAX_PAGE_RECORDS,
   MAX_SEARCH_MATCHES,
   PageQuery,
@@ -23,12 +29,14 @@ import {
   TopicParams,
   TopicRecord,
 } from './model.ts';
-import { MAX_PAGE_RESPONSE_BYTES, readPage, readRecord } from './page.ts';
+import {
+  MAX_PAGE_READ_BYTES,
+  MAX_PAGE_RECORD_BYTES,
+  MAX_PAGE_RESPONSE_BYTES,
+  readPage,
+  readRecord,
+} from './page.ts';
 import { PRODUCE_ROUTES } from './produce/routes.ts';
-import { fieldsOf } from '../../../topic-data/scan/log-record.ts';
-import { MAX_PAGE_READ_BYTES } from '../../../topic-data/scan/page-reader.ts';
-import { MAX_PAGE_RECORD_BYTES } from '../../../topic-data/scan/page-selection.ts';
-import { MAX_TAIL_PARTITIONS } from '../../../topic-data/scan/topic-follower.ts';
 import { LIST_LIMITS, RecordRenderer, SINGLE_RECORD_LIMITS } from './render.ts';
 import { mebibytes } from './route-text.ts';
 import { MAX_SCAN_BYTES, MAX_SCAN_MS, openSearch } from './search.ts';
@@ -46,9 +54,10 @@ const concurrency = ({ total, perUser }: typeof MAX_TAILS): string =>
 
 const TRUNCATION =
   `Keys, values and headers are truncated at ${LIST_LIMITS.maxPayloadBytes / 1024} KiB, and at most ` +
-  `${LIST_LIMITS.maxHeaders} headers are listed.`;
+  `${LIST_LIMITS.maxHeaders} headers are listed. A field has at most ${MAX_FIELD_LENGTH} characters.`;
 const FILTERING =
-  'A key or value with a registered schema is matched on its decoded JSON, and anything else on its bytes. ' +
+  '`q` matches the displayed text, and the bytes of data without a schema. `filter` and `field` always ' +
+  'see logical types. ' +
   `A pattern has at most ${MAX_PATTERN_LENGTH} characters. A regex has at most ${MAX_REGEX_INSTRUCTIONS} ` +
   `instructions, and its instructions times the size of a field may not exceed ${MAX_REGEX_STEPS}.`;
 const PAGING =
@@ -56,8 +65,7 @@ const PAGING =
   `before its start. A page has at most ${MAX_PAGE_RECORDS} records from ${MAX_READ_PARTITIONS} ` +
   `partitions, and ends early at ${mebibytes(MAX_PAGE_RESPONSE_BYTES)} of JSON, ` +
   `${mebibytes(MAX_PAGE_RECORD_BYTES)} of records or ${mebibytes(MAX_PAGE_READ_BYTES)} read. A partition ` +
-  `that is unavailable for ${PAGE_RETRY_MS / 1000} s is listed in \`errors\`. ${TRUNCATION} A user may ` +
-  `have ${MAX_CONCURRENT_READS} concurrent reads.`;
+  `that is unavailable for ${PAGE_RETRY_MS / 1000} s is listed in \`errors\`. ${TRUNCATION}`;
 const SEARCHING =
   'Scans up to the end offsets at the time of the request. The last line says why the search stopped and ' +
   `has a cursor to continue. Disconnecting cancels it. It stops after ${MAX_SEARCH_MATCHES} matches at ` +
@@ -71,6 +79,35 @@ const searchRoute = {
   description: SEARCHING,
   produces: 'application/x-ndjson',
   item: SearchEvent,
+  maxConcurrent: MAX_SCANS,
+} as const;
+const tailRoute = {
+  ...topicRoute,
+  worker: 'read',
+  path: '/topics/{topic}/records/tail',
+  description:
+    `Sends \`records\` events with up to ${MAX_EVENT_RECORDS} records, a \`status\` event every ` +
+    `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. ` +
+    '`Last-Event-ID` resumes without gaps or duplicates. A slow client falls behind, and misses ' +
+    'only the records that are deleted before it reaches them. ' +
+    `A tail follows at most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ` +
+    `${TRUNCATION} ` +
+    concurrency(MAX_TAILS),
+  produces: 'text/event-stream',
+  item: TailEvent,
+  maxConcurrent: MAX_TAILS,
+} as const;
+const exportRoute = {
+  ...topicRoute,
+  worker: 'scan',
+  path: '/topics/{topic}/records/export',
+  description:
+    'Records are complete. With `field`, only those fields are exported. If a partition or the schema ' +
+    'registry fails during the response, or a record is larger than ' +
+    `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line states the error and the response is ` +
+    `aborted. ${FILTERING} ${concurrency(MAX_SCANS)}`,
+  produces: 'application/x-ndjson',
+  item: ExportedRecord,
   maxConcurrent: MAX_SCANS,
 } as const;
 
@@ -103,25 +140,21 @@ export const RECORD_ROUTES: readonly Route[] = [
     handle: (context) => readPage({ ...context, query: context.body }),
   }),
   streamRoute({
-    ...topicRoute,
+    ...tailRoute,
     id: 'tailRecords',
-    worker: 'read',
     method: 'GET',
-    path: '/topics/{topic}/records/tail',
     summary: 'Stream new records as server-sent events',
-    description:
-      `Sends \`records\` events with up to ${MAX_EVENT_RECORDS} records, a \`status\` event every ` +
-      `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. ` +
-      '`Last-Event-ID` resumes without gaps or duplicates. A slow client falls behind, and misses ' +
-      'only the records that are deleted before it reaches them. ' +
-      `A tail follows at most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ` +
-      `${TRUNCATION} ` +
-      concurrency(MAX_TAILS),
     query: TailQuery,
-    produces: 'text/event-stream',
-    item: TailEvent,
-    maxConcurrent: MAX_TAILS,
     open: openTail,
+  }),
+  streamRoute({
+    ...tailRoute,
+    id: 'tailRecordsWithBody',
+    method: 'POST',
+    summary: 'Stream new records, with a query that is too long for a URL',
+    isReadOnly: true,
+    body: TailQuery,
+    open: (context) => openTail({ ...context, query: context.body }),
   }),
   streamRoute({
     ...searchRoute,
@@ -143,21 +176,37 @@ export const RECORD_ROUTES: readonly Route[] = [
     open: (context) => openSearch({ ...context, query: context.body }),
   }),
   streamRoute({
-    ...topicRoute,
+    ...exportRoute,
     id: 'exportRecords',
-    worker: 'scan',
     method: 'GET',
-    path: '/topics/{topic}/records/export',
-    summary: 'Export records as JSON Lines',
-    description:
-      'Records are complete and keep their original bytes. If a partition fails or a record is larger than ' +
-      `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line is \`{"error":…}\` and the response is ` +
-      `aborted. ${FILTERING} ${concurrency(MAX_SCANS)}`,
+    summary: 'Export records as JSON Lines or CSV',
     query: ExportQuery,
-    produces: 'application/x-ndjson',
-    item: ExportedRecord,
-    maxConcurrent: MAX_SCANS,
     open: openExport,
+  }),
+  streamRoute({
+    ...exportRoute,
+    id: 'exportRecordsWithBody',
+    method: 'POST',
+    summary: 'Export records, with a query that is too long for a URL',
+    isReadOnly: true,
+    body: ExportQuery,
+    open: (context) => openExport({ ...context, query: context.body }),
+  }),
+  jsonRoute({
+    ...topicRoute,
+    id: 'getLatestRecord',
+    worker: 'scan',
+    reservedBytes: PAGE_RESERVED_BYTES,
+    method: 'GET',
+    path: '/topics/{topic}/records/latest',
+    summary: 'Get the latest record for a key',
+    description:
+      "Reads the key's likely partition backward, and then the later records of the others. The highest " +
+      'offset wins within a partition, and the highest timestamp among partitions. The lookup stops after ' +
+      `${MAX_KEY_LOOKUP_MS / 1000} s; a newest-first search for the key can run longer. ${TRUNCATION}`,
+    query: LatestQuery,
+    response: LatestRecord,
+    handle: readLatest,
   }),
   jsonRoute({
     ...topicRoute,
@@ -169,8 +218,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Get a complete record',
     description:
       `Only payloads above ${mebibytes(SINGLE_RECORD_LIMITS.maxPayloadBytes)} and headers beyond the first ` +
-      `${SINGLE_RECORD_LIMITS.maxHeaders} are truncated. Counts toward a user's ${MAX_CONCURRENT_READS} ` +
-      'concurrent reads.',
+      `${SINGLE_RECORD_LIMITS.maxHeaders} are truncated.`,
     params: RecordParams,
     query: RecordQuery,
     response: TopicRecord,

@@ -1,30 +1,37 @@
 /** Streams new records as server-sent events. */
-import type { StreamBody } from '../../http/route.ts';
-import { PAGE_RETRY_MS, type ReadContext, withStreamReader } from './clients.ts';
-import { codecOf } from './codec.ts';
+import { BatchView } from '../../../records/batch.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
-import type { TailEvent, TailQuery, TopicRecord } from './model.ts';
-import { partitionErrors, problemOf } from './problem.ts';
+import { BatchScanner } from '../../../topic-data/scan/batch-scanner.ts';
 import type { Chunk } from '../../../topic-data/scan/chunk.ts';
 import { cursorOf, planRead, type StartQuery } from '../../../topic-data/scan/read-plan.ts';
-import { Scanner } from '../../../topic-data/scan/scanner.ts';
 import { MAX_TAIL_PARTITIONS, TopicFollower } from '../../../topic-data/scan/topic-follower.ts';
 import type { TopicReader } from '../../../topic-data/scan/topic-reader.ts';
-import { LIST_LIMITS, RecordRenderer, renderedLength } from './render.ts';
+import type { StreamBody } from '../../http/route.ts';
+import { PAGE_RETRY_MS, type ReadContext, withSharedReader, withStreamReader } from './clients.ts';
+import { codecOf } from './codec.ts';
+import { ListRenderer, renderedBytes } from './list-renderer.ts';
+import type { TailEvent, TailQuery, TopicRecord } from './model.ts';
+import { omittedOf, partitionErrors, problemOf } from './problem.ts';
 
 export const HEARTBEAT_INTERVAL_MS = 2000;
 export const MAX_EVENT_RECORDS = 100;
-const MAX_EVENT_LENGTH = 256 * 1024;
+const MAX_EVENT_BYTES = 256 * 1024;
+/** With `follow=false`, no fetch starts after this time. */
+const MAX_POLL_MS = 1000;
 
-export function openTail(context: ReadContext<TailQuery>): Promise<StreamBody> {
-  const { query } = context;
-  const codec = codecOf(context, context.params.topic, context.query);
-  const scanner = new Scanner(context.caller.ports, filterOf(query, codec));
-  return withStreamReader(context, PAGE_RETRY_MS, async (reader) => {
+export async function openTail(context: ReadContext<TailQuery>): Promise<StreamBody> {
+  const { params, query } = context;
+  const { follow = true } = query;
+  const codec = codecOf(context, params.topic, query);
+  const scanner = new BatchScanner(context.caller.ports, filterOf(query, codec));
+  const renderer = new ListRenderer(codec, query.field);
+  const open = async (reader: TopicReader): Promise<AsyncIterable<string>> => {
     const plan = await planRead(reader, await cursorOf(reader, startOf(context), MAX_TAIL_PARTITIONS));
-    const renderer = new RecordRenderer(codec, LIST_LIMITS);
-    return new Tail(reader, new TopicFollower(reader, plan), scanner, renderer).events();
-  });
+    return new Tail(reader, new TopicFollower(reader, plan, follow), scanner, renderer).events(follow);
+  };
+  return follow
+    ? await withStreamReader(context, PAGE_RETRY_MS, open)
+    : { chunks: await withSharedReader(context, open) };
 }
 
 /** An EventSource reconnects with its original URL, so `Last-Event-ID` overrides the query. */
@@ -38,50 +45,72 @@ function startOf({ query, headers }: ReadContext<TailQuery>): StartQuery {
 class Tail {
   readonly #reader: TopicReader;
   readonly #follower: TopicFollower;
-  readonly #scanner: Scanner;
-  readonly #renderer: RecordRenderer;
+  readonly #scanner: BatchScanner;
+  readonly #renderer: ListRenderer;
   /** The follower's positions are already past these, so they must be sent before any other event. */
   #records: TopicRecord[] = [];
-  #recordsLength = 0;
+  #recordsBytes = 0;
   #heartbeatAtMs = 0;
   #reportedState = '';
 
-  constructor(reader: TopicReader, follower: TopicFollower, scanner: Scanner, renderer: RecordRenderer) {
+  constructor(reader: TopicReader, follower: TopicFollower, scanner: BatchScanner, renderer: ListRenderer) {
     this.#reader = reader;
     this.#follower = follower;
     this.#scanner = scanner;
     this.#renderer = renderer;
   }
 
-  async *events(): AsyncGenerator<string, void, void> {
+  async *events(follow: boolean): AsyncGenerator<string, void, void> {
+    const { clock } = this.#reader.ports;
+    const deadlineMs = clock.monotonicMs() + MAX_POLL_MS;
+    // A response that ended before its first fetch would make no progress against a slow broker.
+    const isDone = (): boolean =>
+      !follow &&
+      this.#follower.hasFetchedAll &&
+      (this.#follower.lag === 0 || clock.monotonicMs() >= deadlineMs);
     try {
-      for (;;) {
+      do {
         yield* this.#flush();
         for (const chunk of await this.#follower.poll()) yield* this.#process(chunk);
-      }
+      } while (!isDone());
+      this.#heartbeatAtMs = 0;
+      yield* this.#flush();
     } catch (error) {
       if (this.#records.length > 0) yield this.#takeRecords();
       yield this.#format({ type: 'end', error: problemOf(error) });
     }
   }
 
-  async *#process(chunk: Chunk): AsyncGenerator<string, void, void> {
-    const { partition } = chunk;
+  async *#process({ partition, bytes, batches, nextOffset }: Chunk): AsyncGenerator<string, void, void> {
     const follower = this.#follower;
-    for (const step of this.#scanner.scan(chunk, follower.positionOf(partition), Number.POSITIVE_INFINITY)) {
-      if (step instanceof Promise) {
-        await step;
-        this.#reader.throwIfCancelled();
-      } else {
-        const record = await this.#renderer.render(step);
-        this.#records.push(record);
-        this.#recordsLength += renderedLength(record);
+    const batch = new BatchView();
+    const range = {
+      partition,
+      from: follower.positionOf(partition),
+      to: nextOffset,
+      isBackward: false,
+      time: null,
+    };
+    for (const start of batches) {
+      for (const step of this.#scanner.scan(batch.moveTo(bytes, start), range)) {
+        if (step instanceof Promise) {
+          await step;
+          this.#reader.throwIfCancelled();
+        } else {
+          if ('bytes' in step.outcome) this.#add(await this.#renderer.render(step.outcome));
+          else follower.omissions.addRecord(partition, step.offset, step.outcome);
+          follower.positions.set(partition, step.offset + 1);
+        }
+        const isFull = this.#records.length >= MAX_EVENT_RECORDS || this.#recordsBytes >= MAX_EVENT_BYTES;
+        if (isFull || step instanceof Promise) yield* this.#flush();
       }
-      follower.positions.set(partition, this.#scanner.position);
-      const isFull = this.#records.length >= MAX_EVENT_RECORDS || this.#recordsLength >= MAX_EVENT_LENGTH;
-      if (isFull || step instanceof Promise) yield* this.#flush();
     }
-    follower.positions.set(partition, this.#scanner.position);
+    follower.positions.set(partition, nextOffset);
+  }
+
+  #add(record: TopicRecord): void {
+    this.#records.push(record);
+    this.#recordsBytes += renderedBytes(record);
   }
 
   /** Sends the pending records, and the status if it is due or has changed. */
@@ -99,14 +128,14 @@ class Tail {
       scannedRecords: this.#scanner.scannedRecords,
       lag: String(this.#follower.lag),
       errors: partitionErrors(errors),
-      omitted: [],
+      omitted: omittedOf(this.#follower.omitted),
     });
   }
 
   #takeRecords(): string {
     const records = this.#records;
     this.#records = [];
-    this.#recordsLength = 0;
+    this.#recordsBytes = 0;
     return this.#format({ type: 'records', records });
   }
 

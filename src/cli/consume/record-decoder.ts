@@ -1,0 +1,49 @@
+/** Decodes the keys and values that `odradek consume` prints. */
+import { BrokerError } from '../../base/broker-error.ts';
+import type { Decoded, Part } from '../../topic-data/codec/formats.ts';
+import { onOneLine } from '../../topic-data/export/json-lines.ts';
+import type { DecodingFlags } from '../schemas/codec-options.ts';
+import { topicCodecs } from '../schemas/topic-codecs.ts';
+import type { Session } from '../session.ts';
+import type { ConsumedRecord } from './format.ts';
+
+/** Undecodable data is reported once for each schema ID, up to this many times. */
+const MAX_REPORTS = 10;
+
+/**
+ * Data that cannot be decoded is reported and printed unmodified. Any other registry error stops the command,
+ * so that a group does not commit records that it could have decoded later.
+ */
+export function createRecordDecoder(
+  session: Session,
+  flags: DecodingFlags & { readonly decodeOnly?: Part },
+  usesRegistry: boolean,
+): (consumed: ConsumedRecord) => Promise<ConsumedRecord> {
+  const codecOf = topicCodecs(flags, usesRegistry);
+  const reported = new Set<string>();
+  const decode = async (
+    { topic, partition, record }: ConsumedRecord,
+    part: Part,
+  ): Promise<Decoded | null> => {
+    const codec = codecOf(topic);
+    const format = codec.formatOf(part);
+    if (format === 'auto' && (flags.decodeOnly ?? part) !== part) return null;
+    const decoded = await codec.decode(record, part);
+    if (decoded === null || (format === 'auto' && decoded.schema === null)) return null;
+    const { schema, failure, text } = decoded;
+    if (failure === null) return schema === null ? decoded : { ...decoded, text: onOneLine(text) };
+    if (failure.kind === 'registry') throw failure.cause;
+    const means = schema === null ? `format ${format}` : `schema ${schema.id ?? schema.guid}`;
+    if (reported.has(means) || reported.size >= MAX_REPORTS) return null;
+    reported.add(means);
+    const message = `Cannot decode the ${part} at offset ${record.offset} of ${topic}:${partition} with ${means}`;
+    session.fail(new BrokerError('RECORD_UNDECODABLE', message, { cause: new Error(failure.message) }));
+    return null;
+  };
+  return async (consumed) => ({
+    ...consumed,
+    decodedKey: await decode(consumed, 'key'),
+    decodedValue: await decode(consumed, 'value'),
+    logicalTypes: flags.logicalTypes ?? false,
+  });
+}

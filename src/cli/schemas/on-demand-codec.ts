@@ -1,0 +1,18 @@
+import type { Clock } from '../../io/clock.ts';
+import { RegistryClient, RegistryError } from '../../schema/registry-client.ts';
+import { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
+import { UsageError } from '../command-options.ts';
+import type { DecodingFlags } from './codec-options.ts';
+import { connectRegistry } from './registry-connection.ts';
+
+/** A codec for which a missing registry configuration is an error only once a record has a schema. */
+export function onDemandCodec(topic: string, flags: DecodingFlags, clock: Clock): TopicCodec {
+  let registry: RegistryClient;
+  try {
+    registry = connectRegistry(flags);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    registry = new RegistryClient(() => Promise.reject(new RegistryError(503, 503, error.message)));
+  }
+  return new TopicCodec(topic, { registry, clock }, flags);
+}

@@ -1,0 +1,69 @@
+/** The JSON Lines format of exports and `odradek consume --json`. */
+import { isUtf8 } from 'node:buffer';
+import type { CodecRecord, Decoded, Part, RecordHeaders } from '../codec/formats.ts';
+
+export interface ExportRecord {
+  readonly topic: string;
+  readonly partition: number;
+  readonly record: CodecRecord & { readonly offset: number; readonly timestampMs: number | bigint };
+  /** Present only in a share group. */
+  readonly deliveryCount?: number;
+  /** Without these, the part keeps its bytes. */
+  readonly decodedKey?: Decoded | null;
+  readonly decodedValue?: Decoded | null;
+  readonly logicalTypes?: boolean;
+}
+
+/** Bytes that are not valid UTF-8 are written under a separate name, such as `valueBase64`. */
+export function formatJsonLine(exported: ExportRecord): string {
+  const { topic, partition, record, deliveryCount, decodedKey: key, decodedValue: value } = exported;
+  const rest = JSON.stringify({
+    ...(key ? encodingFields('key', key) : bytesField('key', record.key)),
+    ...(value ? encodingFields('value', value) : bytesField('value', record.value)),
+    logicalTypes: usesLogicalTypes(exported) || undefined,
+    headers: headerFields(record.headers),
+  });
+  // Decoded JSON and the timestamp are inserted as text, because parsing would round 64-bit integers.
+  return (
+    `${JSON.stringify({ topic, partition, offset: record.offset, deliveryCount }).slice(0, -1)},` +
+    `"timestampMs":${record.timestampMs},${rest.slice(1, -1)}` +
+    `${key ? `,"key":${jsonOf(key)}` : ''}${value ? `,"value":${jsonOf(value)}` : ''}}\n`
+  );
+}
+
+/** What an import needs in order to encode the part again. */
+export function encodingFields(
+  part: Part,
+  { encoding, schema }: Decoded,
+): Record<string, string | number | null | undefined> {
+  if (schema === null)
+    return encoding === 'text' || encoding === 'json' ? {} : { [`${part}Format`]: encoding };
+  return {
+    [`${part}SchemaId`]: schema.id,
+    [`${part}SchemaContext`]: schema.context ?? undefined,
+    [`${part}MessageName`]: schema.messageName ?? undefined,
+  };
+}
+
+export function usesLogicalTypes({ logicalTypes = false, decodedKey, decodedValue }: ExportRecord): boolean {
+  return logicalTypes && Boolean(decodedKey?.schema ?? decodedValue?.schema);
+}
+
+export function headerFields(headers: RecordHeaders): object[] {
+  return Array.from(headers, ({ key, value }) => ({ key: key.toString(), ...bytesField('value', value) }));
+}
+
+/** In valid JSON, a line break can only be whitespace between tokens. */
+export function onOneLine(json: string): string {
+  return json.replaceAll(/[\r\n]\s*/g, '');
+}
+
+function jsonOf({ encoding, schema, text }: Decoded): string {
+  const isNested = schema !== null || (encoding === 'json' && /^\s*[[{]/.test(text));
+  return isNested ? onOneLine(text) : JSON.stringify(text);
+}
+
+function bytesField(name: string, bytes: Buffer | null): Record<string, string | null> {
+  if (bytes === null) return { [name]: null };
+  return isUtf8(bytes) ? { [name]: bytes.toString() } : { [`${name}Base64`]: bytes.toString('base64') };
+}

@@ -1,0 +1,143 @@
+/**
+ * Rewrites CEL to call the functions of `cel-environment.ts`. The library's built-ins cannot be overridden,
+ * but they round numbers to doubles and match with a backtracking regex engine.
+ */
+import { type ASTNode, ParseError } from '@marcbachmann/cel-js';
+import { TopicDataError } from '../topic-data-error.ts';
+import { compareNumbers } from './numbers.ts';
+import { Pattern } from './pattern.ts';
+
+type Template = readonly (string | ASTNode)[];
+
+const ITERATING_MACROS = new Set(['all', 'exists', 'exists_one', 'map', 'filter']);
+
+export class Rewrite {
+  text = '';
+  readonly identifiers = new Set<string>();
+  readonly patterns: Pattern[] = [];
+  /** Calls whose arguments are all literals, such as `timestamp("…")`. */
+  readonly constantCalls: ASTNode[] = [];
+  /** For each character of `text`, the position of its node in the source. */
+  readonly origins: number[] = [];
+
+  /** @throws ParseError */
+  constructor(root: ASTNode) {
+    this.#emit(root);
+  }
+
+  #emit(node: ASTNode): void {
+    for (const part of this.#templateOf(node)) {
+      if (typeof part !== 'string') this.#emit(part);
+      else for (this.text += part; this.origins.length < this.text.length; ) this.origins.push(node.pos);
+    }
+  }
+
+  #templateOf(node: ASTNode): Template {
+    switch (node.op) {
+      case 'value':
+        return [literalOf(node)];
+      case 'id':
+        this.identifiers.add(node.args);
+        return [node.args];
+      case '.':
+      case '.?':
+        return [node.args[0], node.op + node.args[1]];
+      case '[]':
+      case '[?]':
+        return call('_index', node.args);
+      case '==':
+        return call('_equal', node.args);
+      case '!=':
+        return ['(!', ...call('_equal', node.args), ')'];
+      case 'in':
+        return call('_in', node.args);
+      case '<':
+      case '<=':
+      case '>':
+      case '>=':
+        return ['(', ...call('_order', node.args), `${node.op}0.0)`];
+      case '+':
+        return ['(_addend(', node.args[0], ')+_addend(', node.args[1], '))'];
+      case '-':
+      case '*':
+      case '/':
+      case '%':
+        return ['(_operand(', node.args[0], `)${node.op}_operand(`, node.args[1], '))'];
+      case '-_':
+        return ['(0-_operand(', node.args, '))'];
+      case '!_':
+        return ['(!', node.args, ')'];
+      case '&&':
+      case '||':
+        return ['(', node.args[0], node.op, node.args[1], ')'];
+      case '?:':
+        return ['(', node.args[0], '? dyn(', node.args[1], '):dyn(', node.args[2], '))'];
+      case 'list':
+        return ['[', ...commaSeparated(node.args), ']'];
+      case 'map':
+        return ['{', ...node.args.flatMap(([key, value]) => [',', key, ':', value]).slice(1), '}'];
+      case 'call':
+        return this.#function(node, ...node.args);
+      case 'rcall':
+        return this.#method(node, ...node.args);
+    }
+  }
+
+  #function(node: ASTNode, name: string, args: readonly ASTNode[]): Template {
+    const [first, ...rest] = args;
+    if (first === undefined) return call(name, args);
+    if (name === 'matches') return this.#method(node, name, first, rest);
+    if (args.every(({ op }) => op === 'value')) this.constantCalls.push(node);
+    if (rest.length > 0 || name === 'type' || name === 'dyn') return call(name, args);
+    return name === 'has' ? presenceTest(first) : [name, '(', ...required(first), ')'];
+  }
+
+  #method(node: ASTNode, name: string, receiver: ASTNode, args: readonly ASTNode[]): Template {
+    if (ITERATING_MACROS.has(name)) return ['_iterate(_run,', receiver, ').', ...call(name, args)];
+    // Nested bindings can double the size of a string at each level.
+    if (name === 'bind') throw new ParseError('cel.bind() is not supported', node);
+    if (name !== 'matches') return [...required(receiver), '.', ...call(name, args)];
+    const [regex = node] = args;
+    if (args.length !== 1 || regex.op !== 'value' || typeof regex.args !== 'string')
+      throw new ParseError('matches() requires one string literal', regex);
+    try {
+      return [`_matches(_run,${this.patterns.push(new Pattern(regex.args, 'regex')) - 1},`, receiver, ')'];
+    } catch (error) {
+      throw error instanceof TopicDataError ? new ParseError(error.message, regex) : error;
+    }
+  }
+}
+
+export function sourceOf({ input, start, end }: ASTNode): string {
+  return input.slice(start, end);
+}
+
+function literalOf(node: ASTNode): string {
+  if (typeof node.args === 'string') return JSON.stringify(node.args);
+  const source = sourceOf(node);
+  return typeof node.args === 'number' && compareNumbers(source, node.args)
+    ? `_decimal("${source}")`
+    : `(${source})`;
+}
+
+/** Unlike CEL's macro, accepts indexes and is false if any part of the path is missing. */
+function presenceTest(field: ASTNode): Template {
+  const path: (string | ASTNode)[] = [];
+  let root = field;
+  for (; root.op === '.' || root.op === '[]'; root = root.args[0])
+    path.unshift(root.op === '.' ? `"${root.args[1]}"` : root.args[1]);
+  if (path.length === 0) throw new ParseError('has() requires a field, such as has(value.id)', field);
+  return ['_has(', root, ',[', ...commaSeparated(path), '])'];
+}
+
+function required(node: ASTNode): Template {
+  return call('_present', [node]);
+}
+
+function call(name: string, args: Template): Template {
+  return [`${name}(`, ...commaSeparated(args), ')'];
+}
+
+function commaSeparated(items: Template): Template {
+  return items.flatMap((item) => [',', item]).slice(1);
+}

@@ -1,0 +1,242 @@
+/** One partition's part of a `RangeScan`: what to fetch next, and the hits that await the merge. */
+import { Fifo } from '../../base/fifo.ts';
+import { BatchView } from '../../records/batch.ts';
+import type { BatchScanner, Hit } from './batch-scanner.ts';
+import type { Chunk } from './chunk.ts';
+import { deletedOffsets, type Omissions } from './omissions.ts';
+import { PartitionTime } from './partition-time.ts';
+import { type Fetched, type FetchTarget, MAX_FETCH_BYTES, type TimedOffset } from './topic-reader.ts';
+
+/** The partitions share this equally. Hits that do not fit are fetched again later. */
+export const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
+const HIT_OVERHEAD_BYTES = 300;
+const MIN_FETCH_BYTES = 32 * 1024;
+const INITIAL_FETCH_BYTES = 512 * 1024;
+const INITIAL_SPAN = 64;
+const GROWTH_FACTOR = 4;
+/** Leaves room for a backward window whose records are larger than those of the previous one. */
+const WINDOW_FILL_RATIO = 0.7;
+
+/** What the partitions of a scan share. */
+export interface ScanState {
+  readonly scanner: BatchScanner;
+  readonly omissions: Omissions;
+  readonly isBackward: boolean;
+  readonly nowMs: number;
+  /** The number of partitions that are read at the same time. */
+  readonly width: number;
+  readonly maxQueuedRecords: number;
+  readonly maxScannedBytes: number;
+  queuedBytes: number;
+}
+
+export class PartitionScan {
+  readonly partition: number;
+  /** Set if the next hit did not fit. It is fetched again only when the merge needs it. */
+  isDeferred = false;
+  hasFailed = false;
+  /** When reading backward, the record that determines the partition time at the start of the window. */
+  peak: TimedOffset | null = null;
+  readonly #state: ScanState;
+  readonly #hits = new Fifo<Hit>();
+  readonly #time: PartitionTime;
+  /** `[#from, #to)` has yet to be scanned. */
+  #from: number;
+  #to: number;
+  /** The partition time that the scan has reached. */
+  #reachedMs: number;
+  #queuedBytes = 0;
+  #queuedRecords = 0;
+  #fetchBytes: number;
+  /** When reading backward, the number of offsets before `#to` that the next fetch tries to cover. */
+  #span = INITIAL_SPAN;
+
+  constructor(state: ScanState, partition: number, from: number, to: number) {
+    this.#state = state;
+    this.partition = partition;
+    this.#from = from;
+    this.#to = to;
+    this.#time = new PartitionTime(state.nowMs);
+    this.#reachedMs = state.isBackward ? Number.MAX_VALUE : -Number.MAX_VALUE;
+    this.#fetchBytes = clampFetchBytes(INITIAL_FETCH_BYTES / state.width);
+  }
+
+  /** The partition time of the next hit, or a bound on it. */
+  get nextTimeMs(): number {
+    return this.#hits.peek()?.partitionTimeMs ?? this.#reachedMs;
+  }
+
+  /** The boundary between the hits that were taken and the rest. */
+  get position(): number {
+    const offset = this.#hits.peek()?.offset;
+    if (!this.#state.isBackward) return offset ?? this.#from;
+    return offset === undefined ? this.#to : offset + 1;
+  }
+
+  get remainingOffsets(): number {
+    return Math.max(0, this.#state.isBackward ? this.position - this.#from : this.#to - this.position);
+  }
+
+  get hasHits(): boolean {
+    return this.#queuedBytes > 0;
+  }
+
+  get needsFetch(): boolean {
+    return !this.hasHits && !this.hasFailed && this.#from < this.#to;
+  }
+
+  get target(): FetchTarget {
+    const offset = this.#state.isBackward ? Math.max(this.#from, this.#to - this.#span) : this.#from;
+    return { partition: this.partition, offset, maxBytes: this.#fetchBytes };
+  }
+
+  /** Predicts the fetch that follows `chunk`, if the partition has been consuming entire chunks. */
+  targetAfter({ nextOffset }: Chunk): FetchTarget | null {
+    const isSteady = !this.#state.isBackward && this.#fetchBytes === MAX_FETCH_BYTES && nextOffset < this.#to;
+    return isSteady ? { ...this.target, offset: nextOffset } : null;
+  }
+
+  take(): Hit {
+    const hit = this.#hits.shift() as Hit;
+    this.#account(hit, -1);
+    return hit;
+  }
+
+  /** Removes the offsets below `offset` from a backward scan. */
+  raiseStart(offset: number): void {
+    this.#from = Math.max(this.#from, offset);
+    if (this.position <= offset) while (this.hasHits) this.take();
+  }
+
+  /** Returns the first record of a backward window, unless `peak` already applies to it. */
+  windowStart({ bytes, batches: [start], nextOffset }: Chunk): TimedOffset | null {
+    if (start === undefined || nextOffset < this.#to) return null;
+    const {
+      baseOffset: offset,
+      baseTimestamp,
+      maxTimestamp,
+      isLogAppendTime,
+    } = new BatchView().moveTo(bytes, start);
+    if (this.peak !== null && this.peak.offset <= offset) return null;
+    // In a compacted batch, the base timestamp may be the delete horizon.
+    return { offset, timestampMs: isLogAppendTime ? maxTimestamp : Math.min(baseTimestamp, maxTimestamp) };
+  }
+
+  /** Scans the response to `target`. The promises must be awaited. */
+  *consume(chunk: Fetched): Generator<Promise<void>, void, void> {
+    const { isBackward, omissions } = this.#state;
+    const { offset } = this.target;
+    this.#fetchBytes = clampFetchBytes(this.#fetchBytes * GROWTH_FACTOR);
+    if (chunk.gap === 'deleted') {
+      const end = Math.min(chunk.nextOffset, this.#to);
+      omissions.add(deletedOffsets(this.partition, this.#from, end));
+      this.#from = end;
+    } else if (!isBackward) {
+      if (yield* this.#scanBatches(chunk)) this.#from = Math.min(chunk.nextOffset, this.#to);
+    } else if (chunk.nextOffset >= this.#to) {
+      if (yield* this.#scanBatches(chunk)) this.#to = Math.min(this.#to, offset);
+    } else if (chunk.nextOffset > offset) {
+      // Kafka reads only forward, so a window that does not reach `#to` is useless. This at least halves it.
+      this.#span = Math.min(chunk.nextOffset - offset, this.#to - chunk.nextOffset);
+    }
+  }
+
+  /** Returns false if it stopped early. */
+  *#scanBatches({ bytes, batches }: Chunk): Generator<Promise<void>, boolean, void> {
+    const { scanner, isBackward, maxScannedBytes } = this.#state;
+    const batch = new BatchView();
+    const starts = batches.filter((start) => batch.moveTo(bytes, start).baseOffset < this.#to);
+    const timesMs = isBackward ? this.#timesBefore(bytes, starts) : [];
+    const to = this.#to;
+    let usedBytes = 0;
+    let isComplete = true;
+    for (const start of isBackward ? starts.reverse() : starts) {
+      if (scanner.scannedBytes >= maxScannedBytes) return false;
+      usedBytes += batch.moveTo(bytes, start).sizeBytes;
+      this.#time.valueMs = timesMs.pop() ?? this.#time.valueMs;
+      isComplete = yield* this.#scanBatch(batch);
+      if (!isComplete) break;
+    }
+    if (!isComplete) this.#fetchBytes = clampFetchBytes(usedBytes / WINDOW_FILL_RATIO);
+    const fitting =
+      usedBytes === 0
+        ? Number.MAX_SAFE_INTEGER
+        : ((to - this.#to) * this.#fetchBytes * WINDOW_FILL_RATIO) / usedBytes;
+    this.#span = Math.max(
+      1,
+      Math.floor(Math.min(fitting, Math.max(this.#span, to - this.#to) * GROWTH_FACTOR)),
+    );
+    return isComplete;
+  }
+
+  *#scanBatch(batch: BatchView): Generator<Promise<void>, boolean, void> {
+    const { scanner, isBackward } = this.#state;
+    const time = this.#time;
+    const beforeMs = time.valueMs;
+    for (const step of scanner.scan(batch, {
+      partition: this.partition,
+      from: this.#from,
+      to: this.#to,
+      isBackward,
+      time,
+    })) {
+      if (step instanceof Promise) {
+        yield step;
+        continue;
+      }
+      const isQueued = this.#offer(step);
+      this.#reachedMs = step.partitionTimeMs;
+      if (isBackward) this.#to = step.offset + (isQueued ? 0 : 1);
+      else this.#from = step.offset + (isQueued ? 1 : 0);
+      if (isQueued) continue;
+      time.valueMs = beforeMs;
+      return false;
+    }
+    this.#reachedMs = isBackward ? beforeMs : time.valueMs;
+    if (isBackward) this.#to = Math.max(this.#from, batch.baseOffset);
+    else this.#from = Math.min(this.#to, batch.endOffset);
+    return true;
+  }
+
+  #timesBefore(bytes: Buffer, starts: readonly number[]): number[] {
+    const batch = new BatchView();
+    this.#time.valueMs = this.peak?.timestampMs ?? -1;
+    return starts.map((start) => {
+      const { valueMs } = this.#time;
+      this.#time.advance(batch.moveTo(bytes, start).maxTimestamp);
+      return valueMs;
+    });
+  }
+
+  /** A partition's first hit may exceed its share, so the total stays below twice the limit plus one record. */
+  #offer(hit: Hit): boolean {
+    const { width, maxQueuedRecords, queuedBytes } = this.#state;
+    const isWithinShare = this.#queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES / width;
+    const fits = this.hasHits
+      ? isWithinShare && this.#queuedRecords < maxQueuedRecords
+      : isWithinShare || this.isDeferred || queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES;
+    this.isDeferred = !fits && !this.hasHits;
+    if (!fits) return false;
+    const { outcome } = hit;
+    // A view would keep the entire response in memory.
+    this.#hits.push(
+      'bytes' in outcome ? { ...hit, outcome: { ...outcome, bytes: Buffer.from(outcome.bytes) } } : hit,
+    );
+    this.#account(hit, 1);
+    return true;
+  }
+
+  #account(hit: Hit, sign: 1 | -1): void {
+    this.#queuedBytes += sign * sizeOf(hit);
+    this.#state.queuedBytes += sign * sizeOf(hit);
+    if ('bytes' in hit.outcome) this.#queuedRecords += sign;
+  }
+}
+
+function sizeOf({ outcome }: Hit): number {
+  return HIT_OVERHEAD_BYTES + ('bytes' in outcome ? outcome.bytes.length : outcome.message.length);
+}
+
+function clampFetchBytes(sizeBytes: number): number {
+  return Math.min(Math.max(Math.ceil(sizeBytes), MIN_FETCH_BYTES), MAX_FETCH_BYTES);
+}

@@ -1,0 +1,63 @@
+/**
+ * Partition time is the highest timestamp up to an offset, as in Kafka Streams. Unlike a record's timestamp it
+ * never decreases, so partitions can be merged by it: a late record is placed where it was appended.
+ */
+import { ClientError } from '../../client/client-error.ts';
+import type { TimedOffset, TopicReader } from './topic-reader.ts';
+
+/** A jump to further than this into the future is ignored, because it would delay the rest of the partition. */
+const MAX_CLOCK_SKEW_MS = 60_000;
+const SEARCH_RESOLUTION_MS = 1000;
+const SEARCH_GROWTH_FACTOR = 16;
+
+export class PartitionTime {
+  /** -1 until a record has a timestamp. */
+  valueMs = -1;
+  readonly #horizonMs: number;
+
+  constructor(nowMs: number) {
+    this.#horizonMs = nowMs + MAX_CLOCK_SKEW_MS;
+  }
+
+  advance(timestampMs: number): number {
+    const isOutlier = timestampMs > this.#horizonMs && this.valueMs >= 0 && this.valueMs <= this.#horizonMs;
+    if (timestampMs > this.valueMs && !isOutlier) this.valueMs = timestampMs;
+    return this.valueMs;
+  }
+}
+
+/**
+ * For one record in each partition, finds the record that determines its partition time, to within a second.
+ * A backward scan has not read that record yet, so this bisects the time index. It takes a single request
+ * unless a record is late. A failed lookup affects only the order of the merge.
+ */
+export async function findPartitionTimes(
+  reader: TopicReader,
+  records: ReadonlyMap<number, TimedOffset>,
+): Promise<Map<number, TimedOffset>> {
+  const horizonMs = reader.ports.clock.wallMs() + MAX_CLOCK_SKEW_MS;
+  const searches = [...records].map(([partition, best]) => ({
+    partition,
+    end: best.offset,
+    best,
+    limitMs: horizonMs,
+  }));
+  for (let stepMs = SEARCH_RESOLUTION_MS; ; stepMs *= SEARCH_GROWTH_FACTOR) {
+    const probes = new Map<number, number>();
+    for (const { partition, best, limitMs } of searches) {
+      const lowMs = Math.max(0, best.timestampMs);
+      if (limitMs - lowMs > SEARCH_RESOLUTION_MS)
+        probes.set(partition, lowMs + Math.min(stepMs, Math.ceil((limitMs - lowMs) / 2)));
+    }
+    if (probes.size === 0) return new Map(searches.map(({ partition, best }) => [partition, best]));
+    const results = await reader.lookUp(probes);
+    for (const search of searches) {
+      const [found, probeMs] = [results.get(search.partition), probes.get(search.partition)];
+      if (found === undefined || probeMs === undefined) continue;
+      if (found instanceof ClientError) search.limitMs = 0;
+      else if (found.offset < search.end && found.timestampMs >= probeMs && found.timestampMs <= horizonMs)
+        search.best = found;
+      else search.limitMs = probeMs;
+    }
+  }
+}
