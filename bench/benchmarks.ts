@@ -6,7 +6,7 @@ import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
 import { compactionRows } from './rows/compaction.ts';
-import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows } from './rows/console-search.ts';
+import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows, fieldFilterRows } from './rows/console-search.ts';
 import { fetchRows } from './rows/fetch.ts';
 import { IDLE_PARTITION_OPTIONS, idlePartitionRows } from './rows/idle-partitions.ts';
 import { ingestRows } from './rows/ingest.ts';
@@ -172,6 +172,13 @@ export const BENCHES: readonly Bench[] = [
     measuresWallClock: true,
     options: CONSOLE_SEARCH_OPTIONS,
     run: consoleSearchRows,
+  },
+  {
+    name: 'field-filter',
+    title: 'Filtering a topic by field, compared with kcat and jq',
+    measuresWallClock: true,
+    options: CONSOLE_SEARCH_OPTIONS,
+    run: fieldFilterRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {

@@ -61,8 +61,8 @@ export class Pattern {
     if (this.#mode === 'substring')
       return typeof field === 'string' ? field.includes(this.#text) : field.includes(this.#bytes);
     // The automaton of a literal is small, so only a regex can take many steps per byte.
-    if (this.#mode === 'regex' && field.length * this.#regex.programSize() > MAX_REGEX_STEPS) {
-      const message = `The regex is too complex for a field of ${field.length} bytes. Use a shorter one.`;
+    if (this.#mode === 'regex' && Buffer.byteLength(field) * this.#regex.programSize() > MAX_REGEX_STEPS) {
+      const message = `The regex is too complex for a field of ${Buffer.byteLength(field)} bytes. Use a shorter one.`;
       throw new TopicDataError('invalid', 'PATTERN_TOO_COMPLEX', message);
     }
     return this.#regex.test(field);

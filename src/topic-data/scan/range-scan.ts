@@ -42,6 +42,8 @@ export class RangeScan {
   readonly errors: Map<number, ClientError>;
   readonly omissions = new Omissions();
   readonly totalOffsets: number;
+  /** Includes aborted transactions, and batches that were fetched more than once. */
+  fetchedBytes = 0;
   readonly #reader: TopicReader;
   readonly #plan: ReadPlan;
   readonly #state: ScanState;
@@ -186,6 +188,7 @@ export class RangeScan {
     const targets = this.#nextTargets(chunks);
     this.#readAhead = targets.length === 0 ? null : this.#send(targets);
     for (const [scan, chunk] of chunks) {
+      this.fetchedBytes += chunk.bytes.length;
       try {
         for (const pause of scan.consume(chunk)) {
           await pause;

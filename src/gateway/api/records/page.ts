@@ -79,7 +79,10 @@ async function takePage(
   let responseBytes = 0;
   let recordBytes = 0;
   for await (const record of scan.records()) {
-    if (record === null) continue;
+    if (record === null) {
+      if (scan.fetchedBytes >= MAX_PAGE_READ_BYTES && scan.scannedOffsets > 0) break;
+      continue;
+    }
     const rendered = await renderer.render(record);
     responseBytes += renderedBytes(rendered) + 1;
     recordBytes += record.bytes.length;
