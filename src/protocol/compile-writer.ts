@@ -23,7 +23,8 @@ return p;
 function writeStatements(field: FieldLayout, paths: PathTable): string[] {
   const applyDefault = `if (v === undefined) v = ${defaultExpression(field)};`;
   if (fixedSize(field.type) !== null) {
-    return [applyDefault, fixedStatement(field.type as PrimitiveName, 'v', paths.of(field.path))];
+    const write = [applyDefault, fixedStatement(field.type as PrimitiveName, 'v', paths.of(field.path))];
+    return /errorCode$/i.test(field.name) ? [...write, 'if (v !== 0) written.hasErrorCode = true;'] : write;
   }
   const content = contentStatement(field, paths);
   if (!field.nullable) return [applyDefault, content];

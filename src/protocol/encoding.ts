@@ -64,6 +64,9 @@ class ExternalRecords {
 
 export const external: ExternalRecords = new ExternalRecords();
 
+/** Encoders set the flag when they write an error code other than NONE, at any level. Readers reset it. */
+export const written = { hasErrorCode: false };
+
 /**
  * Returns the UTF-8 size of `text`.
  * @throws ProtocolError if it exceeds `MAX_STRING_BYTES`.

@@ -6,6 +6,7 @@ import { assert } from '../base/assert.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { ApiKey, apiName } from '../protocol/api-keys.ts';
 import { type Codec, codecOf } from '../protocol/codec.ts';
+import { written } from '../protocol/encoding.ts';
 import { decodeRequestHeader, encodeResponse } from '../protocol/headers.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
@@ -224,7 +225,10 @@ export class DispatchTable implements Dispatcher {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     const { throttleMs, apiVersion, correlationId } = context;
     const response = throttleMs > 0 ? { ...body, throttleTimeMs: throttleMs } : body;
-    return encodeResponse(handler, apiVersion, correlationId, response) as SendPart[];
+    written.hasErrorCode = false;
+    const parts = encodeResponse(handler, apiVersion, correlationId, response) as SendPart[];
+    context.hasError = written.hasErrorCode;
+    return parts;
   }
 }
 

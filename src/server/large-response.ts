@@ -1,6 +1,7 @@
 /** Incremental encoding of responses that may be too large for one event loop iteration. */
 import type { StepRunner } from '../base/step-runner.ts';
 import { type Steps, stepsWhile } from '../base/steps.ts';
+import { written } from '../protocol/encoding.ts';
 import { encodeResponseHeader } from '../protocol/headers.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
 import { elementSpec, SplitEncoder, type SplitSpec } from '../protocol/split-encoder.ts';
@@ -86,13 +87,24 @@ export function respondInSteps<R extends object>(
   send(runner, context, steps());
 }
 
+/** Sets `context.hasError` if a step encodes an error code. Other responses are encoded between the steps. */
+export function* trackErrorCodes<T>(context: RequestContext, steps: Steps<T>): Steps<T> {
+  for (;;) {
+    written.hasErrorCode = false;
+    const step = steps.next();
+    context.hasError ||= written.hasErrorCode;
+    if (step.done === true) return step.value;
+    yield step.value;
+  }
+}
+
 function send<R extends object>(
   runner: StepRunner,
   context: RequestContext<R>,
   frame: Steps<Buffer[]>,
 ): void {
   const isActive = (): boolean => !context.cancelled;
-  runner.run(stepsWhile(isActive, frame), (error, parts) => {
+  runner.run(trackErrorCodes(context, stepsWhile(isActive, frame)), (error, parts) => {
     if (error !== null) context.fail(error);
     else if (parts !== undefined) context.respondEncoded(parts);
   });

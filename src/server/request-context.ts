@@ -2,6 +2,7 @@ import type { SendPart } from '../io/network.ts';
 import type { SaslAuthenticateResponse } from '../protocol/messages/sasl-authenticate.ts';
 import type { SaslHandshakeResponse } from '../protocol/messages/sasl-handshake.ts';
 import type { InputOf } from '../protocol/schema.ts';
+import type { ClientAccount } from './traffic/accounts.ts';
 
 /** The view of a connection that handlers get. */
 export interface ConnectionInfo {
@@ -30,6 +31,11 @@ export interface ConnectionInfo {
   clientSoftwareVersion: string;
   /** True for a follower. Its responses are prioritized because acks=all producers wait on replication. */
   isReplica: boolean;
+  /** True on a SASL listener until the final SASL response has been sent. */
+  readonly awaitsAuthentication?: boolean;
+  readonly isAuthenticated?: boolean;
+  /** Cached by `TrafficAccounting`. Must be reset when the principal or `isReplica` changes. */
+  trafficAccount?: ClientAccount | undefined;
   /** Called when the connection closes. At most one handler may set it. */
   onClosed: (() => void) | null;
 }
@@ -87,6 +93,10 @@ export class RequestContext<Response extends object = object> {
 
   /** How long the connection is muted after the response. Set by quota enforcement before `respond`. */
   throttleMs = 0;
+  /** Whether the response has an error code at any level, or the broker closes the connection instead. */
+  hasError = false;
+  /** Assigned by `TrafficAccounting`. */
+  trafficSerial = 0;
   /** Called if the connection closes while the request is pending, so that the handler can stop waiting. */
   onCancelled: (() => void) | null = null;
   /** `outcome`, `parts`, `overlaps` and `next` are managed by the connection layer, not by handlers. */
@@ -154,6 +164,7 @@ export class RequestContext<Response extends object = object> {
 
   /** Closes the connection instead of responding, once earlier responses have been sent. */
   closeConnection(): void {
+    this.hasError = true;
     this.#complete('close');
   }
 
@@ -182,6 +193,7 @@ export class RequestContext<Response extends object = object> {
 
   /** Reports an unexpected exception, which indicates a bug, and closes the connection. */
   fail(error: unknown): void {
+    this.hasError = true;
     this.#sink.onFailed(this, error);
   }
 

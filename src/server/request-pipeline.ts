@@ -144,7 +144,8 @@ export class RequestPipeline implements ResponseSink {
     this.#memory.remove(connection);
     connection.queuedFrames = null;
     this.#sender.discard(connection);
-    connection.cancelRequests();
+    const { traffic, monotonicMs } = this.#options;
+    connection.cancelRequests((context) => traffic?.recordRequest(context, monotonicMs()));
     this.scheduler.resumeDirty();
   }
 
@@ -205,7 +206,7 @@ export class RequestPipeline implements ResponseSink {
     const { dispatcher } = connection;
     try {
       const request = dispatcher.parse(connection, frame, this);
-      if (typeof request === 'string') return this.#onMalformedRequest(connection, request);
+      if (typeof request === 'string') return this.#onMalformedRequest(connection, frame, request);
       connection.pushRequest(request.context);
       if (request.keepsFrame) {
         request.context.frame = frame.buffer;
@@ -279,7 +280,8 @@ export class RequestPipeline implements ResponseSink {
     return frame;
   }
 
-  #onMalformedRequest(connection: Connection, reason: string): void {
+  #onMalformedRequest(connection: Connection, frame: Frame, reason: string): void {
+    this.#options.traffic?.recordMalformed(connection, frame, this.#options.monotonicMs());
     this.#counters.malformedFrames++;
     logMalformed(this.#options.peerLogger, connection, reason);
     this.#flushAndClose(connection);

@@ -17,6 +17,7 @@ import { ConnectionManager } from './connections/connection-manager.ts';
 import type { Counters } from './counters.ts';
 import { DispatchTable } from './dispatch-table.ts';
 import { FaultInjector } from './faults/fault-injector.ts';
+import type { TrafficAccounting } from './traffic/traffic-accounting.ts';
 
 /**
  * Separate receive budget for unauthenticated clients, so that they cannot exhaust the memory of
@@ -34,6 +35,8 @@ export interface RequestServerOptions {
   readonly monotonicMs: () => number;
   readonly logger: Logger;
   readonly counters: Counters;
+  /** Absent on controller listeners, and if accounting is disabled. */
+  readonly traffic?: TrafficAccounting | undefined;
   readonly memory: MemoryBudget;
   /** Called before and after the frames of one network wakeup are processed, so that appends are batched. */
   readonly cork: () => void;

@@ -4,12 +4,14 @@ import { isBytes } from '../io/send-queue.ts';
 import { type Connection, releaseParts } from './connections/connection.ts';
 import type { Counters } from './counters.ts';
 import { ResponseMemory, type ResponseMemoryOptions } from './response-memory.ts';
+import type { TrafficAccounting } from './traffic/traffic-accounting.ts';
 
 /** Above this many unsent bytes, a connection starts no new request until all of them have been sent. */
 const MAX_UNSENT_BYTES = 1 << 20;
 
 export interface ResponseSenderOptions extends ResponseMemoryOptions {
   readonly counters: Counters;
+  readonly traffic?: TrafficAccounting | undefined;
   /** Returns the limits that apply to a listener's connections after SASL authentication. */
   readonly authenticatedLimits?: (listener: string) => ConnectionLimits;
   /** Called when the connection's throttle time has elapsed or its backlog has been sent. */
@@ -22,12 +24,14 @@ export class ResponseSender {
   readonly #options: ResponseSenderOptions;
   readonly #network: Network;
   readonly #counters: Counters;
+  readonly #traffic: TrafficAccounting | undefined;
 
   constructor(options: ResponseSenderOptions) {
     this.#options = options;
     this.memory = new ResponseMemory(options);
     this.#network = options.network;
     this.#counters = options.counters;
+    this.#traffic = options.traffic;
   }
 
   /**
@@ -41,6 +45,7 @@ export class ResponseSender {
       if (context === null) return true;
       const counters = this.#counters.api(context.apiKey);
       counters.recordResponse(nowMs - context.receivedMs);
+      this.#traffic?.recordRequest(context, nowMs);
       if (context.parts !== null) {
         if (connection.outbox === null) connection.outbox = context.parts;
         else for (const part of context.parts) connection.outbox.push(part);

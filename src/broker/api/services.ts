@@ -15,6 +15,7 @@ import type { Authorizer } from '../../security/authorizer.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import type { WakeQueue } from '../replicas/wake-queue.ts';
+import type { TrafficAccounting } from '../../server/traffic/traffic-accounting.ts';
 
 /** Config values used by the handlers. */
 export interface HandlerLimits {
@@ -52,5 +53,7 @@ export interface Services {
   readonly findings: () => readonly Finding[];
   readonly memory: MemoryBudget;
   readonly counters: Counters;
+  /** Absent if accounting is disabled. */
+  readonly traffic?: TrafficAccounting | undefined;
   readonly logger: Logger;
 }

@@ -181,4 +181,12 @@ export const odradekConfigs = {
     importance: 'LOW',
     doc: 'Topic in which the schema registry stores its state.',
   }),
+  'odradek.traffic.accounting.max.bytes': int({
+    default: 8 * 1024 * 1024,
+    rule: orExactly(0, between(64 * 1024, 64 * 1024 * 1024)),
+    importance: 'LOW',
+    doc:
+      'Memory for counting traffic by principal, client ID and topic, at about 1 KiB for each combination. ' +
+      'When it is full, the least busy are counted together. 0 disables the accounting.',
+  }),
 };

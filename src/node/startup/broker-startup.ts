@@ -2,6 +2,7 @@ import { metadataWarnings } from '../../broker/cluster/metadata-warnings.ts';
 import { DynamicLogConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
+import { TrafficAccounting } from '../../server/traffic/traffic-accounting.ts';
 import { RequestServer } from '../../server/request-server.ts';
 import { unlessAborted } from './startup-abort.ts';
 import { nodeFindings } from '../findings/node-findings.ts';
@@ -107,7 +108,10 @@ export class BrokerStartup {
     const { config, timerWheel, logger, counters } = this.#context;
     const { clock, network, random } = this.#context.ports;
     const { quorumMember, groupAssignmentStepSize } = this.#options;
+    const trafficBytes = config.get('odradek.traffic.accounting.max.bytes');
+    const traffic = trafficBytes > 0 ? new TrafficAccounting(trafficBytes, clock.monotonicMs()) : undefined;
     const server = new RequestServer({
+      traffic,
       config,
       timerWheel,
       logger,
@@ -121,6 +125,7 @@ export class BrokerStartup {
     });
     this.#parts.server = server;
     this.#parts.apis = new RequestHandling(this.#context, {
+      traffic,
       findings: () => nodeFindings(this.#parts, this.#context),
       server,
       clusterId: this.#parts.clusterId,

@@ -29,6 +29,7 @@ export interface RequestHandlingOptions extends CoordinatorsOptions {
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
   readonly findings: Services['findings'];
+  readonly traffic: Services['traffic'];
 }
 
 /** The stateful components behind a broker's request handlers. */
@@ -91,6 +92,8 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
   });
   const canActAsBroker = (requester: Requester): boolean =>
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+  const { traffic } = options;
+  if (traffic !== undefined) traffic.canActAsBroker = (connection) => canActAsBroker({ connection });
   return {
     nodeId: config.nodeId,
     clusterId: options.clusterId,
@@ -116,6 +119,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     findings: options.findings,
     memory: context.memory,
     counters,
+    traffic,
     logger,
   };
 }

@@ -3,6 +3,7 @@ import type { ConnectionId, SendPart } from '../../io/network.ts';
 import { isBytes } from '../../io/send-queue.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { ConnectionInfo, RequestContext, SaslExchange } from '../request-context.ts';
+import type { ClientAccount } from '../traffic/accounts.ts';
 
 /**
  * An accepted connection and its ordered queue of in-flight requests. The mutable fields are owned by
@@ -74,6 +75,7 @@ export class Connection implements ConnectionInfo {
   counted = false;
   /** Per-connection cache owned by the quota layer; see `MeteredRequest`. */
   quotaCache: unknown = null;
+  trafficAccount: ClientAccount | undefined = undefined;
   lastActiveMs = 0;
 
   constructor(
@@ -99,6 +101,7 @@ export class Connection implements ConnectionInfo {
   set principal(principal: string) {
     this.#principal = principal;
     this.isAuthenticated = true;
+    this.trafficAccount = undefined;
   }
 
   /** Number of requests whose responses have not been passed to the network. */
@@ -141,7 +144,7 @@ export class Connection implements ConnectionInfo {
    * Cancels all in-flight requests: releases completed responses and notifies handlers that are still
    * running.
    */
-  cancelRequests(): void {
+  cancelRequests(afterEach?: (context: RequestContext) => void): void {
     for (let context = this.#head; context !== null; context = context.next) {
       context.cancelled = true;
       if (context.outcome === 'pending') {
@@ -152,6 +155,7 @@ export class Connection implements ConnectionInfo {
         releaseParts(context.parts);
         context.parts = null;
       }
+      afterEach?.(context);
     }
     this.#head = null;
     this.#tail = null;

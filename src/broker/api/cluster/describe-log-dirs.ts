@@ -8,14 +8,14 @@ import type { LogDirectory } from '../../../log/directory/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import { NodeFindingsRequest, NodeFindingsResponse } from '../../../protocol/extensions/node-findings.ts';
+import { ClientTrafficRequest, ClientTrafficResponse, type TrafficReport } from '../../../protocol/extensions/client-traffic.ts';
 import type {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../../protocol/messages/describe-log-dirs.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { AclOperation, CLUSTER_RESOURCE, type Requester, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 
 type Result = InputOf<typeof DescribeLogDirsResponse>['results'][number];
@@ -27,8 +27,8 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
     apiKey: ApiKey.DESCRIBE_LOG_DIRS,
     minVersion: 1,
     maxVersion: 5,
-    request: NodeFindingsRequest,
-    response: NodeFindingsResponse,
+    request: ClientTrafficRequest,
+    response: ClientTrafficResponse,
     handle(context, request) {
       const canDescribe = services.authorizer.authorize(
         context,
@@ -48,6 +48,11 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
         context.respond({ throttleTimeMs: 0, results: [], findings: services.findings() });
         return;
       }
+      if (request.trafficWindowMs > 0) {
+        const traffic = reportTraffic(services, context, request.trafficWindowMs);
+        context.respond({ throttleTimeMs: 0, results: [], traffic });
+        return;
+      }
       const isRequested = requestedLogFilter(request);
       const respond = (): void =>
         context.respond({
@@ -62,6 +67,13 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
       });
     },
   });
+}
+
+function reportTraffic({ traffic, authorizer, clock }: Services, requester: Requester, windowMs: number): TrafficReport {
+  if (traffic === undefined) return { isEnabled: false, windowMs: 0, clients: [] };
+  return traffic.report(windowMs, clock.monotonicMs(), (topic) =>
+    authorizer.permits(requester, AclOperation.DESCRIBE, ResourceType.TOPIC, topic),
+  );
 }
 
 /** Returns a predicate that matches the requested logs. A null topic list matches all logs. */

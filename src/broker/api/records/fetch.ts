@@ -65,7 +65,10 @@ export function fetchApi(services: Services, delayedFetches: DelayedFetches): Ap
     handle(context, request) {
       const nowMs = context.receivedMs;
       const fetcher = fetcherOf(services, context, request);
-      if (fetcher.privileged) context.connection.isReplica = true;
+      if (fetcher.privileged && !context.connection.isReplica) {
+        context.connection.isReplica = true;
+        context.connection.trafficAccount = undefined;
+      }
       const plan = services.fetchSessions.begin(request, fetcher, nowMs);
       if (plan.errorCode !== ErrorCode.NONE) {
         services.counters.api(context.apiKey).errors++;
@@ -379,6 +382,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     context.throttleMs = throttleMs;
     // As in Kafka, a throttled client gets an empty response and fetches the same records again later.
     if (throttleMs > 0) {
+      this.#recordThrottledTopics();
       this.#releaseAll();
       this.#plan.abandon();
       const sessionId = this.#plan.session?.id ?? 0;
@@ -415,13 +419,25 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     });
   }
 
+  #recordThrottledTopics(): void {
+    const { traffic } = this.#services;
+    for (const { topic, lengthBytes } of this.#plan.partitions) {
+      if (lengthBytes === 0) continue;
+      traffic?.recordTopic(this.#context, topic, 0, 0);
+      traffic?.recordTopicThrottle(this.#context, topic);
+    }
+  }
+
   /**
    * Records metrics and replication quota usage. Throttled replicas use up the quota even when in the ISR.
    */
   #recordMetrics(partitions: readonly FetchPartition[]): void {
-    const { clock, counters, replicationQuota } = this.#services;
+    const { clock, counters, replicationQuota, traffic } = this.#services;
     for (const { topic, partition, errorCode, lengthBytes, replica, fetchOffset } of partitions) {
       replica?.topicTraffic.recordFetch(errorCode);
+      // Polling thousands of idle topics must not fill the traffic table.
+      if (lengthBytes > 0 || errorCode !== ErrorCode.NONE) traffic?.recordTopic(this.#context, topic, 0, lengthBytes);
+      if (errorCode !== ErrorCode.NONE) traffic?.recordTopicError(this.#context, topic);
       if (errorCode !== ErrorCode.NONE) counters.api(this.#context.apiKey).errors++;
       else if (this.#isReplica && lengthBytes > 0) {
         replica?.onSentToFollower(this.#replicaId, fetchOffset, lengthBytes);

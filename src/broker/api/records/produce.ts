@@ -188,6 +188,7 @@ class ProduceCall extends Timer {
         const { index, records } = topicData.partitionData[results.length] as PartitionData;
         const result: Result = { index, errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 };
         results.push(result);
+        this.services.traffic?.recordTopic(this.context, name, records?.length ?? 0, 0);
         if (errorCode !== ErrorCode.NONE) this.#failed = true;
         else this.#startPartition(name, result, records);
       }
@@ -223,7 +224,7 @@ class ProduceCall extends Timer {
   #startTopic(topic: TopicData): NonNullable<Submission['topic']> {
     const { name, errorCode } = this.resolveTopic(topic);
     const results: Result[] = [];
-    this.#responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: results });
+    this.#responses.push({ name, topicId: topic.topicId, partitionResponses: results });
     return { name, errorCode: this.isRejected ? this.#requestError : errorCode, results };
   }
 
@@ -390,6 +391,16 @@ class ProduceCall extends Timer {
     }
   }
 
+  #recordErrorsAndThrottling(): void {
+    const { context } = this;
+    const { traffic } = this.services;
+    for (const { name = '', partitionResponses } of this.#responses) {
+      if (partitionResponses.some(({ errorCode }) => errorCode !== ErrorCode.NONE))
+        traffic?.recordTopicError(context, name);
+      if (context.throttleMs > 0) traffic?.recordTopicThrottle(context, name);
+    }
+  }
+
   #respond(): void {
     const { context, services } = this;
     if (context.cancelled) {
@@ -398,6 +409,7 @@ class ProduceCall extends Timer {
     }
     if (this.#failed) services.counters.api(context.apiKey).errors++;
     context.throttleMs = services.quotas.produceThrottleMs(context);
+    if (this.#failed || context.throttleMs > 0) this.#recordErrorsAndThrottling();
     if (this.acks === 0) {
       // With acks=0, closing the connection is the only way to make the producer refresh its metadata.
       if (this.#failed) context.closeConnection();

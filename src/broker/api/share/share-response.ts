@@ -116,6 +116,15 @@ export class ShareResponse extends Timer {
     done?.();
   }
 
+  #recordTraffic(context: RequestContext, result: PartitionResult): void {
+    const { traffic, metadataCache } = this.#services;
+    if (traffic === undefined) return;
+    const name = metadataCache.image.topics.byId(result.topicId)?.name ?? '';
+    traffic.recordTopic(context, name, 0, result.delivery?.range.lengthBytes ?? 0);
+    if (result.fetchError !== null || result.acknowledgeError !== null) traffic.recordTopicError(context, name);
+    if (context.throttleMs > 0) traffic.recordTopicThrottle(context, name);
+  }
+
   /** Groups the results by topic, with the current leader of each partition that has moved (KIP-951). */
   build<P>(
     context: RequestContext,
@@ -125,6 +134,7 @@ export class ShareResponse extends Timer {
     const hints = new LeaderHints(metadataCache, context.connection.listener);
     const toEntry = (result: PartitionResult): P => {
       const { topicId, partition, fetchError, acknowledgeError } = result;
+      this.#recordTraffic(context, result);
       if (fetchError === null && acknowledgeError === null) return toPartition(result, NO_LEADER_HINT);
       counters.api(context.apiKey).errors++;
       const hasMoved = [fetchError, acknowledgeError].some(

@@ -16,7 +16,7 @@ import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/me
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
-import { MAX_CONCURRENT_RESPONSES } from '../../../server/large-response.ts';
+import { MAX_CONCURRENT_RESPONSES, trackErrorCodes } from '../../../server/large-response.ts';
 import { canCreateTopic } from '../../../server/api/admin/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
@@ -292,7 +292,7 @@ class MetadataCall {
       describe: this.#describeTopic,
       isCancelled: () => context.cancelled,
     });
-    this.#runner.run(steps, (error, parts) => {
+    this.#runner.run(trackErrorCodes(context, steps), (error, parts) => {
       if (error !== null) return context.fail(error);
       return parts === null || parts === undefined ? undefined : context.respondEncoded(parts);
     });
