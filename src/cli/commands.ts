@@ -53,6 +53,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {
+    name: 'top',
+    summary: 'Show live traffic by principal, client ID and topic',
+    load: async () => (await import('./top/command.ts')).topCommand(),
+  },
+  {
     name: 'console',
     summary: 'Serve the web console and HTTP API for any Kafka cluster',
     load: async () => (await import('./console/command.ts')).consoleCommand(),

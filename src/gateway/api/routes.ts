@@ -7,6 +7,7 @@ import { GROUP_ROUTES } from './groups/routes.ts';
 import { QUOTA_ROUTES } from './quotas/routes.ts';
 import { RECORD_ROUTES } from './records/routes.ts';
 import { TOPIC_ROUTES } from './topics/routes.ts';
+import { TRAFFIC_ROUTES } from './traffic/routes.ts';
 import { TRANSACTION_ROUTES } from './transactions/routes.ts';
 import { USER_ROUTES } from './users/routes.ts';
 import { SCHEMA_ROUTES } from './schemas/routes.ts';
@@ -22,4 +23,5 @@ export const ROUTES: readonly Route[] = [
   ...ACL_ROUTES,
   ...USER_ROUTES,
   ...QUOTA_ROUTES,
+  ...TRAFFIC_ROUTES,
 ];

@@ -1,16 +1,15 @@
 /**
- * Samples the write rates of non-internal topics with ListOffsets and DescribeLogDirs, which works with any
+ * Samples the write rates of all partitions with ListOffsets and DescribeLogDirs, which works with any
  * Kafka cluster. Samples are taken only on request: a console that is not open causes no load.
  */
-import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKey } from '../../../base/partition-key.ts';
 import { describeLogDirs } from '../../../client/admin/cluster-description.ts';
-import { LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
-import { IsolationLevel, OffsetSpec } from '../../../client/list-offsets.ts';
+import { OffsetSpec } from '../../../client/list-offsets.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Caller } from '../../auth/caller.ts';
-import { type ClusterView, createClusterView, orClientError, VIEW_TIMEOUT_MS } from './cluster-view.ts';
+import { type ClusterView, createClusterView, orClientError } from './cluster-view.ts';
+import { listLeaderOffsets } from './leader-offsets.ts';
 import type { ThroughputSample } from './model.ts';
 import { growthBetween, type PartitionReading } from './partition-growth.ts';
 
@@ -18,18 +17,34 @@ const HISTORY_MS = 15 * 60_000;
 /** The interval between samples is one millisecond per partition, within these bounds. */
 const MIN_INTERVAL_MS = 2_000;
 const MAX_INTERVAL_MS = 30_000;
+/** A rate over a longer interval than this is not current. */
+export const MAX_RECENT_INTERVAL_MS = 60_000;
+/** How long a request waits for the second sample if there is no recent one. */
+const FIRST_INTERVAL_MS = 1_000;
 
-interface Partition {
+export interface SampledPartition {
   /** Includes the topic ID, so a recreated topic is a new one. */
   readonly key: string;
   readonly topic: string;
   readonly partition: number;
   readonly leader: number;
+  readonly isInternal: boolean;
 }
 
-interface Round {
+interface PartitionChange {
+  readonly key: string;
+  readonly before: PartitionReading | null;
+  readonly after: PartitionReading;
+}
+
+export interface Round {
   readonly timeMs: number;
   readonly wallMs: number;
+  /** The time since the previous round, which is infinite for the first. */
+  readonly intervalMs: number;
+  readonly partitions: readonly SampledPartition[];
+  /** Has only the partitions that their leaders reported in this round. */
+  readonly changes: Map<string, PartitionChange>;
   /** The latest reading of every partition, or null if it has had none. */
   readonly readings: Map<string, PartitionReading | null>;
 }
@@ -44,7 +59,7 @@ export class ThroughputSampler {
   readonly #clock: Clock;
   #samples: ThroughputSample[] = [];
   #previous: Round | null = null;
-  #inFlight: Promise<void> | null = null;
+  #inFlight: Promise<Round> | null = null;
 
   constructor(view: ClusterView, clock: Clock) {
     this.#view = view;
@@ -59,9 +74,19 @@ export class ThroughputSampler {
       Math.max(this.#previous?.readings.size ?? 0, MIN_INTERVAL_MS),
       MAX_INTERVAL_MS,
     );
-    if (ageMs >= intervalMs) this.#inFlight ??= this.#sample().finally(() => (this.#inFlight = null));
-    await this.#inFlight;
+    await (ageMs >= intervalMs ? this.#startSample() : this.#inFlight);
     return this.#samples;
+  }
+
+  /** Returns a round from which current rates follow, even on the first call. */
+  async recentRound(): Promise<Round> {
+    await this.samples();
+    const latest = this.#previous;
+    if (latest !== null && latest.intervalMs <= MAX_RECENT_INTERVAL_MS) return latest;
+    await new Promise<void>((resolve) => {
+      this.#clock.schedule((latest?.timeMs ?? 0) + FIRST_INTERVAL_MS, resolve);
+    });
+    return this.#startSample();
   }
 
   close(): void {
@@ -69,21 +94,28 @@ export class ThroughputSampler {
     this.#samples = [];
   }
 
-  async #sample(): Promise<void> {
+  #startSample(): Promise<Round> {
+    return (this.#inFlight ??= this.#sample().finally(() => (this.#inFlight = null)));
+  }
+
+  async #sample(): Promise<Round> {
     const previous = this.#previous;
     const partitions = (await this.#view.topics()).flatMap(
       ({ name: topic, topicId, isInternal, partitions }) =>
-        isInternal
-          ? []
-          : partitions.map(({ partition, leader }) => ({
+partitions.map(({ partition, leader }) => ({
               key: `${topicId} ${partitionKey(topic, partition)}`,
               topic,
               partition,
               leader,
+isInternal,
             })),
     );
+    const timeMs = this.#clock.monotonicMs();
     const round: Round = {
-      timeMs: this.#clock.monotonicMs(),
+ timeMs,
+ intervalMs: timeMs - (previous?.timeMs ?? -Infinity),
+ partitions,
+ changes: new Map(),
       wallMs: this.#clock.wallMs(),
       readings: new Map(partitions.map(({ key }) => [key, previous?.readings.get(key) ?? null])),
     };
@@ -94,17 +126,26 @@ export class ThroughputSampler {
     const results = await Promise.all(
       [...byLeader].map(([leader, led]) => this.#read(leader, led, previous, round.timeMs)),
     );
-    const pairs = results.flat();
+    for (const change of results.flat()) {
+      round.readings.set(change.key, change.after);
+      round.changes.set(change.key, change);
+    }
+    this.#previous = round;
+    if (previous !== null) this.#appendTotals(round);
+    return round;
+  }
+
+  /** The history leaves out internal topics. */
+  #appendTotals(round: Round): void {
+    const partitions = round.partitions.filter(({ isInternal }) => !isInternal);
+    const pairs = partitions.flatMap(({ key }) => round.changes.get(key) ?? []);
     let [recordsPerSecond, bytesPerSecond] = [0, 0];
-    for (const { key, before, after } of pairs) {
-      round.readings.set(key, after);
+    for (const { before, after } of pairs) {
       if (before === null) continue;
       const growth = growthBetween(before, after);
       recordsPerSecond += growth.recordsPerSecond;
       bytesPerSecond += growth.bytesPerSecond;
     }
-    this.#previous = round;
-    if (previous === null) return;
     const hasSizes = pairs.length === 0 || pairs.some(({ after }) => after.sizeBytes !== null);
     this.#samples = [
       ...this.#samples.filter(({ timeMs }) => timeMs > round.wallMs - HISTORY_MS && timeMs < round.wallMs),
@@ -120,24 +161,24 @@ export class ThroughputSampler {
   /** Returns the previous and the current reading of each partition that the leader reports. */
   async #read(
     leader: number,
-    partitions: readonly Partition[],
+    partitions: readonly SampledPartition[],
     previous: Round | null,
     timeMs: number,
-  ): Promise<{ key: string; before: PartitionReading | null; after: PartitionReading }[]> {
+  ): Promise<PartitionChange[]> {
     // A partition may be new, or only newly visible to the caller, so only its recent records count.
     const added = previous === null ? [] : partitions.filter(({ key }) => !previous.readings.has(key));
     const [sizes, starts, ends, firstRecent] = await Promise.all([
       this.#sizes(leader),
-      this.#offsets(leader, partitions, OffsetSpec.EARLIEST),
-      this.#offsets(leader, partitions, OffsetSpec.LATEST),
-      this.#offsets(leader, added, previous?.wallMs ?? 0),
+      listLeaderOffsets(this.#view, leader, partitions, OffsetSpec.EARLIEST),
+      listLeaderOffsets(this.#view, leader, partitions, OffsetSpec.LATEST),
+      listLeaderOffsets(this.#view, leader, added, previous?.wallMs ?? 0),
     ]);
     return partitions.flatMap(({ key, topic, partition }) => {
       const name = partitionKey(topic, partition);
       const [startOffset, endOffset, recentOffset] = [
-        starts.get(name),
-        ends.get(name),
-        firstRecent.get(name),
+        starts.get(name)?.offset,
+        ends.get(name)?.offset,
+        firstRecent.get(name)?.offset,
       ];
       if (startOffset === undefined || endOffset === undefined) return [];
       const after = { timeMs, leader, startOffset, endOffset, sizeBytes: sizes.get(name) ?? null };
@@ -147,36 +188,6 @@ export class ThroughputSampler {
           : (previous?.readings.get(key) ?? null);
       return [{ key, before, after }];
     });
-  }
-
-  /** Unlike `Admin.listOffsets`, this leaves out a partition that has an error instead of failing. */
-  async #offsets(
-    leader: number,
-    partitions: readonly Partition[],
-    timestamp: number,
-  ): Promise<Map<string, number>> {
-    const offsets = new Map<string, number>();
-    if (partitions.length === 0) return offsets;
-    const topics = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, group]) => ({
-      name,
-      partitions: group.map(({ partition }) => ({
-        partitionIndex: partition,
-        currentLeaderEpoch: -1,
-        timestamp,
-      })),
-    }));
-    const request = {
-      replicaId: -1,
-      isolationLevel: IsolationLevel.READ_UNCOMMITTED,
-      topics,
-      timeoutMs: VIEW_TIMEOUT_MS,
-    };
-    const response = await orClientError(this.#view.admin.request(LIST_OFFSETS, () => request, leader));
-    for (const topic of response instanceof ClientError ? [] : response.topics)
-      for (const { partitionIndex, errorCode, offset } of topic.partitions)
-        if (errorCode === ErrorCode.NONE && offset >= 0)
-          offsets.set(partitionKey(topic.name, partitionIndex), offset);
-    return offsets;
   }
 
   /** Bypasses the view's cache, because the sizes must be as recent as the offsets. */
