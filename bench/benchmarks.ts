@@ -27,6 +27,7 @@ import { SHARE_OPTIONS, shareRows } from './rows/share.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
+import { TRAFFIC_OPTIONS, trafficRows } from './rows/traffic.ts';
 import { transactionRows } from './rows/transactions.ts';
 import { zeroCopyRows } from './rows/zero-copy.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
@@ -97,6 +98,7 @@ export const BENCHES: readonly Bench[] = [
     measuresWallClock: true,
     run: quotasRows,
   },
+  { name: 'traffic', title: 'Overhead of traffic accounting', options: TRAFFIC_OPTIONS, run: trafficRows },
   { name: 'many', title: 'Ten thousand connections', run: manyRows },
   {
     name: 'metrics',

@@ -1,5 +1,6 @@
 import type { PageDefinition } from '../shell/page-definition.ts';
 import { ACL_PAGES } from './acls/routes.ts';
+import { CLIENT_PAGES } from './clients/routes.ts';
 import { GROUP_PAGES } from './groups/routes.ts';
 import { OVERVIEW_PAGES } from './overview/routes.ts';
 import { QUOTA_PAGES } from './quotas/routes.ts';
@@ -16,6 +17,7 @@ export const PAGES: readonly PageDefinition[] = [
   ...TOPIC_PAGES,
   ...RECORD_PAGES,
   ...GROUP_PAGES,
+  ...CLIENT_PAGES,
   ...SCHEMA_PAGES,
   ...TRANSACTION_PAGES,
   ...ACL_PAGES,

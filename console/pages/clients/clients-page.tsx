@@ -51,14 +51,18 @@ export function ClientsPage(): VNode {
   const sort = RATES.find(({ id }) => params.get('sort') === `-${id}`)?.id;
   const query = useQuery<ClientTraffic>(path, {
     refreshMs: REFRESH_MS,
-    load: (signal) => api.get(`${path}&sort=${sort ?? 'bytes'}`, { signal }),
+    load: (signal) => api.get(`${path}&sort=${sort ?? 'bytes'}`, signal),
   });
   const countsBatches = grouping === 'topic' || params.has('topic');
   return (
     <Page
       title="Clients"
       description={`Recent traffic on all brokers, counting ${countsBatches ? 'record batches' : 'entire requests and responses'}.`}
-      actions={<LinkButton href="quotas" icon="quotas">View quotas</LinkButton>}
+      actions={
+        <LinkButton href="quotas" icon="quotas">
+          View quotas
+        </LinkButton>
+      }
     >
       {query.error?.status !== 501 && query.error?.status !== 403 && (
         <div class="row">
@@ -66,8 +70,15 @@ export function ClientsPage(): VNode {
           <Select label="Period" hideLabel value={windowMs} options={WINDOWS} onChange={setWindowMs} />
           <Checkbox label="Show replication" checked={includeReplication} onChange={setIncludeReplication} />
           {scopes.map(([name, label]) => (
-            <Button key={name} icon="close" title="Remove this filter" onClick={() => setQueryParams({ [name]: null })}>
-              <span class="clients-scope truncate">{label}: {params.get(name) || '(none)'}</span>
+            <Button
+              key={name}
+              icon="close"
+              title="Remove this filter"
+              onClick={() => setQueryParams({ [name]: null })}
+            >
+              <span class="clients-scope truncate">
+                {label}: {params.get(name) || '(none)'}
+              </span>
             </Button>
           ))}
         </div>
@@ -95,7 +106,12 @@ function Totals({ traffic: { total, brokers } }: { readonly traffic: ClientTraff
       <Stat label="Bytes out" value={formatByteRate(bytesOut)} hint={hint} />
       <Stat label="Requests" value={formatRate(requests)} hint={hint} />
       <Stat label="Errors" value={formatRate(errors)} hint={hint} tone={errors > 0 ? 'warning' : undefined} />
-      <Stat label="Throttled" value={formatThrottle(throttleMs)} hint={hint} tone={throttleMs > 0 ? 'warning' : undefined} />
+      <Stat
+        label="Throttled"
+        value={formatThrottle(throttleMs)}
+        hint={hint}
+        tone={throttleMs > 0 ? 'warning' : undefined}
+      />
     </Stats>
   );
 }
@@ -110,24 +126,36 @@ function TrafficTable({ traffic: { rows, omittedRows }, grouping, onChange }: Tr
   const [edited, setEdited] = useState<EntityQuotas | null>(null);
   const editQuotas = useMutation(async (entity: QuotaEntity) => {
     const { entities } = await api.get<QuotaList>('quotas');
-    const existing = entities.find(({ entity: { user, clientId } }) => user === entity.user && clientId === entity.clientId);
+    const existing = entities.find(
+      ({ entity: { user, clientId } }) => user === entity.user && clientId === entity.clientId,
+    );
     setEdited(existing ?? { entity, quotas: {} });
   });
   const columns = useMemo(() => trafficColumns(grouping, editQuotas.run), [grouping, editQuotas.run]);
   return (
     <>
       {editQuotas.error && <Notice tone="danger">Cannot load the quotas: {editQuotas.error.message}</Notice>}
-      {omittedRows > 0 && <Notice>The table omits {formatCount(omittedRows, 'less busy row')}, which the totals include.</Notice>}
-      <Table
-        label="Traffic"
-        rows={rows}
-        columns={columns}
-        rowKey={(row) => JSON.stringify([row.kind, row.principal, row.clientId, row.topic])}
-        defaultSort="-bytes"
-        filter={FILTER}
-        empty={<EmptyState icon="clients" title="No traffic">No matching requests were reported for this period.</EmptyState>}
-        fixed
-      />
+      {omittedRows > 0 && (
+        <Notice>
+          The table omits {formatCount(omittedRows, 'less busy row')}, which the totals include.
+        </Notice>
+      )}
+      <div class="clients-table">
+        <Table
+          label="Traffic"
+          rows={rows}
+          columns={columns}
+          rowKey={(row) => JSON.stringify([row.kind, row.principal, row.clientId, row.topic])}
+          defaultSort="-bytes"
+          filter={FILTER}
+          empty={
+            <EmptyState icon="clients" title="No traffic">
+              No matching requests were reported for this period.
+            </EmptyState>
+          }
+          fixed
+        />
+      </div>
       {edited && <QuotaDialog current={edited} onSaved={onChange} onClose={() => setEdited(null)} />}
     </>
   );

@@ -42,7 +42,10 @@ export function formatThrottle(msPerSecond: number): string {
   return `${formatCompact(msPerSecond)} ms/s`;
 }
 
-export function trafficColumns(grouping: Grouping, editQuotas: (entity: QuotaEntity) => void): Column<TrafficRow>[] {
+export function trafficColumns(
+  grouping: Grouping,
+  editQuotas: (entity: QuotaEntity) => void,
+): Column<TrafficRow>[] {
   const name: Column<TrafficRow> = {
     id: 'name',
     header: { client: 'Client', principal: 'Principal', topic: 'Topic' }[grouping],
@@ -52,11 +55,23 @@ export function trafficColumns(grouping: Grouping, editQuotas: (entity: QuotaEnt
   const rates = RATES.map(rateColumn);
   const actions = { id: 'actions', header: 'Actions', hideHeader: true, align: 'right' } as const;
   if (grouping === 'topic')
-    return [name, ...rates, { ...actions, width: '120px', cell: ({ topic }) => <DrillDown to={{ topic }} text="Show clients" /> }];
+    return [
+      name,
+      ...rates,
+      { ...actions, width: '120px', cell: ({ topic }) => <DrillDown to={{ topic }} text="Show clients" /> },
+    ];
   const quotaButton = (row: TrafficRow): VNode | null => {
     const entity = quotaEntityOf(row);
-    return entity && (
-      <IconButton icon="quotas" label={`Set the quotas of ${describeEntity(entity)}`} mutating requires={onCluster('ALTER_CONFIGS')} onClick={() => editQuotas(entity)} />
+    return (
+      entity && (
+        <IconButton
+          icon="quotas"
+          label={`Set the quotas of ${describeEntity(entity)}`}
+          mutating
+          requires={onCluster('ALTER_CONFIGS')}
+          onClick={() => editQuotas(entity)}
+        />
+      )
     );
   };
   return [
@@ -68,14 +83,17 @@ export function trafficColumns(grouping: Grouping, editQuotas: (entity: QuotaEnt
 }
 
 function rateColumn({ id, header, format, isProblem }: Rate): Column<TrafficRow> {
-  const valueOf = ({ perSecond }: TrafficRow): number => (id === 'bytes' ? perSecond.bytesIn + perSecond.bytesOut : perSecond[id]);
+  const valueOf = ({ perSecond }: TrafficRow): number =>
+    id === 'bytes' ? perSecond.bytesIn + perSecond.bytesOut : perSecond[id];
   return {
     id,
     header,
     align: 'right',
     width: '104px',
     sort: valueOf,
-    cell: (row) => <span class={valueOf(row) === 0 ? 'muted' : isProblem && 'warning-text'}>{format(valueOf(row))}</span>,
+    cell: (row) => (
+      <span class={valueOf(row) === 0 ? 'muted' : isProblem && 'warning-text'}>{format(valueOf(row))}</span>
+    ),
   };
 }
 
@@ -88,7 +106,9 @@ function RowName({ row }: { readonly row: TrafficRow }): VNode {
         {kind !== 'application' && <Badge>{KIND_LABELS[kind]}</Badge>}
       </div>
       {topic === undefined && clientId !== undefined && (
-        <div class="clients-principal muted truncate" title={principal ?? undefined}>{principal ?? EVICTED}</div>
+        <div class="clients-principal muted truncate" title={principal ?? undefined}>
+          {principal ?? EVICTED}
+        </div>
       )}
     </>
   );
@@ -101,7 +121,14 @@ function NameLink({ row: { principal, clientId, topic } }: { readonly row: Traff
   return <DrillDown to={{ by: 'topic', principal, clientId }} text={clientId || '(no client ID)'} />;
 }
 
-function BusiestTopic({ row: { busiestTopics: [busiest], topicCount } }: { readonly row: TrafficRow }): VNode {
+function BusiestTopic({
+  row: {
+    busiestTopics: [busiest],
+    topicCount,
+  },
+}: {
+  readonly row: TrafficRow;
+}): VNode {
   if (busiest === undefined) return <span class="muted">{MISSING}</span>;
   return (
     <div class="clients-name">
@@ -112,25 +139,50 @@ function BusiestTopic({ row: { busiestTopics: [busiest], topicCount } }: { reado
 }
 
 function TopicName({ name }: { readonly name: string }): VNode {
-  return PLACEHOLDERS.has(name) ? <Placeholder name={name} /> : <a class="truncate" href={topicLink(name)} title={name}>{name}</a>;
+  return PLACEHOLDERS.has(name) ? (
+    <Placeholder name={name} />
+  ) : (
+    <a class="truncate" href={topicLink(name)} title={name}>
+      {name}
+    </a>
+  );
 }
 
 function Placeholder({ name }: { readonly name: string }): VNode {
-  return <span class="muted" title={PLACEHOLDERS.get(name)}>{name}</span>;
+  return (
+    <span class="muted" title={PLACEHOLDERS.get(name)}>
+      {name}
+    </span>
+  );
 }
 
 /** Links to another view of the same period. */
-function DrillDown({ to, text }: { readonly to: Readonly<Record<string, string | undefined>>; readonly text: string }): VNode {
+function DrillDown({
+  to,
+  text,
+}: {
+  readonly to: Readonly<Record<string, string | undefined>>;
+  readonly text: string;
+}): VNode {
   const { query } = useLocation();
-  const href = withQuery('clients', { ...to, window: query.get('window'), replication: query.get('replication') });
-  return <a class="truncate" href={href} title={text}>{text}</a>;
+  const href = withQuery('clients', {
+    ...to,
+    window: query.get('window'),
+    replication: query.get('replication'),
+  });
+  return (
+    <a class="truncate" href={href} title={text}>
+      {text}
+    </a>
+  );
 }
 
 /** Returns null if no quota can apply to exactly this row. */
 function quotaEntityOf({ kind, principal, clientId }: TrafficRow): QuotaEntity | null {
   if (kind === 'replication' || kind === 'unauthenticated' || !principal) return null;
   // Brokers mark a truncated name with an ellipsis.
-  if (clientId === null || clientId === '' || [principal, clientId].some((name) => name?.endsWith('…'))) return null;
+  if (clientId === null || clientId === '' || [principal, clientId].some((name) => name?.endsWith('…')))
+    return null;
   const user = principal.slice(principal.indexOf(':') + 1);
   return clientId === undefined ? { user } : { user, clientId };
 }

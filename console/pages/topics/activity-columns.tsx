@@ -3,7 +3,15 @@ import type { ComponentChildren } from 'preact';
 import type { TopicSummary } from '../../../src/gateway/api/topics/model.ts';
 import type { TopicActivity } from '../../../src/gateway/api/traffic/model.ts';
 import { withQuery } from '../../shell/paths.ts';
-import { formatAgo, formatByteRate, formatBytes, formatDuration, formatRate, formatTime, MISSING } from '../../ui/format.ts';
+import {
+  formatAgo,
+  formatByteRate,
+  formatBytes,
+  formatDuration,
+  formatRate,
+  formatTime,
+  MISSING,
+} from '../../ui/format.ts';
 import type { Column } from '../../ui/table/column.ts';
 
 export interface TopicRow extends TopicSummary {
@@ -12,7 +20,11 @@ export interface TopicRow extends TopicSummary {
 
 type Measure = Exclude<keyof TopicActivity, 'name' | 'isEmpty'>;
 
-const UNKNOWN = <span class="muted" title="Unknown">{MISSING}</span>;
+const UNKNOWN = (
+  <span class="muted" title="Unknown">
+    {MISSING}
+  </span>
+);
 const AGE_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1_000];
 
 export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
@@ -22,7 +34,7 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
         {`${perSecond > 0 ? '+' : ''}${formatBytes(perSecond * 60)}/min`}
       </span>
     )),
-    width: '124px',
+    width: '120px',
   },
   measureColumn('records', 'Records', 'recordsInPerSecond', formatRate),
   measureColumn('in', 'In', 'bytesInPerSecond', byteRate),
@@ -31,7 +43,7 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
     id: 'written',
     header: 'Last write',
     align: 'right',
-    width: '112px',
+    width: '104px',
     sort: ({ activity }) => activity?.lastWriteMs,
     cell({ activity }) {
       const wallMs = activity?.lastWriteMs ?? null;
@@ -51,7 +63,7 @@ function measureColumn(
     id,
     header,
     align: 'right',
-    width: '96px',
+    width: '92px',
     sort: ({ activity }) => activity?.[measure],
     cell({ activity }) {
       const value = activity?.[measure] ?? null;
@@ -65,7 +77,11 @@ function measureColumn(
 function byteRate(perSecond: number, { name, bytesOutPerSecond }: TopicActivity): ComponentChildren {
   const text = formatByteRate(perSecond);
   if (perSecond === 0 || bytesOutPerSecond === null) return text;
-  return <a href={withQuery('clients', { topic: name })} title="Show clients">{text}</a>;
+  return (
+    <a href={withQuery('clients', { topic: name })} title="Show clients">
+      {text}
+    </a>
+  );
 }
 
 /** Only the largest unit, to fit the column. */

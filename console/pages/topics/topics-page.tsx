@@ -1,18 +1,21 @@
 import './topics.css';
+import './topics-page.css';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { TopicList, TopicSummary } from '../../../src/gateway/api/topics/model.ts';
+import type { TopicActivityList } from '../../../src/gateway/api/traffic/model.ts';
 import { useQueryFlag } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button } from '../../ui/button.tsx';
 import { Stat, Stats } from '../../ui/card.tsx';
-import { useQuery } from '../../ui/data/query.ts';
+import { type Query, useQuery } from '../../ui/data/query.ts';
 import { Checkbox } from '../../ui/form.tsx';
 import { formatBytes, formatCount, formatInt } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
 import { EmptyState, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
+import { ACTIVITY_COLUMNS, type TopicRow } from './activity-columns.tsx';
 import { CreateTopicDialog } from './create-topic.tsx';
 import { Warnings } from './problems.tsx';
 import { severity, TopicHealth } from './topic-health.tsx';
@@ -20,7 +23,7 @@ import { toBigInt, topicPath } from './values.ts';
 
 const REFRESH_MS = 10_000;
 const FILTER = { label: 'Filter topics', text: ({ name }: TopicSummary): string => name };
-const COLUMNS: readonly Column<TopicSummary>[] = [
+const COLUMNS: readonly Column<TopicRow>[] = [
   {
     id: 'name',
     header: 'Name',
@@ -37,7 +40,7 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
   {
     id: 'status',
     header: 'Status',
-    width: '190px',
+    width: '150px',
     sort: severity,
     cell: (topic) => <TopicHealth topic={topic} />,
   },
@@ -45,7 +48,7 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     id: 'partitions',
     header: 'Partitions',
     align: 'right',
-    width: '120px',
+    width: '88px',
     sort: (t) => t.partitionCount,
     cell: (t) => formatInt(t.partitionCount),
   },
@@ -53,7 +56,7 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     id: 'replicas',
     header: 'Replicas',
     align: 'right',
-    width: '120px',
+    width: '80px',
     sort: (t) => t.replicationFactor,
     cell: (t) => t.replicationFactor,
   },
@@ -61,14 +64,16 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     id: 'size',
     header: 'Size',
     align: 'right',
-    width: '120px',
+    width: '80px',
     sort: (t) => toBigInt(t.sizeBytes),
     cell: (t) => formatBytes(t.sizeBytes),
   },
+  ...ACTIVITY_COLUMNS,
 ];
 
 export function TopicsPage(): VNode {
   const query = useQuery<TopicList>('topics', { refreshMs: REFRESH_MS });
+  const activity = useQuery<TopicActivityList>('traffic/topics', { refreshMs: REFRESH_MS });
   const [isCreating, setCreating] = useState(false);
   const create = (
     <Button variant="primary" icon="plus" mutating onClick={() => setCreating(true)}>
@@ -77,27 +82,45 @@ export function TopicsPage(): VNode {
   );
   return (
     <Page title="Topics" actions={create}>
-      <QueryView query={query}>{(list) => <Topics list={list} />}</QueryView>
+      <QueryView query={query}>{(list) => <Topics list={list} activity={activity} />}</QueryView>
       {isCreating && <CreateTopicDialog onClose={() => setCreating(false)} />}
     </Page>
   );
 }
 
-function Topics({ list }: { readonly list: TopicList }): VNode {
+function Topics({
+  list,
+  activity,
+}: {
+  readonly list: TopicList;
+  readonly activity: Query<TopicActivityList>;
+}): VNode {
   const [showsInternal, setShowsInternal] = useQueryFlag('internal');
   const [onlyUnhealthy, setOnlyUnhealthy] = useQueryFlag('unhealthy');
   const topics = useMemo(
     () => list.topics.filter((topic) => showsInternal || !isInternal(topic)),
     [list, showsInternal],
   );
-  const rows = useMemo(
-    () => (onlyUnhealthy ? topics.filter((topic) => severity(topic) > 1) : topics),
-    [topics, onlyUnhealthy],
-  );
+  // After a failed refresh, the previous rates would pass for current ones.
+  const current = activity.error ? undefined : activity.data;
+  const rows = useMemo(() => {
+    const byName = new Map(current?.topics.map((topic) => [topic.name, topic]));
+    return topics
+      .filter((topic) => !onlyUnhealthy || severity(topic) > 1)
+      .map((topic): TopicRow => ({ ...topic, activity: byName.get(topic.name) }));
+  }, [topics, onlyUnhealthy, current]);
+  const warnings = activity.error ? [activity.error] : (current?.warnings ?? []);
+  const failures = warnings.filter(({ code }) => code !== 'TRAFFIC_UNAVAILABLE');
   const toolbar = (
     <>
       <Checkbox label="Show internal topics" checked={showsInternal} onChange={setShowsInternal} />
       <Checkbox label="Only unhealthy" checked={onlyUnhealthy} onChange={setOnlyUnhealthy} />
+      {failures.length < warnings.length && (
+        <span class="muted">This cluster does not report bytes out.</span>
+      )}
+      {current !== undefined && current.pendingPartitions > 0 && (
+        <span class="muted">Looking up last writes…</span>
+      )}
     </>
   );
   const empty =
@@ -110,19 +133,21 @@ function Topics({ list }: { readonly list: TopicList }): VNode {
     );
   return (
     <>
-      <Warnings warnings={list.warnings} />
+      <Warnings warnings={[...list.warnings, ...failures]} />
       <Totals topics={topics} hiddenCount={list.topics.length - topics.length} />
-      <Table
-        label="Topics"
-        rows={rows}
-        columns={COLUMNS}
-        rowKey={FILTER.text}
-        defaultSort="name"
-        filter={FILTER}
-        toolbar={toolbar}
-        empty={empty}
-        fixed
-      />
+      <div class="topics-list">
+        <Table
+          label="Topics"
+          rows={rows}
+          columns={COLUMNS}
+          rowKey={FILTER.text}
+          defaultSort="name"
+          filter={FILTER}
+          toolbar={toolbar}
+          empty={empty}
+          fixed
+        />
+      </div>
     </>
   );
 }

@@ -24,14 +24,22 @@ export function topCommand(): Command {
       'Show bytes, requests, errors and throttling by principal, client ID and topic. The view is live on a ' +
         'terminal; otherwise one sample is printed.',
     )
-    .option('--by <dimension,...>', 'group by principal, client or topic (default: principal,client)', joinValues)
+    .option(
+      '--by <dimension,...>',
+      'group by principal, client or topic (default: principal,client)',
+      joinValues,
+    )
     .option('--sort <column>', 'sort by bytes, in, out, requests, errors or throttle', 'bytes')
     .option('--principal <principal>', 'show only this principal, e.g. User:anna')
     .option('--client <id>', 'show only this client ID')
     .option('--topic <topic>', 'show only this topic')
     .option('--replication', 'include the traffic between brokers')
     .option('-n, --limit <count>', 'show at most this many rows')
-    .option('--window <duration>', 'average over this period, from 1s to 1m', `${DEFAULT_TRAFFIC_WINDOW_MS / 1000}s`)
+    .option(
+      '--window <duration>',
+      'average over this period, from 1s to 1m',
+      `${DEFAULT_TRAFFIC_WINDOW_MS / 1000}s`,
+    )
     .option('--interval <duration>', 'time between updates of the live view, from 1s to 1m', '2s')
     .option('--once', 'print one sample, even on a terminal')
     .addHelpText('after', DETAILS_HELP)

@@ -2,13 +2,22 @@
 import { pluralize } from '../../base/units.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { type TrafficSample, TrafficUnavailableError } from '../../client/traffic/traffic-sample.ts';
-import { summarizeTraffic, type TrafficDimension, type TrafficQuery } from '../../client/traffic/traffic-summary.ts';
+import {
+  summarizeTraffic,
+  type TrafficDimension,
+  type TrafficQuery,
+} from '../../client/traffic/traffic-summary.ts';
 import type { Clock } from '../../io/clock.ts';
 import { INTERRUPT_KEY, openFullScreen, type ScreenSize } from '../../io/process/full-screen.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { formatTotal, formatTrafficTable, formatWarning, ORDERS } from './traffic-table.ts';
 
-const GROUPINGS: readonly (readonly TrafficDimension[])[] = [['principal', 'clientId'], ['principal'], ['topic'], ['clientId', 'topic']];
+const GROUPINGS: readonly (readonly TrafficDimension[])[] = [
+  ['principal', 'clientId'],
+  ['principal'],
+  ['topic'],
+  ['clientId', 'topic'],
+];
 const MAX_WARNINGS = 3;
 /** Two lines of status, a blank line, the table's header and the count of omitted rows. */
 const FIXED_LINES = 5;
@@ -22,12 +31,21 @@ interface LiveViewOptions {
 }
 
 /** Resolves when the user quits. While the cluster is unreachable, its error replaces the table. */
-export async function showLiveView({ clock, first, takeSample, query, intervalMs }: LiveViewOptions): Promise<void> {
+export async function showLiveView({
+  clock,
+  first,
+  takeSample,
+  query,
+  intervalMs,
+}: LiveViewOptions): Promise<void> {
   const ended = Promise.withResolvers<void>();
   let isOpen = true;
   let latest: TrafficSample | Error = first;
   const screen = openFullScreen(
-    (size) => (latest instanceof Error ? ['No data; retrying. Press q to quit.', formatWarning(latest)] : render(latest, query, size)),
+    (size) =>
+      latest instanceof Error
+        ? ['No data; retrying. Press q to quit.', formatWarning(latest)]
+        : render(latest, query, size),
     (key) => {
       if (key === 'q' || key === INTERRUPT_KEY) return ended.resolve();
       query = applyKey(query, key);
@@ -70,7 +88,9 @@ function nextOf<T extends string | readonly string[]>(choices: readonly T[], cur
 function render(sample: TrafficSample, query: TrafficQuery, size: ScreenSize): string[] {
   const warnings = sample.warnings.slice(0, MAX_WARNINGS).map(formatWarning);
   if (sample.warnings.length > MAX_WARNINGS)
-    warnings.push(`${pluralize(sample.warnings.length - MAX_WARNINGS, 'more warning')}; use --once to list them.`);
+    warnings.push(
+      `${pluralize(sample.warnings.length - MAX_WARNINGS, 'more warning')}; use --once to list them.`,
+    );
   const limit = Math.max(1, Math.min(query.limit, size.rows - FIXED_LINES - warnings.length));
   const { rows, omittedRows, total, brokers } = summarizeTraffic(sample, { ...query, limit });
   const sort = Object.keys(ORDERS).find((name) => ORDERS[name] === query.sort);

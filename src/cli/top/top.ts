@@ -3,17 +3,31 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
 import { BestEffortAdmin } from '../../client/admin/best-effort-admin.ts';
 import { sampleTraffic, type TrafficSample } from '../../client/traffic/traffic-sample.ts';
-import { summarizeTraffic, type TrafficDimension, type TrafficQuery } from '../../client/traffic/traffic-summary.ts';
+import {
+  summarizeTraffic,
+  type TrafficDimension,
+  type TrafficQuery,
+} from '../../client/traffic/traffic-summary.ts';
 import { supportsFullScreen } from '../../io/process/full-screen.ts';
 import { MAX_TRAFFIC_WINDOW_MS } from '../../protocol/extensions/client-traffic.ts';
-import { type ConnectionFlags, parseChoice, parseDurationMs, parseInteger, UsageError } from '../command-options.ts';
+import {
+  type ConnectionFlags,
+  parseChoice,
+  parseDurationMs,
+  parseInteger,
+  UsageError,
+} from '../command-options.ts';
 import { type Session, withSession } from '../session.ts';
 import { showLiveView } from './live-view.ts';
 import { formatTrafficTable, formatWarning, ORDERS } from './traffic-table.ts';
 
 /** Brokers label this client ID, so that it is not taken for an application. */
 const CLIENT_ID = 'odradek-top';
-const DIMENSIONS: Readonly<Record<string, TrafficDimension>> = { principal: 'principal', client: 'clientId', topic: 'topic' };
+const DIMENSIONS: Readonly<Record<string, TrafficDimension>> = {
+  principal: 'principal',
+  client: 'clientId',
+  topic: 'topic',
+};
 
 interface TopFlags extends ConnectionFlags {
   readonly by?: string;
@@ -55,7 +69,12 @@ function printSample(session: Session, sample: TrafficSample, query: TrafficQuer
   for (const warning of summary.warnings) session.note(`odradek: ${formatWarning(warning)}`);
   const missing = sample.missingBrokers.length;
   if (missing > 0)
-    session.fail(new BrokerError('UNHEALTHY', `the sample is incomplete: ${pluralize(missing, 'broker')} did not report`));
+    session.fail(
+      new BrokerError(
+        'UNHEALTHY',
+        `the sample is incomplete: ${pluralize(missing, 'broker')} did not report`,
+      ),
+    );
 }
 
 function parseQuery({ by = 'principal,client', sort, limit, principal, ...flags }: TopFlags): TrafficQuery {

@@ -14,7 +14,11 @@ export const ORDERS: Readonly<Record<string, TrafficOrder>> = {
   throttle: 'throttleMs',
 };
 
-const HEADERS: Readonly<Record<TrafficDimension, string>> = { principal: 'PRINCIPAL', clientId: 'CLIENT-ID', topic: 'TOPIC' };
+const HEADERS: Readonly<Record<TrafficDimension, string>> = {
+  principal: 'PRINCIPAL',
+  clientId: 'CLIENT-ID',
+  topic: 'TOPIC',
+};
 const RATE_HEADERS = ['IN/S', 'OUT/S', 'REQ/S', 'ERR/S', 'THROTTLE'];
 /** Fixed, so that the columns of the live view do not move. */
 const RATE_WIDTHS = [8, 8, 6, 5, 8];
@@ -26,9 +30,15 @@ export function formatTrafficTable(
   maxNameLength: number = Number.POSITIVE_INFINITY,
 ): string[] {
   const listsTopics = !groupBy.includes('topic');
-  const shorten = (name: string): string => (name.length > maxNameLength ? `${name.slice(0, maxNameLength - 1)}…` : name);
+  const shorten = (name: string): string =>
+    name.length > maxNameLength ? `${name.slice(0, maxNameLength - 1)}…` : name;
   return formatTable(
-    [...alignRight(RATE_HEADERS), ...groupBy.map((dimension) => HEADERS[dimension]), 'KIND', ...(listsTopics ? ['TOPICS'] : [])],
+    [
+      ...alignRight(RATE_HEADERS),
+      ...groupBy.map((dimension) => HEADERS[dimension]),
+      'KIND',
+      ...(listsTopics ? ['TOPICS'] : []),
+    ],
     rows.map((row) => [
       ...alignRight(formatRates(row.perSecond)),
       ...groupBy.map((dimension) => shorten(row[dimension] ?? '(evicted)')),

@@ -77,8 +77,12 @@ async function registeredBrokers(admin: BestEffortAdmin): Promise<number[]> {
 }
 
 async function fetchReport(admin: BestEffortAdmin, nodeId: number, windowMs: number): Promise<Outcome> {
-  const response = await admin.send(nodeId, CLIENT_TRAFFIC, () => ({ topics: [], trafficWindowMs: windowMs }));
-  if (response instanceof ClientError) return response.reason === 'VERSION_UNSUPPORTED' ? 'unsupported' : response;
+  const response = await admin.send(nodeId, CLIENT_TRAFFIC, () => ({
+    topics: [],
+    trafficWindowMs: windowMs,
+  }));
+  if (response instanceof ClientError)
+    return response.reason === 'VERSION_UNSUPPORTED' ? 'unsupported' : response;
   const { errorCode, traffic } = response;
   if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     throw responseError('describe client traffic', errorCode, 'Describe on the cluster is required');

@@ -70,14 +70,22 @@ export function summarizeTraffic(sample: TrafficSample, query: TrafficQuery): Tr
   for (const { clients, windowMs } of sample.reports.values()) {
     for (const { key, counts, topics } of clients.flatMap((client) => selectEntries(client, query))) {
       const id = JSON.stringify(key);
-      const group: Group = groups.get(id) ?? { key, counts: zeroCounts(), perSecond: zeroCounts(), bytesByTopic: new Map() };
+      const group: Group = groups.get(id) ?? {
+        key,
+        counts: zeroCounts(),
+        perSecond: zeroCounts(),
+        bytesByTopic: new Map(),
+      };
       groups.set(id, group);
       for (const amounts of [group, total]) {
         addCounts(amounts.counts, counts);
         addCounts(amounts.perSecond, counts, 1000 / windowMs);
       }
       for (const topic of topics)
-        group.bytesByTopic.set(topic.name, (group.bytesByTopic.get(topic.name) ?? 0) + valueOf(topic.counts, 'bytes'));
+        group.bytesByTopic.set(
+          topic.name,
+          (group.bytesByTopic.get(topic.name) ?? 0) + valueOf(topic.counts, 'bytes'),
+        );
     }
   }
   const compare = (a: Group, b: Group, order: TrafficOrder): number =>
@@ -109,7 +117,11 @@ function selectEntries(
   if (!isByTopic && query.topic === undefined) return [{ key, counts, topics }];
   return topics
     .filter(({ name }) => (query.topic ?? name) === name)
-    .map((topic) => ({ key: isByTopic ? { ...key, topic: topic.name } : key, counts: topic.counts, topics: [topic] }));
+    .map((topic) => ({
+      key: isByTopic ? { ...key, topic: topic.name } : key,
+      counts: topic.counts,
+      topics: [topic],
+    }));
 }
 
 function toRow({ key, counts, perSecond, bytesByTopic }: Group): TrafficRow {

@@ -25,13 +25,18 @@ export function supportsFullScreen(): boolean {
 }
 
 /** @param render returns printable lines, which are clipped to the screen */
-export function openFullScreen(render: (size: ScreenSize) => string[], onKey: (key: string) => void): FullScreen {
+export function openFullScreen(
+  render: (size: ScreenSize) => string[],
+  onKey: (key: string) => void,
+): FullScreen {
   const { stdin, stdout } = process;
   const redraw = (): void => {
     // The last row stays empty, so that the final newline does not scroll.
     const size = { columns: stdout.columns || 80, rows: (stdout.rows || 24) - 1 };
     const lines = render(size).slice(0, size.rows);
-    stdout.write(HOME + lines.map((line) => `${ERASE_LINE}${line.slice(0, size.columns)}\n`).join('') + ERASE_BELOW);
+    stdout.write(
+      HOME + lines.map((line) => `${ERASE_LINE}${line.slice(0, size.columns)}\n`).join('') + ERASE_BELOW,
+    );
   };
   const onData = (data: Buffer): void => {
     for (const key of data.toString()) onKey(key);

@@ -93,7 +93,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
   const canActAsBroker = (requester: Requester): boolean =>
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   const { traffic } = options;
-  if (traffic !== undefined) traffic.canActAsBroker = (connection) => canActAsBroker({ connection });
+  if (traffic !== undefined) traffic.canActAsBroker = canActAsBroker;
   return {
     nodeId: config.nodeId,
     clusterId: options.clusterId,

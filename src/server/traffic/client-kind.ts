@@ -1,4 +1,5 @@
 import type { ClientKind } from '../../protocol/extensions/client-traffic.ts';
+import type { Requester } from '../../security/authorizer.ts';
 import type { ConnectionInfo } from '../request-context.ts';
 
 /** The client IDs of connections between brokers: a purpose and a node ID. */
@@ -10,11 +11,11 @@ const CONSOLE_CLIENT_IDS: readonly string[] = ['odradek-gateway', 'odradek-schem
 export function clientKind(
   connection: ConnectionInfo,
   clientId: string,
-  canActAsBroker: (connection: ConnectionInfo) => boolean,
+  canActAsBroker: (requester: Requester) => boolean,
 ): ClientKind {
   if (connection.awaitsAuthentication === true && connection.isAuthenticated !== true)
     return 'unauthenticated';
-  if (connection.isReplica || (BROKER_CLIENT_ID.test(clientId) && canActAsBroker(connection)))
+  if (connection.isReplica || (BROKER_CLIENT_ID.test(clientId) && canActAsBroker({ connection, clientId })))
     return 'replication';
   return CONSOLE_CLIENT_IDS.includes(clientId) ? 'console' : 'application';
 }

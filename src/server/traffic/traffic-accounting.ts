@@ -3,6 +3,7 @@
  * request, and the handlers that move records add the topics. A connection caches its account, so the usual
  * request needs no lookup, allocation or clock read.
  */
+import type { SendPart } from '../../io/network.ts';
 import { isBytes } from '../../io/send-queue.ts';
 import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
 import {
@@ -17,7 +18,7 @@ import {
 } from '../../protocol/extensions/client-traffic.ts';
 import { decodeRequestHeader } from '../../protocol/headers.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
-import type { SendPart } from '../../io/network.ts';
+import type { Requester } from '../../security/authorizer.ts';
 import type { Frame } from '../frame.ts';
 import type { ConnectionInfo, RequestContext } from '../request-context.ts';
 import { CLOSED_BUCKETS, type ClientAccount, type TopicAccount } from './accounts.ts';
@@ -32,7 +33,7 @@ const MAX_SERIAL = 2 ** 30 - 1;
 
 export class TrafficAccounting {
   /** Whether a connection has ClusterAction. The owner replaces it once there is an authorizer. */
-  canActAsBroker: (connection: ConnectionInfo) => boolean = () => false;
+  canActAsBroker: (requester: Requester) => boolean = () => false;
   readonly #table: TrafficTable;
   readonly #startedMs: number;
   #bucketEndMs: number;

@@ -1,4 +1,5 @@
 // A smoke test of `odradek console -b` against Apache Kafka.
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -23,6 +24,9 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
   await cli.text(['topics', 'create', 'orders']);
   await cli.text(['produce', 'orders'], { input: 'first order\nsecond order\n' });
   await cli.text(['consume', 'orders', '--group', 'billing', '--from-beginning', '--max-messages', '2']);
+  const top = await cli.call(['top', '--json']);
+  assert.deepEqual([top.code, top.stdout], [1, '']);
+  assert.match(top.stderr, /unavailable: Apache Kafka/);
   const url = await startConsole(t, ['-b', kafka.bootstrap]);
 
   await withSessions(await launchBrowser(t, chromium), 'kafka', async (open) => {
@@ -36,7 +40,13 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
     await goto('brokers/1?q=process.roles');
     await page.getByRole('cell', { name: 'broker,controller' }).waitFor();
 
+    await page.getByRole('link', { name: 'Clients', exact: true }).click();
+    await page.getByText('Client traffic is unavailable: Apache Kafka').waitFor();
+    await checkPage('clients');
+
     await page.getByRole('link', { name: 'Topics' }).click();
+    await page.getByText('This cluster does not report bytes out.').waitFor();
+    await page.getByRole('row', { name: /orders .* 0\/s 0 B\/s – .* ago/ }).waitFor();
     await page.getByRole('link', { name: 'orders' }).click();
     await page.getByRole('heading', { name: 'orders', level: 1 }).waitFor();
     const records = page.getByRole('table', { name: 'Records' });

@@ -49,6 +49,7 @@ test('the topic list renders few rows of 10,000 topics, filters them and reaches
       await page.getByText('11 of 10,000 total').waitFor();
     });
     await link('topic-4329').waitFor();
+    await timed('rates', () => page.getByRole('row', { name: /topic-4329 .* 0\/s .* Empty/ }).waitFor());
     assert.deepEqual(
       [...paths].filter((path) => path.includes('/topics/')),
       [],

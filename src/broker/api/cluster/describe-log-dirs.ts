@@ -8,14 +8,23 @@ import type { LogDirectory } from '../../../log/directory/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import { ClientTrafficRequest, ClientTrafficResponse, type TrafficReport } from '../../../protocol/extensions/client-traffic.ts';
+import {
+  ClientTrafficRequest,
+  ClientTrafficResponse,
+  type TrafficReport,
+} from '../../../protocol/extensions/client-traffic.ts';
 import type {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../../protocol/messages/describe-log-dirs.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
-import { AclOperation, CLUSTER_RESOURCE, type Requester, ResourceType } from '../../../security/authorizer.ts';
+import {
+  AclOperation,
+  CLUSTER_RESOURCE,
+  type Requester,
+  ResourceType,
+} from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 
 type Result = InputOf<typeof DescribeLogDirsResponse>['results'][number];
@@ -69,7 +78,11 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
   });
 }
 
-function reportTraffic({ traffic, authorizer, clock }: Services, requester: Requester, windowMs: number): TrafficReport {
+function reportTraffic(
+  { traffic, authorizer, clock }: Services,
+  requester: Requester,
+  windowMs: number,
+): TrafficReport {
   if (traffic === undefined) return { isEnabled: false, windowMs: 0, clients: [] };
   return traffic.report(windowMs, clock.monotonicMs(), (topic) =>
     authorizer.permits(requester, AclOperation.DESCRIBE, ResourceType.TOPIC, topic),

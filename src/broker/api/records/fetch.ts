@@ -436,7 +436,8 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     for (const { topic, partition, errorCode, lengthBytes, replica, fetchOffset } of partitions) {
       replica?.topicTraffic.recordFetch(errorCode);
       // Polling thousands of idle topics must not fill the traffic table.
-      if (lengthBytes > 0 || errorCode !== ErrorCode.NONE) traffic?.recordTopic(this.#context, topic, 0, lengthBytes);
+      if (lengthBytes > 0 || errorCode !== ErrorCode.NONE)
+        traffic?.recordTopic(this.#context, topic, 0, lengthBytes);
       if (errorCode !== ErrorCode.NONE) traffic?.recordTopicError(this.#context, topic);
       if (errorCode !== ErrorCode.NONE) counters.api(this.#context.apiKey).errors++;
       else if (this.#isReplica && lengthBytes > 0) {

@@ -121,7 +121,8 @@ export class ShareResponse extends Timer {
     if (traffic === undefined) return;
     const name = metadataCache.image.topics.byId(result.topicId)?.name ?? '';
     traffic.recordTopic(context, name, 0, result.delivery?.range.lengthBytes ?? 0);
-    if (result.fetchError !== null || result.acknowledgeError !== null) traffic.recordTopicError(context, name);
+    if (result.fetchError !== null || result.acknowledgeError !== null)
+      traffic.recordTopicError(context, name);
     if (context.throttleMs > 0) traffic.recordTopicThrottle(context, name);
   }
 

@@ -102,20 +102,20 @@ export class ThroughputSampler {
     const previous = this.#previous;
     const partitions = (await this.#view.topics()).flatMap(
       ({ name: topic, topicId, isInternal, partitions }) =>
-partitions.map(({ partition, leader }) => ({
-              key: `${topicId} ${partitionKey(topic, partition)}`,
-              topic,
-              partition,
-              leader,
-isInternal,
-            })),
+        partitions.map(({ partition, leader }) => ({
+          key: `${topicId} ${partitionKey(topic, partition)}`,
+          topic,
+          partition,
+          leader,
+          isInternal,
+        })),
     );
     const timeMs = this.#clock.monotonicMs();
     const round: Round = {
- timeMs,
- intervalMs: timeMs - (previous?.timeMs ?? -Infinity),
- partitions,
- changes: new Map(),
+      timeMs,
+      intervalMs: timeMs - (previous?.timeMs ?? -Infinity),
+      partitions,
+      changes: new Map(),
       wallMs: this.#clock.wallMs(),
       readings: new Map(partitions.map(({ key }) => [key, previous?.readings.get(key) ?? null])),
     };

@@ -51,7 +51,11 @@ export class LastWrites {
       const { startOffset, endOffset, timeMs } = after;
       const known = previous.get(key);
       if (known?.endOffset === endOffset && timeMs < known.expiresMs) this.#writes.set(key, known);
-      else if (before !== null && endOffset > before.endOffset && timeMs - before.timeMs <= MAX_RECENT_INTERVAL_MS)
+      else if (
+        before !== null &&
+        endOffset > before.endOffset &&
+        timeMs - before.timeMs <= MAX_RECENT_INTERVAL_MS
+      )
         this.#set(key, endOffset, round.wallMs);
       else if (startOffset === endOffset) this.#set(key, endOffset, NO_WRITE);
       else undated.push({ ...partition, endOffset });
@@ -63,7 +67,11 @@ export class LastWrites {
           const batch = led.splice(0, PARTITIONS_PER_LOOKUP);
           const found = await listLeaderOffsets(this.#view, leader, batch, OffsetSpec.MAX_TIMESTAMP);
           for (const partition of batch)
-            this.#set(partition.key, partition.endOffset, found.get(partitionKeyOf(partition))?.timestampMs ?? null);
+            this.#set(
+              partition.key,
+              partition.endOffset,
+              found.get(partitionKeyOf(partition))?.timestampMs ?? null,
+            );
         }
       }),
     );

@@ -4,7 +4,11 @@ import { ErrorBody } from '../common.ts';
 const Name = z.string().max(1024);
 
 export const TrafficQuery = z.object({
-  groupBy: z.array(z.enum(['principal', 'clientId', 'topic'])).min(1).max(3).default(['principal', 'clientId']),
+  groupBy: z
+    .array(z.enum(['principal', 'clientId', 'topic']))
+    .min(1)
+    .max(3)
+    .default(['principal', 'clientId']),
   sort: z.enum(['bytes', 'bytesIn', 'bytesOut', 'requests', 'errors', 'throttleMs']).default('bytes'),
   limit: z.coerce.number().int().min(1).max(10_000).default(1_000),
   windowMs: z.coerce.number().int().min(1_000).max(60_000).optional().describe('Defaults to 15 seconds'),

@@ -1,4 +1,7 @@
-import { DEFAULT_TRAFFIC_WINDOW_MS, TrafficUnavailableError } from '../../../client/traffic/traffic-sample.ts';
+import {
+  DEFAULT_TRAFFIC_WINDOW_MS,
+  TrafficUnavailableError,
+} from '../../../client/traffic/traffic-sample.ts';
 import { summarizeTraffic } from '../../../client/traffic/traffic-summary.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
@@ -21,8 +24,13 @@ export const TRAFFIC_ROUTES: readonly Route[] = [
     response: ClientTraffic,
     async handle({ caller, query }) {
       try {
-        const sample = await caller.shared(createTrafficSampler).sample(query.windowMs ?? DEFAULT_TRAFFIC_WINDOW_MS);
-        return summarizeTraffic(sample, { ...query, includeReplication: query.includeReplication === 'true' });
+        const sample = await caller
+          .shared(createTrafficSampler)
+          .sample(query.windowMs ?? DEFAULT_TRAFFIC_WINDOW_MS);
+        return summarizeTraffic(sample, {
+          ...query,
+          includeReplication: query.includeReplication === 'true',
+        });
       } catch (error) {
         throw error instanceof TrafficUnavailableError ? new ApiError(501, error.code, error.message) : error;
       }

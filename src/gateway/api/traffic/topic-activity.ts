@@ -4,7 +4,10 @@
  */
 import { pluralize } from '../../../base/units.ts';
 import { ClientError } from '../../../client/client-error.ts';
-import { DEFAULT_TRAFFIC_WINDOW_MS, TrafficUnavailableError } from '../../../client/traffic/traffic-sample.ts';
+import {
+  DEFAULT_TRAFFIC_WINDOW_MS,
+  TrafficUnavailableError,
+} from '../../../client/traffic/traffic-sample.ts';
 import { summarizeTraffic } from '../../../client/traffic/traffic-summary.ts';
 import { LumpedTopic } from '../../../protocol/extensions/client-traffic.ts';
 import type { Caller } from '../../auth/caller.ts';
@@ -104,7 +107,10 @@ export class TopicActivityTracker {
     const { key } = partitions.reduce((a, b) => (a.partition < b.partition ? a : b));
     const sizeAt = (side: 'before' | 'after'): Size | null => {
       const timeMs = round.changes.get(key)?.[side]?.timeMs;
-      const sizeBytes = sumOf(partitions, (partition) => round.changes.get(partition.key)?.[side]?.sizeBytes ?? null);
+      const sizeBytes = sumOf(
+        partitions,
+        (partition) => round.changes.get(partition.key)?.[side]?.sizeBytes ?? null,
+      );
       return timeMs === undefined || sizeBytes === null ? null : { timeMs, sizeBytes };
     };
     const current = sizeAt('after');
@@ -115,7 +121,10 @@ export class TopicActivityTracker {
     this.#baselines.set(key, [baseline, next]);
     const growthWindowMs = Math.round(current.timeMs - baseline.timeMs);
     const growthBytes = current.sizeBytes - baseline.sizeBytes;
-    return { growthBytesPerSecond: growthWindowMs > 0 ? (1000 * growthBytes) / growthWindowMs : null, growthWindowMs };
+    return {
+      growthBytesPerSecond: growthWindowMs > 0 ? (1000 * growthBytes) / growthWindowMs : null,
+      growthWindowMs,
+    };
   }
 }
 
@@ -140,16 +149,25 @@ function writeRates(
 async function fetchReadRates(caller: Caller): Promise<ReadRates> {
   try {
     const sample = await caller.shared(createTrafficSampler).sample(DEFAULT_TRAFFIC_WINDOW_MS);
-    const { rows } = summarizeTraffic(sample, { groupBy: ['topic'], sort: 'bytesOut', limit: Number.POSITIVE_INFINITY, includeReplication: false });
+    const { rows } = summarizeTraffic(sample, {
+      groupBy: ['topic'],
+      sort: 'bytesOut',
+      limit: Number.POSITIVE_INFINITY,
+      includeReplication: false,
+    });
     const rates = new Map<string | undefined, number>();
     for (const { topic, perSecond } of rows)
       if (perSecond.bytesOut > 0) rates.set(topic, (rates.get(topic) ?? 0) + perSecond.bytesOut);
     const hasEvicted = rates.has(LumpedTopic.EVICTED);
     return {
       of: (topic, partitions) =>
-        partitions.every(({ leader }) => sample.reports.has(leader)) ? (rates.get(topic) ?? (hasEvicted ? null : 0)) : null,
+        partitions.every(({ leader }) => sample.reports.has(leader))
+          ? (rates.get(topic) ?? (hasEvicted ? null : 0))
+          : null,
       warnings: sample.warnings
-        .filter(({ code, nodeId }) => !sample.reports.has(nodeId) || (hasEvicted && code === 'ENTRIES_EVICTED'))
+        .filter(
+          ({ code, nodeId }) => !sample.reports.has(nodeId) || (hasEvicted && code === 'ENTRIES_EVICTED'),
+        )
         .map(({ code, message }) => ({ code, message })),
     };
   } catch (error) {

@@ -1,5 +1,6 @@
 import type { Workflow } from '../../../harness/console/workflow.ts';
 import { ACL_WORKFLOWS } from './acls.ts';
+import { CLIENT_WORKFLOWS } from './clients.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { QUOTA_WORKFLOWS } from './quotas.ts';
@@ -15,6 +16,7 @@ import { USER_WORKFLOWS } from './users.ts';
 export const WORKFLOWS: readonly Workflow[] = [
   ...SIGN_IN_WORKFLOWS,
   ...OVERVIEW_WORKFLOWS,
+  ...CLIENT_WORKFLOWS,
   ...TRANSACTION_WORKFLOWS,
   ...ACL_WORKFLOWS,
   ...USER_WORKFLOWS,
