@@ -34,7 +34,7 @@ const MAX_OVERHEAD = 0.02;
 const SMALL_BYTES = 200;
 const LARGE_BYTES = 16 << 10;
 const TOPICS = Array.from({ length: 50 }, (_, i) => `topic-${i}`);
-const DISABLED = ['--override', 'odradek.traffic.accounting.max.bytes=0'];
+const DISABLED = ['--set', 'odradek.traffic.accounting.max.bytes=0'];
 
 interface Workload {
   readonly label: string;

@@ -31,7 +31,7 @@ test('traffic names only the topics that the caller may describe', async (t) => 
     ],
   );
   const writtenMs = Date.now() - 3_600_000;
-  await broker.produce('open', [{ value: VALUE, timestampMs: writtenMs }]);
+  await broker.produce('open', [{ value: VALUE, timestamp: writtenMs }]);
   await broker.produce('secret', [{ value: VALUE + VALUE }]);
 
   const byTopic = await api.ok(ClientTraffic, 'GET /traffic/clients?groupBy=topic');
@@ -54,11 +54,11 @@ test('traffic names only the topics that the caller may describe', async (t) => 
     [['open', 0, writtenMs]],
   );
   const startMs = Date.now();
-  await broker.produce('open', [{ value: VALUE, timestampMs: writtenMs }]);
+  await broker.produce('open', [{ value: VALUE, timestamp: writtenMs }]);
   const busy = await eventually(
     'the write is sampled',
     async () => (await activity()).find((topic) => topic.recordsInPerSecond !== 0),
-    { intervalMs: 200 },
+    { timeoutMs: 10_000, intervalMs: 200 },
   );
   const batchBytes = byTopic.rows[1]?.counts.bytesIn;
   assert.equal(Math.round(Number(busy.bytesInPerSecond) / Number(busy.recordsInPerSecond)), batchBytes);

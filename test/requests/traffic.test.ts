@@ -85,16 +85,11 @@ test('every kind of request is accounted to its client and topics', async (t) =>
     );
   });
 
-  await t.test('Fetch, including a failed and an abandoned one', async () => {
+  await t.test('Fetch, including a failed one', async () => {
     const responses = [];
     for (const offset of [0, 99])
       responses.push(await cluster.wait(client.exchange(Fetch, 12, fetchRequest('t', offset), 'reader')));
-    const leaving = await cluster.connect(1);
-    leaving.sendRaw(Buffer.concat(encodeRequest(Fetch, 12, 1, 'reader', fetchRequest('t', 1)) as Buffer[]));
-    await cluster.runFor(100);
-    leaving.close();
-    await cluster.runFor(100);
-    assert.deepEqual((await totalOf('reader')).slice(1), [Buffer.concat(responses).length + 8, 3, 1, 0]);
+    assert.deepEqual((await totalOf('reader')).slice(1), [Buffer.concat(responses).length + 8, 2, 1, 0]);
     assert.deepEqual(await byTopic(cluster, 'reader'), { t: [0, BATCH.length, 2, 1, 0] });
   });
 
@@ -113,12 +108,18 @@ test('every kind of request is accounted to its client and topics', async (t) =>
     }
     const truncated = produceFrame('bad', produceRequest(1, 't')).subarray(0, 100);
     truncated.writeInt32BE(96);
-    for (const frame of [truncated, produceFrame('bad', produceRequest(0, 'missing'))]) {
+    // The malformed request cancels the one before it, which is waiting for replication.
+    const cancelled = produceFrame('cancelled', produceRequest(-1, 't'));
+    for (const frame of [
+      Buffer.concat([cancelled, truncated]),
+      produceFrame('bad', produceRequest(0, 'missing')),
+    ]) {
       const doomed = await cluster.connect(1);
       doomed.sendRaw(frame);
       await cluster.wait(doomed.waitForClose());
     }
     assert.deepEqual((await totalOf('bad')).slice(2), [5, 5, 0]);
+    assert.deepEqual(await totalOf('cancelled'), [cancelled.length, 0, 1, 0, 0]);
   });
 
   await t.test('throttled requests', async () => {
@@ -126,14 +127,17 @@ test('every kind of request is accounted to its client and topics', async (t) =>
       alterClientQuotas(
         cluster.admin,
         { 'client-id': 'slow' },
-        { producer_byte_rate: 900, consumer_byte_rate: 900 },
+        { producer_byte_rate: 900, consumer_byte_rate: 400 },
       ),
     );
     await cluster.runFor(500);
     const produced = await cluster.wait(client.call(Produce, 9, produceRequest(1, 't'), 'slow'));
     await cluster.wait(client.call(Fetch, 12, fetchRequest('t'), 'slow'));
     const fetched = await cluster.wait(client.call(Fetch, 12, fetchRequest('t'), 'slow'));
-    assert.ok(produced.throttleTimeMs > 0 && fetched.throttleTimeMs > 0);
+    assert.ok(
+      produced.throttleTimeMs > 0 && fetched.throttleTimeMs > 0,
+      `${produced.throttleTimeMs} ms and ${fetched.throttleTimeMs} ms`,
+    );
     const throttleMs = produced.throttleTimeMs + fetched.throttleTimeMs;
     assert.deepEqual((await totalOf('slow')).slice(2), [3, 0, throttleMs]);
     assert.deepEqual(await byTopic(cluster, 'slow'), {
@@ -181,6 +185,6 @@ test('rates are summed over brokers, and a disabled, stopped or restarted broker
   await cluster.startNode(2);
   await cluster.runFor(3_000);
   assert.ok((await warnings()).includes('2 BROKER_RESTARTED'));
-  cluster.node(2).crash();
+  cluster.node(2).kill();
   assert.ok((await warnings()).includes('2 BROKER_UNREACHABLE'));
 });

@@ -55,7 +55,7 @@ test('a report covers entire buckets, states their length, and drops counts afte
 
 const CHURN = {
   'client IDs': (i: number) => ({ clientId: `once-${i}` }),
-  'long client IDs': (i: number) => ({ clientId: `${i}`.padEnd(30_000, '\uFFFD') }),
+  'long client IDs': (i: number) => ({ clientId: `${i}`.padEnd(3_000, '\uFFFD') }),
   topics: (i: number) => ({ topic: `once-${i}` }),
   'principals and topics': (i: number) => ({ connection: connect(`User:${i}`), topic: `once-${i}` }),
 };

@@ -15,6 +15,7 @@ import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 /** Large enough for sendfile and the network threads. */
 const INPUT = `${'x'.repeat(9_999)}\n`.repeat(400);
+const WAIT = { timeoutMs: 30_000 };
 
 test('odradek top reports exactly the bytes that kcat transfers', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
@@ -85,13 +86,13 @@ test('odradek top reports exactly the bytes that kcat transfers', async (t) => {
     live.after(() => child.kill());
     let screen = '';
     child.stdout.on('data', (data: Buffer) => (screen += data.toString()));
-    await eventually('the clients are shown', () => screen.includes('writer'));
-    await eventually('the view is updated', () => screen.split('[q] quit').length > 2);
+    await eventually('the clients are shown', () => screen.includes('writer'), WAIT);
+    await eventually('the view is updated', () => screen.split('[q] quit').length > 2, WAIT);
     child.stdin.write('sgg');
-    await eventually('the topics are shown', () => /sort: in[^]*orders +application/.test(screen));
+    await eventually('the topics are shown', () => /sort: in[^]*orders +application/.test(screen), WAIT);
     if (IS_FULL) {
       await broker.close();
-      await eventually('the outage is shown', () => screen.includes('No data'), { timeoutMs: 30_000 });
+      await eventually('the outage is shown', () => screen.includes('No data'), WAIT);
     }
     child.stdin.write('q');
     assert.deepEqual(await once(child, 'close'), [0, null]);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { controllerCli } from '../../harness/clients/cli.ts';
+import { Cli, controllerCli } from '../../harness/clients/cli.ts';
 import { elect, waitUntilRegistered } from '../../harness/cluster/elections.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
@@ -58,6 +58,12 @@ test('tools print the same output for Odradek and Apache Kafka nodes in a mixed 
   const cli = controllerCli(cluster.bootstrapControllers);
   await elect(cluster, ODRADEK_NODE);
   await waitUntilRegistered(cli, [1, 2, 3]);
+  await retryUntilPasses(async () => {
+    const top = await new Cli(cluster.node(4).process.bootstrap).call(['top']);
+    assert.match(top.stdout, /odradek-top/);
+    assert.match(top.stderr, /broker 5 is missing: it runs Apache Kafka/);
+    assert.equal(top.code, 1);
+  });
   const expectedOutputs = new Map<string, string>();
   for (const invocation of [...LOCAL_COMMANDS, ...LEADER_COMMANDS])
     for (const addresses of [controllers, brokers]) {
