@@ -97,7 +97,7 @@ export async function trafficRows(_baseline?: string, flags: readonly string[] =
   );
 }
 
-/** @param onIndex the position of the broker with accounting, which alternates to cancel any effect of order */
+/** @param onIndex which broker has accounting; it alternates to cancel any effect of order */
 function measurePair(settings: readonly string[], cpu: string, onIndex: number): Promise<Costs[]> {
   return withDirectory(async (directory) => {
     const brokers: Server[] = [];

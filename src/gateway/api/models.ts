@@ -10,6 +10,7 @@ import * as produce from './records/produce/model.ts';
 import * as schemas from './schemas/model.ts';
 import * as session from './session-model.ts';
 import * as topics from './topics/model.ts';
+import * as traffic from './traffic/model.ts';
 import * as transactions from './transactions/model.ts';
 import * as users from './users/model.ts';
 
@@ -25,6 +26,7 @@ export const MODEL_MODULES: readonly object[] = [
   schemas,
   session,
   topics,
+  traffic,
   transactions,
   users,
 ];

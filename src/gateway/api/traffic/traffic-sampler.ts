@@ -8,7 +8,7 @@ export function createTrafficSampler(caller: Caller): TrafficSampler {
   return new TrafficSampler(caller.shared(createBestEffortAdmin));
 }
 
-/** A sample can take megabytes, so a caller has one in flight, which concurrent requests share if they can. */
+/** A sample can take megabytes, so a caller has one in flight, which concurrent requests may share. */
 export class TrafficSampler {
   readonly #admin: BestEffortAdmin;
   #inFlight: { readonly windowMs: number; readonly sample: Promise<TrafficSample> } | null = null;

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { resolveConnection } from '../../../../src/cli/profile/connection.ts';
+import { Producer } from '../../../../src/client/producer/producer.ts';
 import type { QuotaList } from '../../../../src/gateway/api/quotas/model.ts';
+import { realPorts } from '../../../harness/clients/real-ports.ts';
 import { dailyJob } from '../../../harness/console/daily-job.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 
@@ -9,14 +12,10 @@ export const CLIENT_WORKFLOWS: readonly Workflow[] = [
 
 async function findBusiest(fixture: ConsoleFixture): Promise<void> {
   const { page, checkPage, cli, api } = fixture;
-  const produce = (topic: string, clientId: string, count: number): Promise<string> =>
-    cli(['produce', topic, '-X', `client.id=${clientId}`], {
-      input: `${'x'.repeat(50_000)}\n`.repeat(count),
-    });
   await cli(['topics', 'create', 'page-views', 'checkouts']);
   await Promise.all([
-    produce('page-views', 'clickstream-ingest', 200),
-    produce('checkouts', 'checkout-service', 5),
+    produce(fixture, 'page-views', 'clickstream-ingest', 200),
+    produce(fixture, 'checkouts', 'checkout-service', 5),
   ]);
   const busiest = page.getByRole('table', { name: 'Traffic' }).getByRole('row').nth(1);
   const dialog = page.getByRole('dialog');
@@ -46,4 +45,26 @@ async function findBusiest(fixture: ConsoleFixture): Promise<void> {
     .getByText(/ ago$|just now/)
     .waitFor();
   await checkPage('topics-activity');
+}
+
+async function produce(
+  { cluster: { bootstrap, commandConfig } }: ConsoleFixture,
+  topic: string,
+  clientId: string,
+  count: number,
+): Promise<void> {
+  const flags = {
+    timeout: '',
+    bootstrapServer: [bootstrap],
+    ...(commandConfig !== null && { commandConfig }),
+  };
+  const { ports, close } = realPorts();
+  const producer = new Producer(ports, { ...resolveConnection(flags), clientId });
+  try {
+    const value = Buffer.alloc(50_000, 'x');
+    await Promise.all(Array.from({ length: count }, () => producer.send({ topic, value })));
+  } finally {
+    producer.close();
+    await close();
+  }
 }
