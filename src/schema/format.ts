@@ -80,6 +80,11 @@ export interface ParsedSchema {
    * @throws SchemaError `VALUE_INVALID`, naming the field that does not match the schema
    */
   encode(json: string, options?: ValueOptions): Buffer;
+  /**
+   * Returns JSON text in the logical view for a user to fill in.
+   * @throws SchemaError `VALUE_INVALID` if the schema has no small value
+   */
+  sample(messageName?: string): string;
   /** Only for Protobuf. */
   readonly messages?: SchemaMessages;
 }

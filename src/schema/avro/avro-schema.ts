@@ -1,12 +1,19 @@
 /** Avro schemas. */
 import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
-import { MAX_SCHEMA_DEPTH, type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
+import {
+  MAX_SCHEMA_DEPTH,
+  type ParsedSchema,
+  SchemaError,
+  type SchemaSource,
+  type ValueOptions,
+} from '../format.ts';
 import { depthOf } from '../json-tree.ts';
 import { findIncompatibilities } from './compatibility.ts';
-import { decodeValue, printBytes } from './decode.ts';
+import { decodeValue } from './decode.ts';
 import { encodeValue } from './encode.ts';
 import { AvroParser, checkDepth } from './parser.ts';
 import { printSchema, schemaToJson } from './printer.ts';
+import { sampleOf } from './sample.ts';
 import { type AvroType, isNamed } from './types.ts';
 import { WireType } from './wire-type.ts';
 
@@ -67,14 +74,16 @@ class AvroSchema implements ParsedSchema {
     return findIncompatibilities(this.#root, writer.#root);
   }
 
-  decode(payload: Buffer): string {
-    // Confluent's serializers write a top-level `bytes` value without its length.
-    if (this.#root.kind === 'bytes') return printBytes(payload);
-    return decodeValue(this.#root, this.#wireType(), payload);
+  sample(): string {
+    return sampleOf(this.#root);
   }
 
-  encode(json: string): Buffer {
-    const payload = encodeValue(this.#root, this.#wireType(), json);
+  decode(payload: Buffer, { logicalTypes = false }: ValueOptions = {}): string {
+    return decodeValue(this.#root, { wire: this.#wireType(), isLogical: logicalTypes }, payload);
+  }
+
+  encode(json: string, { logicalTypes }: ValueOptions = {}): Buffer {
+    const payload = encodeValue(this.#root, this.#wireType(), json, logicalTypes);
     if (this.#root.kind !== 'bytes') return payload;
     return this.#wireType().read(payload) as Buffer;
   }

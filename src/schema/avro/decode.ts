@@ -1,20 +1,31 @@
-/** Converts Avro's binary encoding to its JSON encoding. */
+/** Converts Avro's binary encoding to its JSON encoding, or to the logical view. */
+import { conversionOf } from './logical/logical-types.ts';
+import { needsWrapper } from './logical/unions.ts';
 import { checkPayload } from './payload-check.ts';
 import { type AvroType, shortestFloat, typeName, type UnionType } from './types.ts';
 import { type WireMap, type WireObject, type WireType, wireFieldName } from './wire-type.ts';
 
+interface View {
+  readonly wire: WireType;
+  readonly isLogical: boolean;
+}
+
 /** @throws SchemaError `VALUE_INVALID` */
-export function decodeValue(type: AvroType, wire: WireType, payload: Buffer): string {
+export function decodeValue(type: AvroType, view: View, payload: Buffer): string {
+  // Confluent's serializers write a top-level `bytes` value without its length.
+  if (type.kind === 'bytes') return print(type, view, payload);
   checkPayload(type, payload);
-  return print(type, wire, wire.read(payload));
+  return print(type, view, view.wire.read(payload));
 }
 
 /** The JSON encoding of bytes has one code point per byte. */
-export function printBytes(bytes: Buffer): string {
+function printBytes(bytes: Buffer): string {
   return JSON.stringify(bytes.toString('latin1'));
 }
 
-function print(type: AvroType, wire: WireType, value: unknown): string {
+function print(type: AvroType, view: View, value: unknown): string {
+  const logical = view.isLogical ? conversionOf(type)?.print(value) : null;
+  if (typeof logical === 'string') return logical;
   switch (type.kind) {
     case 'string':
       return JSON.stringify(value);
@@ -28,31 +39,33 @@ function print(type: AvroType, wire: WireType, value: unknown): string {
     case 'enum':
       return `"${type.symbols[(value as { ordinal: number }).ordinal]}"`;
     case 'array':
-      return `[${(value as unknown[]).map((item) => print(type.items, wire, item)).join(',')}]`;
+      return `[${(value as unknown[]).map((item) => print(type.items, view, item)).join(',')}]`;
     case 'map': {
       const members = (value as WireMap).entries.map(
-        (entry) => `${JSON.stringify(entry.key)}:${print(type.values, wire, entry.value)}`,
+        (entry) => `${JSON.stringify(entry.key)}:${print(type.values, view, entry.value)}`,
       );
       return `{${members.join(',')}}`;
     }
     case 'record': {
       const members = [...type.fields.values()].map(
         (field, index) =>
-          `"${field.name}":${print(field.type, wire, (value as WireObject)[wireFieldName(index)])}`,
+          `"${field.name}":${print(field.type, view, (value as WireObject)[wireFieldName(index)])}`,
       );
       return `{${members.join(',')}}`;
     }
     case 'union':
-      return value === null ? 'null' : printUnion(type, wire, value as WireObject);
+      return value === null ? 'null' : printUnion(type, view, value as WireObject);
     default:
       return String(value);
   }
 }
 
-function printUnion(type: UnionType, wire: WireType, value: WireObject): string {
+function printUnion(type: UnionType, view: View, value: WireObject): string {
   const [name = ''] = Object.keys(value);
-  const branch = wire.branchNamed(type, name);
-  return `{${JSON.stringify(typeName(branch))}:${print(branch, wire, value[name])}}`;
+  const branch = view.wire.branchNamed(type, name);
+  const json = print(branch, view, value[name]);
+  if (view.isLogical && !needsWrapper(type, branch, value[name], json)) return json;
+  return `{${JSON.stringify(typeName(branch))}:${json}}`;
 }
 
 function printNumber(value: number): string {

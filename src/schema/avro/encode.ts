@@ -5,6 +5,9 @@
 import type { Budget } from '../budget.ts';
 import { MAX_SCHEMA_DEPTH, SchemaError } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject, parseJson } from '../json-tree.ts';
+import type { Conversion } from './logical/conversion.ts';
+import { resemblesNumber } from './logical/decimal.ts';
+import { conversionOf } from './logical/logical-types.ts';
 import { valueBudget } from './payload-check.ts';
 import { type AvroType, isNamed, type RecordType, typeName, type UnionType } from './types.ts';
 import { type WireType, wireFieldName } from './wire-type.ts';
@@ -15,14 +18,27 @@ const MAX_DEFAULT_CHARACTERS = 10_000_000;
 const BRANCHES_PER_VALUE = 32;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
 
-/** @throws SchemaError `VALUE_INVALID` */
-export function encodeValue(type: AvroType, wire: WireType, text: string): Buffer {
+/**
+ * @param logicalTypes undefined tries the JSON encoding and then the logical view
+ * @throws SchemaError `VALUE_INVALID`
+ */
+export function encodeValue(
+  type: AvroType,
+  wire: WireType,
+  text: string,
+  logicalTypes: boolean | undefined,
+): Buffer {
   // Every level may have a union wrapper.
   const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1 });
-  const value = new Converter(wire, valueBudget(text.length)).convert(type, json, {
-    depth: 0,
-    isDefault: false,
-  });
+  const root = { depth: 0, isDefault: false };
+  const first = new Converter(wire, valueBudget(text.length), logicalTypes);
+  let value = first.convert(type, json, root);
+  if (value instanceof Mismatch && logicalTypes === undefined && !first.hasAmbiguousDecimal) {
+    const second = new Converter(wire, valueBudget(text.length), true);
+    const logical = second.convert(type, json, root);
+    // If both fail, the value was probably meant for the view that got further.
+    if (!(logical instanceof Mismatch) || second.visitedValues >= first.visitedValues) value = logical;
+  }
   if (!(value instanceof Mismatch)) return wire.write(value);
   throw new SchemaError('VALUE_INVALID', `Invalid value at $${value.path}: ${value.describe()}`);
 }
@@ -50,24 +66,46 @@ interface Context {
 
 /** Converts JSON to the values that `WireType` describes. Every method may return a `Mismatch`. */
 class Converter {
+  visitedValues = 0;
+  hasAmbiguousDecimal = false;
+  readonly #logicalTypes: boolean | undefined;
   readonly #wire: WireType;
   readonly #budget: Budget;
   #defaultCharacters = 0;
 
-  constructor(wire: WireType, budget: Budget) {
+  constructor(wire: WireType, budget: Budget, logicalTypes: boolean | undefined) {
+    this.#logicalTypes = logicalTypes;
     this.#wire = wire;
     this.#budget = budget;
   }
 
   convert(type: AvroType, json: Json, context: Context): unknown {
+    this.visitedValues++;
     this.#checkLimits(json, context);
     if (type.kind === 'union') return this.#union(type, json, context);
     const nested = { depth: context.depth + 1, isDefault: context.isDefault };
     if (type.kind === 'record' && json instanceof Map) return this.#record(type, json, nested);
     if (type.kind === 'map' && json instanceof Map) return this.#map(type.values, json, nested);
     if (type.kind === 'array' && Array.isArray(json)) return this.#array(type.items, json, nested);
+    // A default is always written as the underlying type.
+    const conversion = context.isDefault ? null : conversionOf(type);
+    if (conversion !== null && this.#logicalTypes === true) return convertLogical(type, conversion, json);
     const value = convertScalar(type, json);
+    if (conversion?.isValidDecimal !== undefined && Buffer.isBuffer(value))
+      return this.#decimalBytes(conversion, value);
     return value === undefined ? expected(() => describeType(type), json) : value;
+  }
+
+  #decimalBytes(conversion: Conversion, bytes: Buffer): unknown {
+    const text = bytes.toString('latin1');
+    if (this.#logicalTypes === undefined && resemblesNumber(text)) {
+      this.hasAmbiguousDecimal = true;
+      const remedy = 'write it as a JSON number, or turn logical types on or off explicitly';
+      return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);
+    }
+    return conversion.isValidDecimal?.(bytes) === true
+      ? bytes
+      : expected(() => `the bytes of ${conversion.expected}`, text);
   }
 
   #checkLimits(json: Json, context: Context): void {
@@ -158,6 +196,13 @@ class Converter {
     const value = this.convert(branch, json, context);
     return value === null || value instanceof Mismatch ? value : { [this.#wire.branchName(branch)]: value };
   }
+}
+
+/** Dates and times may also be given as their underlying numbers. */
+function convertLogical(type: AvroType, conversion: Conversion, json: Json): unknown {
+  const value =
+    conversion.parse(json) ?? (json instanceof JsonNumber ? convertScalar(type, json) : undefined);
+  return value ?? expected(() => conversion.expected, json);
 }
 
 /** Returns undefined if the value does not match. */

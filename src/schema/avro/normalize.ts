@@ -68,7 +68,7 @@ function logicalTypeAttributes(type: AnnotatedType): string[] {
   return supportsLogicalType(type, name) ? ['logicalType'] : [];
 }
 
-function supportsLogicalType(type: AnnotatedType, name: string): boolean {
+export function supportsLogicalType(type: AnnotatedType, name: string): boolean {
   switch (type.kind) {
     case 'int':
       return name === 'date' || name === 'time-millis';
@@ -85,7 +85,8 @@ function supportsLogicalType(type: AnnotatedType, name: string): boolean {
   }
 }
 
-function decimalAttributes(type: AnnotatedType): string[] {
+/** Returns nothing if the precision or scale is invalid. */
+export function decimalAttributes(type: AnnotatedType): string[] {
   if (type.kind !== 'bytes' && type.kind !== 'fixed') return [];
   const integer = (key: string): number => {
     const value = type.properties.get(key);

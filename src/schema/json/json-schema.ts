@@ -7,6 +7,7 @@ import { type Json, parseJson, printJson, sortKeys } from '../json-tree.ts';
 import { findIncompatibilities } from './compatibility.ts';
 import { Documents } from './documents.ts';
 import { loadSchema } from './loader.ts';
+import { sampleOf } from './sample.ts';
 import type { Subschema } from './subschema.ts';
 import { Validator } from './validator.ts';
 
@@ -67,6 +68,10 @@ class JsonSchema implements ParsedSchema {
   incompatibilitiesWith(writer: ParsedSchema): string[] {
     if (!(writer instanceof JsonSchema)) return [DIFFERENT_SCHEMA_TYPE];
     return findIncompatibilities(this.#root, writer.#root);
+  }
+
+  sample(): string {
+    return sampleOf(this.#root);
   }
 
   /** Does not validate: by default Confluent's serializers do not, and their records must be readable. */

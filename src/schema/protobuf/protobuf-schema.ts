@@ -20,6 +20,7 @@ import {
   identifyMessage,
   readMessageIndexes,
 } from './codec/message-indexes.ts';
+import { sampleOf } from './codec/sample.ts';
 import { decodeToJson } from './codec/to-json.ts';
 import { encodeMessage } from './codec/wire.ts';
 import { incompatibilities } from './compatibility.ts';
@@ -145,6 +146,10 @@ class ProtobufSchema implements ParsedSchema {
         ),
       bodyOf: (payload) => guarded('VALUE_INVALID', '', () => readMessageIndexes(payload).body),
     };
+  }
+
+  sample(messageName?: string): string {
+    return sampleOf(findMessage(this.#recordFile, messageName).type);
   }
 
   decode(payload: Buffer, { logicalTypes, messageName }: ValueOptions = {}): string {

@@ -52,7 +52,10 @@ export const formats = {
   valueMessage: message,
 };
 
-const sample = z.string().nullable().describe('A valid value in the logical view, or null if none was found');
+const sample = z
+  .string()
+  .nullable()
+  .describe('JSON in the logical view to fill in. Null if it is too large.');
 
 export const PartFormat = z.object({
   format: z.enum(['schema', 'auto']).describe('`auto` if the topic has no subject for this part'),

@@ -8,6 +8,7 @@ import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
 import { PAGE_RETRY_MS } from './clients.ts';
 import { codecOf } from './codec.ts';
 import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
+import { FORMATS_ROUTE } from './formats-route.ts';
 import { MAX_KEY_LOOKUP_MS, readLatest } from './latest.ts';
 import { MAX_FIELD_LENGTH } from './list-renderer.ts';
 import {
@@ -112,6 +113,7 @@ const exportRoute = {
 } as const;
 
 export const RECORD_ROUTES: readonly Route[] = [
+  FORMATS_ROUTE,
   jsonRoute({
     ...topicRoute,
     id: 'readRecords',

@@ -157,3 +157,23 @@ test('the nesting of values is limited', () => {
     /nested more than/,
   );
 });
+
+test('a message that is nested after a map is not decoded as its sibling', () => {
+  const schema = proto3(`message O {
+    map<string, string> m = 1; message A { string a = 1; int32 x = 2; } message B { int32 b = 1; int32 y = 2; } }`);
+  // [0, 1] is A if the map entry counts, and otherwise B.
+  assert.equal(decodeHex(schema, '0400020a0178'), '{"a":"x"}');
+  assert.equal(decodeHex(schema, '0400020801'), '{"b":1}');
+  assert.throws(() => decodeHex(schema, '0400021001'), /select O\.A or O\.B/);
+  assert.equal(schema.decode(Buffer.from('0400021001', 'hex'), { messageName: 'O.A' }), '{"x":1}');
+  assert.equal(decodeHex(schema, '0400001001'), '{"x":1}');
+  assert.equal(decodeHex(schema, '0400041001'), '{"y":1}');
+});
+
+test('the logical view includes the defaults of fields without presence', () => {
+  const schema = proto3(`enum E { NEW = 0; }
+    message M { E e = 1; int64 n = 2; repeated M r = 3; optional int32 o = 4; M m = 5; oneof c { bool b = 6; } }`);
+  const json = schema.decode(Buffer.of(0), { logicalTypes: true });
+  assert.equal(json, '{"e":"NEW","n":"0","r":[]}');
+  assert.deepEqual(schema.encode(json), Buffer.of(0));
+});
