@@ -8,13 +8,15 @@ import { useQuery } from '../../ui/data/query.ts';
 import { Select } from '../../ui/form.tsx';
 import { formatCount } from '../../ui/format.ts';
 import { EmptyState, QueryView } from '../../ui/states.tsx';
-import { PartitionErrors, RecordTable } from './record-table.tsx';
+import { recordsPath } from './links.ts';
+import { ReadNotices } from './notices.tsx';
+import { RecordTable } from './record-table.tsx';
 import {
   changeView,
   formatParams,
   PAGE_SIZES,
   type RecordView,
-  recordsPath,
+  columnParams,
   sourceParams,
   startParams,
 } from './view-state.ts';
@@ -27,7 +29,8 @@ const SIZE_OPTIONS = PAGE_SIZES.toSorted((a, b) => Number(a) - Number(b)).map((v
 export function Browse({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
   const body = {
     ...sourceParams(view),
-    ...startParams(view, false),
+    ...startParams(view),
+    ...columnParams(view),
     ...formatParams(view),
     limit: view.limit,
     cursor: view.cursor || undefined,
@@ -73,7 +76,7 @@ export function Browse({ topic, view }: { readonly topic: string; readonly view:
       <QueryView query={query}>
         {(data) => (
           <>
-            <PartitionErrors errors={data.errors} />
+            <ReadNotices topic={topic} errors={data.errors} omitted={data.omitted} />
             {data.records.length > 0 ? <RecordTable records={data.records} /> : <NoRecords page={data} />}
           </>
         )}
@@ -83,6 +86,10 @@ export function Browse({ topic, view }: { readonly topic: string; readonly view:
 }
 
 function NoRecords({ page }: { readonly page: RecordPage }): VNode {
+  if (!page.hasNext && page.omitted.some(({ reason }) => reason === 'open-transaction')) {
+    const show = <Button onClick={() => changeView({ uncommitted: true })}>Show uncommitted records</Button>;
+    return <EmptyState icon="transactions" title="No committed records to show" action={show} />;
+  }
   const isEmpty = page.errors.length === 0 && page.partitions.every((p) => p.startOffset === p.endOffset);
   const action = (
     <Button icon="play" onClick={() => changeView({ live: true })}>

@@ -1,13 +1,48 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
-import { withQuery } from '../../shell/paths.ts';
-import { Button, LinkButton } from '../../ui/button.tsx';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { ExportQuery } from '../../../src/gateway/api/records/model.ts';
+import type { QueryParams } from '../../shell/paths.ts';
+import { Button } from '../../ui/button.tsx';
 import { Properties } from '../../ui/card.tsx';
-import { apiUrl } from '../../ui/data/api.ts';
+import { useMutation } from '../../ui/data/query.ts';
 import { Dialog } from '../../ui/dialog.tsx';
-import { TextField } from '../../ui/form.tsx';
-import { formatTime } from '../../ui/format.ts';
-import { filterParams, type RecordView, recordsPath, sourceParams, startParams } from './view-state.ts';
+import { Checkbox, Select, TextField } from '../../ui/form.tsx';
+import { formatBytes, formatCount, formatTime } from '../../ui/format.ts';
+import { Notice } from '../../ui/states.tsx';
+import { fetchExport, saveFile } from './export-file.ts';
+import { recordsPath } from './links.ts';
+import { ReadNotices } from './notices.tsx';
+import { labelled } from './query/controls.ts';
+import { describeBounds, timeZoneName } from './query/time-range.ts';
+import { columnParams, hasConditions, type RecordView, selectionParams } from './view-state.ts';
+
+type ExportFormat = ExportQuery['format'];
+
+interface ExportOptions {
+  readonly format: ExportFormat;
+  readonly order: ExportQuery['order'];
+  readonly onError: ExportQuery['onError'];
+  /** Empty for no limit. */
+  readonly limit: string;
+  readonly onlyColumns: boolean;
+}
+
+/** Oldest first, so that importing the file preserves the order of each key's records. */
+const DEFAULT_OPTIONS: ExportOptions = {
+  format: 'jsonl',
+  order: 'oldest-first',
+  onError: 'fail',
+  limit: '',
+  onlyColumns: true,
+};
+const FORMATS = labelled<ExportFormat>({ jsonl: 'JSON Lines', csv: 'CSV', raw: 'Raw JSON Lines' });
+const ORDERS = labelled({ 'oldest-first': 'Oldest first', 'newest-first': 'Newest first' });
+const FORMAT_HINTS: Readonly<Record<ExportFormat, string>> = {
+  jsonl: 'One record per line, decoded as it is displayed.',
+  csv: 'Decoded, for spreadsheets. Text that looks like a formula stays text.',
+  raw: 'Keeps the original bytes, so an import reproduces the records exactly.',
+};
+const VALID_LIMIT = /^([1-9]\d{0,14})?$/;
 
 interface ExportDialogProps {
   readonly topic: string;
@@ -16,54 +51,137 @@ interface ExportDialogProps {
 }
 
 export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode {
-  const [limit, setLimit] = useState('');
-  const isValid = /^([1-9]\d{0,14})?$/.test(limit);
-  const params = {
-    ...sourceParams(view),
-    ...startParams(view, true),
-    ...filterParams(view),
-    limit: limit || null,
-  };
-  const starts = { offset: `Offset ${view.offset}`, timestamp: formatTime(view.timestamp) };
+  const [options, setOptions] = useState(DEFAULT_OPTIONS);
+  const [receivedBytes, setReceivedBytes] = useState(0);
+  const controller = useMemo(() => new AbortController(), []);
+  useEffect(() => () => controller.abort(), []);
+  const { run, isPending, data, error } = useMutation(async () => {
+    setReceivedBytes(0);
+    const request = { body: exportParams(view, options), signal: controller.signal };
+    const file = await fetchExport(`${recordsPath(topic)}/export`, request, setReceivedBytes);
+    const name = `${topic}.${options.format === 'csv' ? 'csv' : 'jsonl'}`;
+    saveFile(name, file.blob);
+    return { ...file, name };
+  });
   const footer = (
     <>
-      <Button onClick={onClose}>Done</Button>
-      {isValid && (
-        <LinkButton
-          download
-          variant="primary"
-          icon="download"
-          href={apiUrl(withQuery(`${recordsPath(topic)}/export`, params))}
-        >
-          Download
-        </LinkButton>
+      {isPending && <span class="grow muted">{formatBytes(receivedBytes)} received</span>}
+      {error && <Notice tone="danger">The export failed, and no file was saved. {error.message}</Notice>}
+      {data && (
+        <>
+          <Notice tone="success">
+            Exported {formatCount(data.records, 'record')} to {data.name} ({formatBytes(data.blob.size)}).
+          </Notice>
+          <ReadNotices topic={topic} omitted={data.omitted} />
+        </>
+      )}
+      <Button onClick={onClose}>{data ? 'Done' : 'Cancel'}</Button>
+      <Button
+        type="submit"
+        variant="primary"
+        icon="download"
+        busy={isPending}
+        disabled={!VALID_LIMIT.test(options.limit)}
+      >
+        Download
+      </Button>
+    </>
+  );
+  return (
+    <Dialog title="Export records" onClose={onClose} footer={footer} onSubmit={run}>
+      <SelectionSummary view={view} />
+      <OptionFields
+        options={options}
+        columnCount={view.column.length}
+        onChange={(changes) => setOptions({ ...options, ...changes })}
+      />
+    </Dialog>
+  );
+}
+
+function exportParams(view: RecordView, { limit, onlyColumns, ...options }: ExportOptions): QueryParams {
+  const columns = onlyColumns && options.format !== 'raw' ? columnParams(view) : {};
+  return { ...selectionParams(view), ...columns, ...options, limit: limit || undefined, events: true };
+}
+
+function SelectionSummary({ view }: { readonly view: RecordView }): VNode {
+  const bounds = describeBounds(view);
+  const starts = {
+    end: '',
+    beginning: '',
+    offset: `, from offset ${view.offset}`,
+    timestamp: `, from ${formatTime(view.timestamp)}`,
+  };
+  const conditions = (
+    <>
+      {view.filter && <code>{view.filter}</code>}
+      {view.key && (
+        <div>
+          Key <code>{view.key}</code>
+        </div>
+      )}
+      {view.q && (
+        <div>
+          Text <code>{view.q}</code>
+        </div>
       )}
     </>
   );
   return (
-    <Dialog title="Export as JSON Lines" onClose={onClose} footer={footer}>
-      <Properties
-        items={[
-          [
-            'From',
-            view.from === 'offset' || view.from === 'timestamp' ? starts[view.from] : 'The oldest record',
-          ],
-          ['To', 'The current end of the topic'],
-          ['Partition', view.partition || 'All'],
-          ['Matching', view.q === '' ? 'All records' : <code>{view.q}</code>],
-        ]}
+    <Properties
+      items={[
+        ['Matching', hasConditions(view) ? conditions : 'All records'],
+        ['Time range', bounds ? `${bounds} (${timeZoneName()})` : 'Any time'],
+        ['Partition', `${view.partition || 'All'}${starts[view.from]}`],
+      ]}
+    />
+  );
+}
+
+interface OptionFieldsProps {
+  readonly options: ExportOptions;
+  readonly columnCount: number;
+  readonly onChange: (changes: Partial<ExportOptions>) => void;
+}
+
+function OptionFields({ options, columnCount, onChange }: OptionFieldsProps): VNode {
+  return (
+    <>
+      <Select
+        label="Format"
+        hint={FORMAT_HINTS[options.format]}
+        value={options.format}
+        options={FORMATS}
+        onChange={(format) => onChange({ format })}
       />
-      <TextField
-        label="Maximum records"
-        placeholder="No limit"
-        inputMode="numeric"
-        value={limit}
-        onChange={setLimit}
-        error={isValid ? null : 'Enter a positive integer.'}
+      <div class="field-row">
+        <Select
+          label="Order"
+          value={options.order}
+          options={ORDERS}
+          onChange={(order) => onChange({ order })}
+        />
+        <TextField
+          label="Maximum records"
+          placeholder="No limit"
+          inputMode="numeric"
+          value={options.limit}
+          onChange={(limit) => onChange({ limit })}
+          error={VALID_LIMIT.test(options.limit) ? null : 'Enter a positive integer.'}
+        />
+      </div>
+      {columnCount > 0 && options.format !== 'raw' && (
+        <Checkbox
+          label={`Export ${formatCount(columnCount, 'chosen column')} instead of the entire value`}
+          checked={options.onlyColumns}
+          onChange={(onlyColumns) => onChange({ onlyColumns })}
+        />
+      )}
+      <Checkbox
+        label="Skip records that cannot be decoded or filtered"
+        checked={options.onError === 'skip'}
+        onChange={(skips) => onChange({ onError: skips ? 'skip' : 'fail' })}
       />
-      <p class="muted">
-        The file keeps the original bytes. Load it into a topic with <code>odradek produce --json</code>.
-      </p>
-    </Dialog>
+    </>
   );
 }

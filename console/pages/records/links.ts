@@ -1,5 +1,5 @@
 /** Links to records, for this and other areas of the console. */
-import { withQuery } from '../../shell/paths.ts';
+import { type QueryParams, withQuery } from '../../shell/paths.ts';
 
 export interface RecordAddress {
   readonly topic: string;
@@ -21,6 +21,7 @@ export function recordPath({ topic, partition, offset }: RecordAddress): string 
 export function recordInContextPath(
   { topic, partition, offset }: RecordAddress,
   uncommitted = false,
+  decoding: QueryParams = {},
 ): string {
   const record = `${partition}-${offset}`;
   return withQuery(recordsPath(topic), {
@@ -29,5 +30,6 @@ export function recordInContextPath(
     offset,
     record,
     uncommitted: uncommitted || null,
+    ...decoding,
   });
 }

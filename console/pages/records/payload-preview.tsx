@@ -1,29 +1,13 @@
 import type { VNode } from 'preact';
+import type { FieldValue } from '../../../src/gateway/api/records/model.ts';
 import type { Payload } from '../../../src/gateway/api/records/payload-model.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { ENCODING_LABELS, isJson } from './encodings.ts';
 import type { Token } from './text/document.ts';
 import { tokenizeJson } from './text/json-tokens.ts';
 import { Tokens } from './text/tokens.tsx';
 
 const MAX_PREVIEW_CHARS = 200;
-
-export const ENCODING_LABELS: Readonly<Record<Payload['encoding'], string>> = {
-  text: 'Text',
-  json: 'JSON',
-  hex: 'Hex',
-  base64: 'Base64',
-  int32: 'Int32',
-  int64: 'Int64',
-  double: 'Double',
-  uuid: 'UUID',
-  avro: 'Avro',
-  protobuf: 'Protobuf',
-  'json-schema': 'JSON Schema',
-};
-
-export function isJson({ encoding }: Payload): boolean {
-  return encoding !== 'text' && encoding !== 'hex' && encoding !== 'base64';
-}
 
 interface PayloadPreviewProps {
   readonly payload: Payload | null;
@@ -51,6 +35,28 @@ export function PayloadPreview({ payload, highlight, nullLabel = 'null' }: Paylo
         highlight={highlight}
       />
       {(payload.isTruncated || text.length < data.length) && '…'}
+    </span>
+  );
+}
+
+/** The cell of a chosen field. */
+export function FieldPreview({ field }: { readonly field: FieldValue | undefined }): VNode {
+  if (field === undefined || field.type === 'missing') return <Badge>missing</Badge>;
+  if (field.type === 'error')
+    return (
+      <Badge tone="warning" title={field.text}>
+        error
+      </Badge>
+    );
+  if (field.type === 'null') return <Badge>null</Badge>;
+  if (field.text === '') return <Badge>empty</Badge>;
+  const text = field.text.slice(0, MAX_PREVIEW_CHARS);
+  return (
+    <span class="records-preview" title={text}>
+      <Tokens
+        tokens={field.type === 'string' ? [{ kind: 'plain', text }] : tokenizeJson(text).map(spaceAfterComma)}
+      />
+      {(field.isTruncated || text.length < field.text.length) && '…'}
     </span>
   );
 }

@@ -11,7 +11,7 @@ import { Form, Segmented, TextField } from '../../ui/form.tsx';
 import { formatBytes } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
-import { ENCODING_LABELS, isJson } from './payload-preview.tsx';
+import { ENCODING_LABELS, isDecoded, isJson } from './encodings.ts';
 import type { Layout, TextDocument } from './text/document.ts';
 import { layOutHex, toHex } from './text/hex-document.ts';
 import { findNext, literalPattern } from './text/highlight.ts';
@@ -39,7 +39,7 @@ interface PayloadViewProps {
 export function PayloadView({ title, param, payload, rawPath }: PayloadViewProps): VNode {
   const { encoding, schemaId } = payload;
   const isText = encoding === 'text' || encoding === 'json';
-  const modes: [Mode, ...Mode[]] = isJson(payload)
+  const modes: [Mode, ...Mode[]] = isDecoded(payload)
     ? ['decoded', 'text', 'hex']
     : isText
       ? ['text', 'hex']
@@ -97,7 +97,7 @@ export function PayloadView({ title, param, payload, rawPath }: PayloadViewProps
       {text === null ? (
         <QueryView query={bytes}>{(data) => <HexView label={`${title} contents`} bytes={data} />}</QueryView>
       ) : (
-        <FindableText key={mode} title={title} text={text} asJson={mode === 'decoded'} />
+        <FindableText key={mode} title={title} text={text} asJson={mode === 'decoded' && isJson(payload)} />
       )}
     </div>
   );

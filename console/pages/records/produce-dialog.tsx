@@ -13,8 +13,9 @@ import { useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { Segmented, Select, TextArea, TextField } from '../../ui/form.tsx';
 import { toast } from '../../ui/toast.tsx';
-import { partitionOptions } from './toolbar.tsx';
-import { recordId, recordsPath } from './view-state.ts';
+import { recordsPath } from './links.ts';
+import { partitionOptions } from './query/controls.ts';
+import { recordId } from './view-state.ts';
 
 const PLAIN_ENCODINGS = [
   { value: 'text', label: 'Text' },

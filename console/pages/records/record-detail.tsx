@@ -17,7 +17,7 @@ import { PayloadPreview } from './payload-preview.tsx';
 import { AbsentPayload, PayloadView } from './payload-view.tsx';
 import { selectRecord } from './record-table.tsx';
 import { VisibleText } from './text/tokens.tsx';
-import { useRecordView } from './view-state.ts';
+import { changedDecoding, formatParams, recordLinkParams, useRecordView } from './view-state.ts';
 import './records.css';
 
 const MAX_HEADER_NAME_CHARS = 200;
@@ -34,7 +34,7 @@ const HEADER_COLUMNS: readonly Column<RecordHeader & { readonly index: number }>
 ];
 
 export function RecordPanel(address: RecordAddress): VNode {
-  const link = withQuery(recordPath(address), { uncommitted: useRecordView().uncommitted || null });
+  const link = withQuery(recordPath(address), recordLinkParams(useRecordView()));
   const actions = (
     <>
       <LinkButton small variant="ghost" icon="external" href={link}>
@@ -60,7 +60,12 @@ export function closePanel(): void {
 
 export function RecordPage({ params: { topic = '', partition = '', offset = '' } }: PageProps): VNode {
   const topicPath = `topics/${encodeURIComponent(topic)}`;
-  const inContext = recordInContextPath({ topic, partition, offset }, useRecordView().uncommitted);
+  const view = useRecordView();
+  const inContext = recordInContextPath(
+    { topic, partition, offset },
+    view.uncommitted,
+    changedDecoding(view),
+  );
   return (
     <Page
       title={`Partition ${partition}, offset ${offset}`}
@@ -78,8 +83,9 @@ export function RecordPage({ params: { topic = '', partition = '', offset = '' }
 }
 
 export function RecordDetail(address: RecordAddress & { readonly uncommitted?: boolean }): VNode {
-  const isolation = useRecordView().uncommitted || address.uncommitted ? 'read_uncommitted' : null;
-  const query = useQuery<TopicRecord>(withQuery(recordPath(address), { isolation }));
+  const view = useRecordView();
+  const isolation = view.uncommitted || address.uncommitted ? 'read_uncommitted' : null;
+  const query = useQuery<TopicRecord>(withQuery(recordPath(address), { isolation, ...formatParams(view) }));
   const part = (record: TopicRecord, name: 'key' | 'value', title: string): VNode => {
     const payload = record[name];
     if (payload === null)

@@ -1,14 +1,14 @@
 import type { VNode } from 'preact';
-import type { PartitionError, TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type { TopicRecord } from '../../../src/gateway/api/records/model.ts';
 import { setQueryParams, useQueryParam } from '../../shell/router.ts';
-import { formatBytes, formatCount, formatTime } from '../../ui/format.ts';
-import { Notice } from '../../ui/states.tsx';
+import { formatBytes, formatTime } from '../../ui/format.ts';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
-import { PayloadPreview } from './payload-preview.tsx';
+import { FieldPreview, PayloadPreview } from './payload-preview.tsx';
 import { highlightOf, recordId, useRecordView } from './view-state.ts';
 
-const MAX_LISTED_ERRORS = 5;
+/** Beyond this many, fields have a fixed width and the table scrolls horizontally. */
+const MAX_FLEXIBLE_FIELDS = { alone: 4, withPanel: 1 };
 
 export function RecordTable({ records }: { readonly records: readonly TopicRecord[] }): VNode {
   const [selected] = useQueryParam('record');
@@ -36,20 +36,23 @@ export function RecordTable({ records }: { readonly records: readonly TopicRecor
     {
       id: 'key',
       header: 'Key',
-      width: '15%',
+      width: view.column.length === 0 ? '16%' : '140px',
       mono: true,
       cell: (r) => <PayloadPreview payload={r.key} highlight={highlightIn('key')} />,
     },
-    {
+    ...fieldColumns(view.column, MAX_FLEXIBLE_FIELDS[selected === '' ? 'alone' : 'withPanel']),
+  ];
+  if (view.column.length === 0) {
+    columns.push({
       id: 'value',
       header: 'Value',
       mono: true,
       cell: (r) => (
         <PayloadPreview payload={r.value} highlight={highlightIn('value')} nullLabel="tombstone" />
       ),
-    },
-  ];
-  if (selected === '') {
+    });
+  }
+  if (selected === '' && view.column.length === 0) {
     const sizeOf = (r: TopicRecord): string =>
       formatBytes((r.key?.sizeBytes ?? 0) + (r.value?.sizeBytes ?? 0));
     columns.push({ id: 'size', header: 'Size', width: '92px', align: 'right', cell: sizeOf });
@@ -67,22 +70,16 @@ export function RecordTable({ records }: { readonly records: readonly TopicRecor
   );
 }
 
-export function selectRecord(id: string | null): void {
-  setQueryParams({ record: id, keyView: null, valueView: null, header: null, headerView: null });
+function fieldColumns(expressions: readonly string[], maxFlexible: number): Column<TopicRecord>[] {
+  return expressions.map((expression, index) => ({
+    id: `field-${index}`,
+    header: expression.replace(/^value\./, ''),
+    width: expressions.length > maxFlexible ? '160px' : 'auto',
+    mono: true,
+    cell: ({ fields }) => <FieldPreview field={fields?.[index]} />,
+  }));
 }
 
-export function PartitionErrors({ errors }: { readonly errors: readonly PartitionError[] }): VNode | null {
-  if (errors.length === 0) return null;
-  return (
-    <Notice tone="warning">
-      Records are missing because {formatCount(errors.length, 'partition')} could not be read.
-      <ul>
-        {errors.slice(0, MAX_LISTED_ERRORS).map(({ partition, message }) => (
-          <li key={partition}>
-            Partition {partition}: {message}
-          </li>
-        ))}
-      </ul>
-    </Notice>
-  );
+export function selectRecord(id: string | null): void {
+  setQueryParams({ record: id, keyView: null, valueView: null, header: null, headerView: null });
 }

@@ -1,24 +1,25 @@
 /** A search of a topic, which always says how far it got and why it stopped. */
 import type { VNode } from 'preact';
-import type { PartitionError, SearchEvent, TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type {
+  PartitionError,
+  SearchEvent,
+  Omission,
+  TopicRecord,
+} from '../../../src/gateway/api/records/model.ts';
 import type { QueryParams } from '../../shell/paths.ts';
 import { ProgressBar } from '../../ui/badge.tsx';
 import { Button } from '../../ui/button.tsx';
 import { type ApiError, asApiError } from '../../ui/data/api.ts';
 import { streamJsonLines } from '../../ui/data/stream.ts';
 import { formatBytes, formatCount, formatInt } from '../../ui/format.ts';
-import { EmptyState, ErrorState, Notice } from '../../ui/states.tsx';
-import { PartitionErrors, RecordTable } from './record-table.tsx';
+import { EmptyState, Notice } from '../../ui/states.tsx';
+import { recordsPath } from './links.ts';
+import { ReadError, ReadNotices } from './notices.tsx';
+import { addOmissions } from './omissions.ts';
+import { describeBounds } from './query/time-range.ts';
+import { RecordTable } from './record-table.tsx';
 import { useFeed } from './use-feed.ts';
-import {
-  filterParams,
-  formatParams,
-  type RecordView,
-  recordId,
-  recordsPath,
-  sourceParams,
-  startParams,
-} from './view-state.ts';
+import { type RecordView, recordId, columnParams, selectionParams } from './view-state.ts';
 
 const MATCHES_PER_RUN = 100;
 const MAX_RETAINED_MATCHES = 2_000;
@@ -26,9 +27,16 @@ const MAX_RETAINED_MATCHES = 2_000;
 type End = Extract<SearchEvent, { type: 'end' }>;
 type Progress = Pick<
   End,
-  'scannedRecords' | 'scannedBytes' | 'scannedOffsets' | 'totalOffsets' | 'undecodedRecords' | 'cursor'
+  'scannedRecords' | 'scannedBytes' | 'scannedOffsets' | 'totalOffsets' | 'omitted' | 'cursor'
 >;
 type Status = End['reason'] | 'running' | 'canceled' | 'interrupted';
+
+interface Totals {
+  records: number;
+  bytes: number;
+  offsets: number;
+  omitted: readonly Omission[];
+}
 
 const STATUS_TEXT: Readonly<Record<Status, string>> = {
   running: 'Searching…',
@@ -47,7 +55,7 @@ class SearchFeed {
   error: Pick<ApiError, 'status' | 'code' | 'message'> | null = null;
   errors: readonly PartitionError[] = [];
   /** Totals of all runs. */
-  readonly scanned = { records: 0, bytes: 0, undecoded: 0, offsets: 0 };
+  readonly scanned: Totals = { records: 0, bytes: 0, offsets: 0, omitted: [] };
   remainingOffsets: number | null = null;
   #cursor: string | null = null;
   #controller = new AbortController();
@@ -108,10 +116,10 @@ class SearchFeed {
     this.matches = [...this.matches, record].slice(-MAX_RETAINED_MATCHES);
   }
 
-  #advance(before: SearchFeed['scanned'], progress: Progress): void {
+  #advance(before: Totals, progress: Progress): void {
     this.scanned.records = before.records + progress.scannedRecords;
     this.scanned.bytes = before.bytes + progress.scannedBytes;
-    this.scanned.undecoded = before.undecoded + progress.undecodedRecords;
+    this.scanned.omitted = addOmissions(before.omitted, progress.omitted);
     this.scanned.offsets = before.offsets + Number(progress.scannedOffsets);
     this.remainingOffsets = Number(BigInt(progress.totalOffsets) - BigInt(progress.scannedOffsets));
     this.#cursor = progress.cursor ?? this.#cursor;
@@ -120,16 +128,13 @@ class SearchFeed {
 
 /** Runs one search. Give it a new key to run another. */
 export function Search({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
-  const body = {
-    ...sourceParams(view),
-    ...startParams(view, true),
-    ...filterParams(view),
-    ...formatParams(view),
-  };
+  const order = view.from === 'end' ? 'newest' : 'oldest';
+  const body = { ...selectionParams(view), ...columnParams(view), order: `${order}-first` };
   const feed = useFeed((onChange) => new SearchFeed(`${recordsPath(topic)}/search`, body, onChange));
   const { status, matches, scanned, error, droppedCount, remainingOffsets } = feed;
   if (error !== null && remainingOffsets === null && matches.length === 0)
-    return <ErrorState error={error} onRetry={() => feed.start()} />;
+    return <ReadError error={error} filter={view.filter} onRetry={() => feed.start()} />;
+  const bounds = describeBounds(view);
   const isRunning = status === 'running';
   const isComplete = status === 'complete';
   const fraction = isComplete ? 1 : scanned.offsets / (scanned.offsets + (remainingOffsets ?? 0));
@@ -140,7 +145,8 @@ export function Search({ topic, view }: { readonly topic: string; readonly view:
           <strong role="status">{STATUS_TEXT[status]}</strong>{' '}
           <span class="muted">
             {formatCount(matches.length + droppedCount, 'match', 'matches')} in{' '}
-            {formatCount(scanned.records, 'record')} ({formatBytes(scanned.bytes)})
+            {formatCount(scanned.records, 'record')} ({formatBytes(scanned.bytes)}), {order} first
+            {bounds && `, ${bounds}`}
           </span>
         </span>
         <ProgressBar
@@ -159,13 +165,7 @@ export function Search({ topic, view }: { readonly topic: string; readonly view:
         )}
       </div>
       {error && <Notice tone="danger">{error.message}</Notice>}
-      <PartitionErrors errors={feed.errors} />
-      {scanned.undecoded > 0 && (
-        <Notice tone="warning">
-          {formatCount(scanned.undecoded, 'record')} could not be decoded with a schema, so only the raw bytes
-          were searched.
-        </Notice>
-      )}
+      <ReadNotices topic={topic} errors={feed.errors} omitted={scanned.omitted} />
       {droppedCount > 0 && (
         <Notice>
           The first {formatInt(droppedCount)} matches are no longer listed. Use Export to get all of them.

@@ -1,6 +1,6 @@
-/** The records tab of a topic: a page, a search or a live tail, next to the selected record. */
+/** The records tab of a topic: a page, a search, a key lookup or a live tail, next to the selected record. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../../shell/page-definition.ts';
 import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
@@ -13,8 +13,16 @@ import { closePanel, RecordPanel } from './record-detail.tsx';
 import { selectRecord } from './record-table.tsx';
 import { Search } from './search.tsx';
 import { Tail } from './tail.tsx';
-import { SearchBar, SourceBar } from './toolbar.tsx';
-import { useRecordView } from './view-state.ts';
+import { Button } from '../../ui/button.tsx';
+import { onTopic } from '../../ui/data/permissions.ts';
+import { Latest } from './latest.tsx';
+import { ColumnsDialog } from './query/columns-dialog.tsx';
+import { DecodingDialog } from './query/decoding-dialog.tsx';
+import { SearchBar } from './query/search-bar.tsx';
+import { SourceBar } from './query/source-bar.tsx';
+import { presetBounds } from './query/time-range.ts';
+import { useSample } from './query/use-sample.ts';
+import { changeView, modeOf, type RecordView, useRecordView } from './view-state.ts';
 import './records.css';
 
 /** The records alone, which leaves more room for them than the topic's tab does. */
@@ -31,43 +39,78 @@ export function RecordsPage({ params: { topic = '' } }: PageProps): VNode {
 }
 
 export function TopicRecords({ topic }: { readonly topic: string }): VNode {
-  const view = useRecordView();
+  const [generation, setGeneration] = useState(0);
+  const view = useResolvedView(generation);
+  const mode = modeOf(view);
+  const sample = useSample(topic, view);
   const isReadOnly = useReadOnly();
   const [dialog, setDialog] = useQueryParam('dialog');
   const [, partition, offset] = /^(\d+)-(\d+)$/.exec(useQueryParam('record')[0]) ?? [];
-  const [generation, setGeneration] = useState(0);
   const description = useQuery<{ partitions: unknown[] }>(`topics/${encodeURIComponent(topic)}`);
   const partitionCount = description.data?.partitions.length ?? 0;
   const reload = (): void => setGeneration(generation + 1);
   const onProduced = (id: string): void => {
     selectRecord(id);
-    if (!view.live && view.q === '') reload();
+    sample.refresh();
+    if (mode === 'browse') reload();
   };
   const onKeyDown = ({ key, target }: KeyboardEvent): void => {
     if (key === 'Escape' && !(target instanceof HTMLInputElement && target.type === 'search')) closePanel();
   };
+  const closeDialog = (): void => setDialog('');
   const streamKey = JSON.stringify([view, generation]);
   return (
     <>
-      <SearchBar view={view} onRepeat={reload} />
+      <SearchBar view={view} sample={sample} onRepeat={reload}>
+        <Button
+          icon={view.live ? 'stop' : 'play'}
+          onClick={() => changeView({ live: !view.live, latest: false, range: 'any', from: 'end' })}
+        >
+          {view.live ? 'Stop live tail' : 'Live tail'}
+        </Button>
+        <Button icon="download" onClick={() => setDialog('export')}>
+          Export
+        </Button>
+        <Button
+          icon="send"
+          variant="primary"
+          mutating
+          requires={onTopic('WRITE', topic)}
+          onClick={() => setDialog('produce')}
+        >
+          Produce
+        </Button>
+      </SearchBar>
       <div class="records-layout" onKeyDown={onKeyDown}>
         <div class="card records-list">
           <SourceBar view={view} partitionCount={partitionCount} />
-          {view.live && <Tail key={streamKey} topic={topic} view={view} />}
-          {!view.live && view.q !== '' && <Search key={streamKey} topic={topic} view={view} />}
-          {!view.live && view.q === '' && <Browse key={generation} topic={topic} view={view} />}
+          {mode === 'latest' && <Latest key={streamKey} topic={topic} view={view} />}
+          {mode === 'tail' && <Tail key={streamKey} topic={topic} view={view} />}
+          {mode === 'search' && <Search key={streamKey} topic={topic} view={view} />}
+          {mode === 'browse' && <Browse key={generation} topic={topic} view={view} />}
         </div>
         {partition && offset && <RecordPanel topic={topic} partition={partition} offset={offset} />}
       </div>
-      {dialog === 'export' && <ExportDialog topic={topic} view={view} onClose={() => setDialog('')} />}
+      {dialog === 'columns' && <ColumnsDialog view={view} sample={sample} onClose={closeDialog} />}
+      {dialog === 'decoding' && <DecodingDialog topic={topic} view={view} onClose={closeDialog} />}
+      {dialog === 'export' && <ExportDialog topic={topic} view={view} onClose={closeDialog} />}
       {dialog === 'produce' && !isReadOnly && (
         <ProduceDialog
           topic={topic}
           partitionCount={partitionCount}
           onProduced={onProduced}
-          onClose={() => setDialog('')}
+          onClose={closeDialog}
         />
       )}
     </>
+  );
+}
+
+/** Resolves a relative time range once per search, so that its continuation and its export use the same bounds. */
+function useResolvedView(generation: number): RecordView {
+  const view = useRecordView();
+  return useMemo(
+    () => (view.range === 'custom' ? view : { ...view, ...presetBounds(view.range, new Date()) }),
+    [JSON.stringify(view), generation],
   );
 }

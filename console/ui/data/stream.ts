@@ -2,12 +2,19 @@
  * Streaming responses. Unlike `EventSource`, these report errors, can send a body and never reconnect
  * silently. Aborting the signal makes the iteration throw its reason; leaving the loop ends the request.
  */
-import { type ApiRequest, apiFetch, throwNetworkError } from './api.ts';
+import type { ErrorBody } from '../../../src/gateway/api/common.ts';
+import { ApiError, type ApiRequest, apiFetch, throwNetworkError } from './api.ts';
 import { EventParser, LineSplitter, type ServerEvent } from './stream-parser.ts';
 
-/** Yields each line of an NDJSON response, parsed. */
+/** Yields each line of an NDJSON response, parsed. A line that holds only an error is thrown. */
 export async function* streamJsonLines<T>(path: string, request: ApiRequest = {}): AsyncGenerator<T> {
-  for await (const line of streamLines(path, request)) if (line !== '') yield JSON.parse(line) as T;
+  for await (const line of streamLines(path, request)) {
+    if (line === '') continue;
+    const item = JSON.parse(line) as T & Partial<ErrorBody>;
+    if (item.error && Object.keys(item).length === 1)
+      throw new ApiError(0, item.error.code, item.error.message);
+    yield item as T;
+  }
 }
 
 /** Yields each server-sent event. */

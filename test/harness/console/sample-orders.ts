@@ -1,6 +1,6 @@
 /** A shop's order events over the last three days. */
 import assert from 'node:assert/strict';
-import type { ProduceResponse } from '../../../src/gateway/api/records/model.ts';
+import type { ProduceResponse } from '../../../src/gateway/api/records/produce/model.ts';
 import { encodeOrder, ORDER_SCHEMAS, type Order, type OrderFormat } from './order-formats.ts';
 import type { ConsoleFixture } from './workflow.ts';
 

@@ -1,6 +1,7 @@
 import type { Workflow } from '../../../harness/console/workflow.ts';
 import { ACL_WORKFLOWS } from './acls.ts';
 import { CLIENT_WORKFLOWS } from './clients.ts';
+import { FIND_RECORD_WORKFLOWS } from './find-records.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { QUOTA_WORKFLOWS } from './quotas.ts';
@@ -24,6 +25,7 @@ export const WORKFLOWS: readonly Workflow[] = [
   ...SHELL_WORKFLOWS,
   ...TOPIC_WORKFLOWS,
   ...GROUP_WORKFLOWS,
+  ...FIND_RECORD_WORKFLOWS,
   ...RECORD_WORKFLOWS,
   ...SCHEMA_WORKFLOWS,
 ];

@@ -1,8 +1,8 @@
 /** Browsing, searching, tailing, producing and exporting records. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import type { Locator, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import type { ProduceRecord } from '../../../../src/gateway/api/records/produce/model.ts';
+import { button, download, rows } from '../../../harness/console/records-page.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 import { eventually } from '../../../harness/wait.ts';
 
@@ -19,6 +19,7 @@ export const RECORD_WORKFLOWS: readonly Workflow[] = [
     only: 'plain',
     run: silentTail,
   },
+  { name: 'records: a seventh tab loads next to six live tails', only: 'plain', run: sevenTails },
   { name: 'records: deleted records leave the list', only: 'plain', run: deletedRecords },
   { name: 'records: the produce dialog writes encodings, headers and tombstones', run: produceDialog },
   { name: 'records: each schema format is produced and decoded', run: schemaFormats },
@@ -56,14 +57,6 @@ function orders(count: number): ProduceRecord[] {
       items: [{ sku: `A-${i}`, quantity: 1 + (i % 4) }],
     }),
   }));
-}
-
-function rows(page: Page): Locator {
-  return page.getByRole('table', { name: 'Records' }).locator('.table-row');
-}
-
-function button(page: Page, name: string): Locator {
-  return page.getByRole('button', { name, exact: true });
 }
 
 function choose(page: Page, group: string, option: string): Promise<void> {
@@ -144,15 +137,10 @@ async function fidelity(fixture: ConsoleFixture): Promise<void> {
   await goto('topics/exact/records/0/3');
   await value.getByText('ff 00 fe').waitFor();
   await checkPage('record-page');
-  assert.equal((await download(page, 'Download value')).toString('hex'), 'ff00fe');
-}
-
-async function download(page: Page, name: string): Promise<Buffer> {
-  const [file] = await Promise.all([
-    page.waitForEvent('download'),
-    page.getByRole('link', { name, exact: true }).click(),
-  ]);
-  return readFileSync(await file.path());
+  assert.equal(
+    (await download(page.getByRole('link', { name: 'Download value' }))).toString('hex'),
+    'ff00fe',
+  );
 }
 
 async function search(fixture: ConsoleFixture): Promise<void> {
@@ -173,10 +161,9 @@ async function search(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Continue').click();
   await page.getByText('Search complete. 150 matches in 300 records').waitFor();
   await button(page, 'Export').click();
-  await checkPage('records-export');
-  assert.equal((await download(page, 'Download')).toString().trimEnd().split('\n').length, 150);
+  assert.equal((await download(button(page, 'Download'))).toString().trimEnd().split('\n').length, 150);
   await button(page, 'Done').click();
-  await page.getByLabel('Search in').selectOption('headers');
+  await page.getByLabel('Find by').selectOption('headers');
   await page.getByText('Search complete. 0 matches').waitFor();
 }
 
@@ -206,11 +193,29 @@ async function silentTail(fixture: ConsoleFixture): Promise<void> {
   await page.getByText('Live', { exact: true }).waitFor();
   await produce(fixture, 'resumed', [{ key: 'before', value: '' }]);
   assert.deepEqual(await nextKeys(page), ['before']);
+  await new Promise((resolve) => void page.route('**/records/tail', resolve, { times: 1 }));
   await page.clock.fastForward('02:00');
   await page.getByText('Disconnected').waitFor();
   await produce(fixture, 'resumed', [{ key: 'during', value: '' }]);
   await button(page, 'Reconnect').click();
   assert.deepEqual(await nextKeys(page, ['before']), ['during', 'before']);
+}
+
+/** The tabs of one browser context share its six connections to the console. */
+async function sevenTails(fixture: ConsoleFixture): Promise<void> {
+  await createTopic(fixture, 'watched', 1);
+  const tabs: Page[] = [];
+  while (tabs.length < 7) {
+    const tab = tabs.length === 0 ? fixture.page : await fixture.page.context().newPage();
+    await tab.goto(`${fixture.url}topics/watched/records?live=true`);
+    await tab.getByText('Live', { exact: true }).waitFor();
+    tabs.push(tab);
+  }
+  await produce(fixture, 'watched', [{ key: 'everywhere', value: '' }]);
+  for (const tab of tabs) {
+    assert.equal(await tab.evaluate('document.visibilityState'), 'visible');
+    assert.deepEqual(await nextKeys(tab), ['everywhere']);
+  }
 }
 
 async function deletedRecords(fixture: ConsoleFixture): Promise<void> {

@@ -1,0 +1,149 @@
+/** Chooses the part of the topic to read, and how to display it. */
+import type { VNode } from 'preact';
+import { setQueryParams } from '../../../shell/router.ts';
+import { Button } from '../../../ui/button.tsx';
+import { Checkbox, Form, Select, TextField } from '../../../ui/form.tsx';
+import { formatTime } from '../../../ui/format.ts';
+import { changedDecoding, changeView, type RecordView } from '../view-state.ts';
+import { labelled, partitionOptions, useDraft } from './controls.ts';
+import { presetBounds, type TimeBounds, type TimeRange, timeZoneName } from './time-range.ts';
+
+const STARTS = labelled({ end: 'Newest', beginning: 'Oldest', offset: 'Offset', timestamp: 'Time' });
+const RANGES = labelled<TimeRange>({
+  any: 'Any time',
+  '15m': 'Last 15 minutes',
+  '1h': 'Last hour',
+  '24h': 'Last 24 hours',
+  today: 'Today',
+  yesterday: 'Yesterday',
+  '7d': 'Last 7 days',
+  custom: 'Custom range',
+});
+
+interface SourceBarProps {
+  readonly view: RecordView;
+  readonly partitionCount: number;
+}
+
+export function SourceBar({ view, partitionCount }: SourceBarProps): VNode {
+  const startsAtEnd = view.live || view.latest;
+  const from = startsAtEnd ? 'end' : view.from;
+  const range = startsAtEnd ? 'any' : view.range;
+  const hourAgo = (): string => presetBounds('1h', new Date()).since;
+  const changeStart = (start: RecordView['from']): void =>
+    changeView({ from: start, timestamp: start === 'timestamp' ? hourAgo() : '0', offset: '0' });
+  const changeRange = (next: TimeRange): void => {
+    if (next === 'custom') changeView({ range: next, since: view.since || hourAgo(), until: view.until });
+    else changeView({ range: next, since: '', until: '' });
+  };
+  return (
+    <div class="toolbar records-source">
+      <div class="row">
+        <Select
+          label="Time range"
+          value={range}
+          options={RANGES}
+          disabled={startsAtEnd}
+          onChange={changeRange}
+        />
+        {range === 'custom' && <CustomRange since={view.since} until={view.until} />}
+        <span class="muted" title="All times are in this time zone">
+          {timeZoneName()}
+        </span>
+      </div>
+      <Select label="Start" value={from} options={STARTS} disabled={startsAtEnd} onChange={changeStart} />
+      {from === 'offset' && <OffsetField offset={view.offset} />}
+      {from === 'timestamp' && <TimeField timestamp={view.timestamp} />}
+      <Select
+        label="Partition"
+        value={view.partition}
+        options={partitionOptions(partitionCount, 'All')}
+        onChange={(partition) => changeView({ partition })}
+      />
+      <Checkbox
+        label="Uncommitted"
+        checked={view.uncommitted}
+        onChange={(uncommitted) => changeView({ uncommitted })}
+      />
+      <div class="row records-display">
+        <Button small onClick={() => setQueryParams({ dialog: 'columns' })}>
+          Columns{view.column.length > 0 && ` (${view.column.length})`}
+        </Button>
+        <Button small onClick={() => setQueryParams({ dialog: 'decoding' })}>
+          Decoding{Object.keys(changedDecoding(view)).length > 0 && ' (custom)'}
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+function CustomRange(bounds: TimeBounds): VNode {
+  const [since, setSince] = useDraft(toLocalTime(bounds.since));
+  const [until, setUntil] = useDraft(toLocalTime(bounds.until));
+  const draft: TimeBounds = { since: toEpochMs(since), until: toEpochMs(until) };
+  const isReversed = until !== '' && Number(draft.until) <= Number(draft.since);
+  return (
+    <Form class="row" onSubmit={() => changeView(draft)}>
+      <TextField label="From" type="datetime-local" step={1} value={since} onChange={setSince} />
+      <TextField
+        label="Until"
+        type="datetime-local"
+        step={1}
+        value={until}
+        error={isReversed ? 'Must be after the start.' : null}
+        onChange={setUntil}
+      />
+      <Button type="submit" small disabled={isReversed}>
+        Set range
+      </Button>
+    </Form>
+  );
+}
+
+function OffsetField({ offset }: { readonly offset: string }): VNode {
+  const [draft, setDraft] = useDraft(offset);
+  return (
+    <Form class="row" onSubmit={() => changeView({ offset: draft })}>
+      <TextField
+        label="First offset"
+        hideLabel
+        inputMode="numeric"
+        pattern="\d{1,19}"
+        required
+        value={draft}
+        onChange={setDraft}
+      />
+      <Button type="submit" small>
+        Go
+      </Button>
+    </Form>
+  );
+}
+
+function TimeField({ timestamp }: { readonly timestamp: string }): VNode {
+  const [draft, setDraft] = useDraft(toLocalTime(timestamp));
+  return (
+    <Form class="row" onSubmit={() => changeView({ timestamp: toEpochMs(draft) })}>
+      <TextField
+        label="Local start time"
+        hideLabel
+        type="datetime-local"
+        step={1}
+        required
+        value={draft}
+        onChange={setDraft}
+      />
+      <Button type="submit" small>
+        Go
+      </Button>
+    </Form>
+  );
+}
+
+function toLocalTime(epochMs: string): string {
+  return epochMs && formatTime(epochMs).replace(' ', 'T');
+}
+
+function toEpochMs(localTime: string): string {
+  return localTime && String(Math.max(0, new Date(localTime).getTime()));
+}
