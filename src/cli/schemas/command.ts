@@ -11,8 +11,9 @@ const DELETED_HELP = 'include soft-deleted versions';
 
 const FILE_HELP = `
 Schema files:
-  Without a file, the schema is read from standard input. It may be UTF-8 or
-  UTF-16, with any line endings. Unless --type is set, .avsc means Avro and
+  Without a file, the schema is read from standard input. It may be UTF-8,
+  UTF-16 or Windows-1252, with any line endings, and may be wrapped in the
+  registry's {"schema": "..."}. Unless --type is set, .avsc means Avro and
   .proto means Protobuf. Otherwise the content decides, and an ambiguous .json
   file is a JSON Schema. If the schema is incompatible, the reasons are printed
   and the exit code is 1.`;
@@ -100,6 +101,7 @@ function withSchemaOptions(command: Command): Command {
       'resolve a type name, import path or $ref to a registered schema (repeatable)',
       collectValues,
     )
+    .option('--encoding <encoding>', 'character encoding of the file, such as shift_jis (default: detected)')
     .option('--normalize', 'normalize the schema first')
     .addHelpText('after', FILE_HELP);
 }

@@ -1,34 +1,25 @@
 /** Reads schemas, and parses the arguments that describe them. */
+import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../base/broker-error.ts';
-import { decodePropertiesFile } from '../../config/sources/properties.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { inputSource } from '../../io/process/streams.ts';
 import {
   MAX_SCHEMA_BYTES,
   SCHEMA_TYPES,
   type SchemaReference,
-  type SchemaType,
 } from '../../schema/format.ts';
 import type { Schema, VersionSelector } from '../../schema/registry-client.ts';
+import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
+import { Utf8Converter } from '../../topic-data/write/file/text-encoding.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
+import { parseEncoding } from '../encoding-option.ts';
+import { inferType, unwrapSchema } from './schema-content.ts';
 
 /** UTF-16 doubles the size of a schema. The registry enforces the exact limit. */
 const MAX_FILE_BYTES = 2 * MAX_SCHEMA_BYTES + 2;
 
-const AVRO_ONLY_TYPES: readonly unknown[] = [
-  'record',
-  'enum',
-  'fixed',
-  'map',
-  'int',
-  'long',
-  'float',
-  'double',
-  'bytes',
-];
-const JSON_ONLY_TYPES: readonly unknown[] = ['object', 'integer', 'number'];
-const JSON_ONLY_KEYWORDS = ['$schema', '$id', '$ref', 'properties', 'allOf', 'anyOf', 'oneOf'];
-
 export interface SchemaFileFlags {
+  readonly encoding?: string;
   readonly type?: string;
   readonly reference?: readonly string[];
 }
@@ -41,15 +32,16 @@ export async function readSchema(path: string, flags: SchemaFileFlags): Promise<
   const references = (flags.reference ?? []).map(parseReference);
   const type = flags.type === undefined ? null : parseName('--type', flags.type, SCHEMA_TYPES);
   const origin = path === '-' ? 'standard input' : path;
+  const encoding = flags.encoding === undefined ? null : parseEncoding('--encoding', flags.encoding);
+  const content = unwrapSchema(decodeText(await readBytes(path, origin), encoding, origin), origin);
   // Line endings must not make the same file a different schema.
-  const schema = decodePropertiesFile(await readBytes(path, origin)).replaceAll(/\r\n?/g, '\n');
+  const schema = content.text.replaceAll(/\r\n?/g, '\n');
   if (schema.trim() === '') throw new UsageError(`${origin} is empty; expected a schema`);
-  const schemaType = type ?? inferType(path, schema);
-  if (schemaType !== null) return { schemaType, schema, references };
-  throw new UsageError(
-    `cannot infer the schema type of ${origin}; use a file that ends in .avsc, .proto or .json, or ` +
-      '"odradek schemas register --type"',
-  );
+  return {
+    schemaType: type ?? content.type ?? inferType(schema, origin),
+    schema,
+    references: references.length > 0 ? references : content.references,
+  };
 }
 
 /** @throws UsageError */
@@ -83,25 +75,23 @@ async function readBytes(path: string, origin: string): Promise<Buffer> {
   throw new UsageError(`${origin} exceeds the maximum schema size of ${MAX_SCHEMA_BYTES} bytes`);
 }
 
-/** Avro schemas are often saved as `.json` too, so for that extension the content takes precedence. */
-function inferType(path: string, text: string): SchemaType | null {
-  if (/\.avsc$/i.test(path)) return 'AVRO';
-  if (/\.proto$/i.test(path)) return 'PROTOBUF';
-  return typeOfContent(text) ?? (/\.json$/i.test(path) ? 'JSON' : null);
-}
-
-function typeOfContent(text: string): SchemaType | null {
-  let json: unknown;
+/** Without a byte order mark or an explicit encoding, text that is not Unicode is read as Windows-1252. */
+function decodeText(bytes: Buffer, encoding: string | null, origin: string): string {
+  const converter = new Utf8Converter(encoding);
+  let utf8: Buffer;
   try {
-    json = JSON.parse(text);
-  } catch {
-    return /\b(syntax|edition)\s*=|\bmessage\s+\w+\s*\{/.test(text) ? 'PROTOBUF' : null;
+    utf8 = Buffer.concat([converter.push(bytes), converter.end()]);
+  } catch (error) {
+    throw error instanceof InvalidLineError ? new UsageError(`${origin} ${error.message}`) : error;
   }
-  if (typeof json === 'string' || Array.isArray(json)) return 'AVRO';
-  if (typeof json !== 'object' || json === null) return null;
-  const type = 'type' in json ? json.type : null;
-  if (AVRO_ONLY_TYPES.includes(type)) return 'AVRO';
-  return JSON_ONLY_TYPES.includes(type) || JSON_ONLY_KEYWORDS.some((name) => name in json) ? 'JSON' : null;
+  if (isUtf8(utf8)) return utf8.toString();
+  if (encoding !== null) throw new UsageError(`${origin} is not valid UTF-8`);
+  const text = decodeText(bytes, 'windows-1252', origin);
+  lineSink('stderr')(
+    `Warning: ${origin} is not UTF-8 and was read as Windows-1252; "odradek schemas register --encoding" ` +
+      'selects another encoding.',
+  );
+  return text;
 }
 
 function parseReference(text: string): SchemaReference {

@@ -29,11 +29,11 @@ export class SchemaDecoder {
   readonly #indexes: Readonly<Record<Part, SchemaIndex>>;
 
   constructor(topic: string, registry: RegistryClient, clock: Clock, options: CodecOptions) {
-    const indexOf = (subject: string | undefined): SchemaIndex =>
-      new SchemaIndex(registry, clock, chosenContext(options.schemaContext, subject));
+    const indexOf = (part: Part): SchemaIndex =>
+      new SchemaIndex(registry, clock, part, chosenContext(options.schemaContext, options[`${part}Subject`]));
     this.#topic = topic;
     this.#options = options;
-    this.#indexes = { key: indexOf(options.keySubject), value: indexOf(options.valueSubject) };
+    this.#indexes = { key: indexOf('key'), value: indexOf('value') };
   }
 
   decode(record: CodecRecord, part: Part, frame: Frame): Outcome | Promise<Outcome> {

@@ -9,14 +9,17 @@ import {
 } from '../../schema/registry-client.ts';
 import { SizedCache } from './sized-cache.ts';
 import { splitSubject } from '../../schema/subjects.ts';
-import { type DecodeFailure, undecodable } from './formats.ts';
+import { type DecodeFailure, type Part, undecodable } from './formats.ts';
 import type { SchemaTag } from './framing.ts';
 import { StoredSchema } from './stored-schema.ts';
 
 /** An ID can be deleted and imported with another schema, so a long read repeats its lookups this often. */
 export const LOOKUP_TTL_MS = 10_000;
-/** After this many unknown IDs, no new ID is looked up until `LOOKUP_TTL_MS` has passed. */
-export const MAX_UNKNOWN_IDS = 100;
+/**
+ * After this many unknown IDs, no new ID is looked up until `LOOKUP_TTL_MS` has passed. Binary keys are
+ * common, while a value with a valid ID may follow many corrupt ones.
+ */
+export const MAX_UNKNOWN_IDS = { key: 100, value: 1_000 } as const;
 const MAX_SEARCHED_CONTEXTS = 1_000;
 const MAX_INDEX_BYTES = 8 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 2_000;
@@ -43,6 +46,7 @@ export interface Lookup {
 export class SchemaIndex {
   readonly #registry: RegistryClient;
   readonly #clock: Clock;
+  readonly #part: Part;
   readonly #context: string | null;
   readonly #lookups = new SizedCache<SchemaTag, Lookup & { readonly expiresAtMs: number }>(MAX_INDEX_BYTES);
   readonly #pending = new Map<SchemaTag, Promise<Lookup>>();
@@ -52,9 +56,10 @@ export class SchemaIndex {
   #resetAtMs = 0;
 
   /** @param context null searches all contexts */
-  constructor(registry: RegistryClient, clock: Clock, context: string | null) {
+  constructor(registry: RegistryClient, clock: Clock, part: Part, context: string | null) {
     this.#registry = registry;
     this.#clock = clock;
+    this.#part = part;
     this.#context = context;
   }
 
@@ -69,7 +74,7 @@ export class SchemaIndex {
     }
     const previous = cached?.failure === null ? cached : null;
     if (this.#outage !== null) return previous ?? { candidates: [], failure: loadFailure(tag, this.#outage) };
-    if (previous === null && this.#unknownIds >= MAX_UNKNOWN_IDS)
+    if (previous === null && this.#unknownIds >= MAX_UNKNOWN_IDS[this.#part])
       return {
         candidates: [],
         failure: undecodable(`Cannot load schema ${tag}: too many schema lookups have failed`),

@@ -1,0 +1,246 @@
+// Tests how keys and values find their schemas, through the codec and through the HTTP API.
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import type { Payload } from '../../src/gateway/api/records/payload-model.ts';
+import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
+import { Broker } from '../../src/index.ts';
+import type { SchemaReference } from '../../src/schema/format.ts';
+import { RegistryClient, RegistryError, type Schema } from '../../src/schema/registry-client.ts';
+import type { CodecOptions, CodecRecord, Part } from '../../src/topic-data/codec/formats.ts';
+import { withSchemaId } from '../../src/topic-data/codec/framing.ts';
+import { LOOKUP_TTL_MS, MAX_UNKNOWN_IDS } from '../../src/topic-data/codec/schema-index.ts';
+import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
+import { ManualClock } from '../broker/helpers/manual-clock.ts';
+import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
+import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
+
+const [plainPort, saslPort] = await reservePorts(2);
+const broker = await Broker.start({
+  topics: ['sensors', 'payments', 'events', 'swapped', 'shared'],
+  settings: { ...ACL_SETTINGS, listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}` },
+});
+const gateway = await startTestGateway({ bootstrap: `127.0.0.1:${plainPort}`, schemaRegistry: true });
+after(async () => {
+  await gateway.close();
+  await broker.close();
+});
+
+const transport = httpRegistryTransport({ url: gateway.registryUrl });
+const link = { requests: 0, isDown: false };
+const registry = new RegistryClient((...request) => {
+  link.requests++;
+  return link.isDown ? Promise.reject(new RegistryError(503, 503, 'unreachable')) : transport(...request);
+});
+const clock = new ManualClock();
+
+// Both contexts have the IDs 1 and 2.
+await registry.register('refunds-value', avro({ refundCents: 'long' }));
+await registry.register(':.staging:sensors-value', avro({ temperature: 'long' }));
+await registry.register('com.example.Note', avro({ note: 'string' }));
+await registry.register(':.staging:flags-value', avro({ isSet: 'boolean' }));
+
+function avro(types: object, name = 'R', references: SchemaReference[] = []): Schema {
+  const fields = Object.entries(types).map(([field, type]: [string, unknown]) => ({ name: field, type }));
+  return { schemaType: 'AVRO', schema: JSON.stringify({ type: 'record', name, fields }), references };
+}
+
+function codecOf(topic: string, options?: CodecOptions): TopicCodec {
+  return new TopicCodec(topic, { registry, clock }, options);
+}
+
+function tagged(id: number, hex: string): Buffer {
+  return withSchemaId(id, Buffer.from(hex, 'hex'));
+}
+
+/** Returns the text, or the kind and message of the failure. */
+async function show(codec: TopicCodec, record: Partial<CodecRecord>, part: Part = 'value'): Promise<string> {
+  const decoded = await codec.decode({ key: null, value: null, headers: [], ...record }, part);
+  const { text, failure } = decoded ?? assert.fail();
+  return failure === null ? text : `${failure.kind}: ${failure.message}`;
+}
+
+/** Produces a record and returns its path. */
+async function produce(topic: string, record: object): Promise<string> {
+  const { status, body } = await gateway.api('POST', `/topics/${topic}/records`, { records: [{ partition: 0, ...record }] });
+  assert.equal(status, 200, JSON.stringify(body));
+  return `/topics/${topic}/records/0/${body.results[0].offset}`;
+}
+
+async function read(path: string): Promise<Record<Part, Payload>> {
+  return (await gateway.api('GET', path)).body as Record<Part, Payload>;
+}
+
+async function guidHeader(id: number, context: string, indexes = ''): Promise<object> {
+  const { guid } = await registry.schemaInContext(id, context);
+  return { key: '__value_schema_id', value: { encoding: 'hex', data: `01${guid?.replaceAll('-', '')}${indexes}` } };
+}
+
+test("an ID is resolved in the context of the topic's subject", async () => {
+  const data = '{"temperature":21}';
+  for (const selector of [{ subject: ':.staging:sensors-value' }, { schemaContext: 'staging' }, { schemaId: 1 }]) {
+    const { value } = await read(await produce('sensors', { value: { encoding: 'schema', data, ...selector } }));
+    assert.partialDeepStrictEqual(value, { data, schemaId: 1, schemaContext: '.staging', error: null });
+  }
+  assert.equal(await show(codecOf('refunds'), { value: tagged(1, '2a') }), '{"refundCents":21}');
+});
+
+test('an ambiguous ID is an error until a context, a subject or a dead-letter header settles it', async () => {
+  const value = tagged(1, '2a');
+  assert.match(await show(codecOf('copy'), { value }), /^undecodable: .*ambiguous .* "\." and "\.staging"/);
+  assert.equal(await show(codecOf('copy', { schemaContext: '.' }), { value }), '{"refundCents":21}');
+  const bySubject = codecOf('copy', { valueSubject: ':.staging:sensors-value' });
+  assert.equal(await show(bySubject, { value }), '{"temperature":21}');
+  assert.match(await show(bySubject, { value: tagged(2, '01') }), /not a version of subject/);
+  for (const key of ['__dlq.errors.topic', '__connect.errors.topic', 'kafka_dlt-original-topic']) {
+    const headers = [{ key, value: Buffer.from('sensors') }];
+    assert.equal(await show(codecOf('copy'), { value, headers }), '{"temperature":21}');
+  }
+});
+
+test('a topic without subjects uses the only schema that matches its data', async () => {
+  assert.equal(await show(codecOf('notes'), { value: tagged(2, '046869') }), '{"note":"hi"}');
+  assert.equal(await show(codecOf('notes'), { value: tagged(2, '01') }), '{"isSet":true}');
+  assert.match(await show(codecOf('flags'), { value: tagged(2, '046869') }), /does not match schema 2/);
+});
+
+test('an int64 key is not mistaken for a schema ID', async () => {
+  const path = await produce('sensors', { key: { encoding: 'int64', data: '25199873' }, value: null });
+  assert.partialDeepStrictEqual((await read(path)).key, { data: 'AAAAAAGAhQE=', schemaId: null, error: null });
+  assert.equal((await read(`${path}?keyFormat=int64`)).key.data, '25199873');
+});
+
+test('an 8-byte key is decoded with the key schema of its topic, or of the original topic', async () => {
+  const key = tagged(await registry.register('users-key', avro({ id: 'long' })), '808501');
+  const value = tagged(await registry.register('users-value', avro({ age: 'int' })), '02');
+  assert.equal(await show(codecOf('users'), { key }, 'key'), '{"id":8512}');
+  assert.equal(await show(codecOf('copy'), { key, value }, 'key'), '{"id":8512}');
+  await registry.register('rekeyed-value', avro({ age: 'int' }));
+  assert.match(await show(codecOf('rekeyed'), { key, value }, 'key'), /either an int64 or data of schema/);
+  assert.equal(await show(codecOf('copy', { keyFormat: 'schema' }), { key }, 'key'), '{"id":8512}');
+});
+
+test('binary keys cause a bounded number of lookups, which leaves values unaffected', async () => {
+  const codec = codecOf('refunds', { schemaContext: '.' });
+  link.requests = 0;
+  for (let i = 0; i < 1_000; i++) await show(codec, { key: tagged(5_000 + (i >> 1), '000000') }, 'key');
+  assert.equal(link.requests, MAX_UNKNOWN_IDS.key);
+  assert.equal(await show(codec, { value: tagged(1, '2a') }), '{"refundCents":21}');
+});
+
+test('a GUID in a header selects the schema and message, for decoding and encoding', async () => {
+  const schema = 'syntax = "proto3"; message A { string a = 1; } message B { int32 b = 1; }';
+  const schemaId = await registry.register('events-value', { schemaType: 'PROTOBUF', schema, references: [] });
+  const headers = [await guidHeader(schemaId, '.', '0202')];
+  const value = { encoding: 'schema', data: '{"b":1}' };
+  const path = await produce('events', { headers, value });
+  assert.equal((await read(`${path}?valueFormat=hex`)).value.data, '0801');
+  assert.partialDeepStrictEqual((await read(path)).value, { data: '{"b":1}', schemaId, messageName: 'B' });
+  for (const other of [{ subject: 'refunds-value' }, { messageName: 'A' }])
+    await assert.rejects(produce('events', { headers, value: { ...value, ...other } }), /the header __value_schema_id names/);
+});
+
+test('an ID that is deleted and imported again stands for the new schema', async () => {
+  const id = await registry.register('swapped-value', avro({ a: 'int', b: 'int' }));
+  const value = { encoding: 'schema', data: '{"a":1,"b":2}' };
+  await read(await produce('swapped', { value }));
+  const tail = codecOf('swapped');
+  assert.equal(await show(tail, { value: tagged(id, '0204') }), value.data);
+  await registry.deleteSubject('swapped-value', { permanent: true });
+  await registry.setMode('swapped-value', 'IMPORT');
+  await registry.register('swapped-value', avro({ b: 'int', a: 'int' }), { id, version: 1 });
+  for (const selector of [{}, { schemaId: id }]) {
+    const path = await produce('swapped', { value: { ...value, ...selector } });
+    assert.equal((await read(`${path}?valueFormat=hex`)).value.data, tagged(id, '0402').toString('hex'));
+    assert.equal((await read(path)).value.data, '{"b":2,"a":1}');
+  }
+  clock.advance(LOOKUP_TTL_MS);
+  assert.equal(await show(tail, { value: tagged(id, '0402') }), '{"b":2,"a":1}');
+});
+
+test('an outage differs from an unknown ID, and leaves loaded schemas usable', async (t) => {
+  const codec = codecOf('refunds');
+  assert.match(await show(codec, { value: tagged(999, '') }), /^undecodable: Cannot load schema 999/);
+  await show(codec, { value: tagged(1, '2a') });
+  t.after(() => Object.assign(link, { isDown: false }));
+  Object.assign(link, { requests: 0, isDown: true });
+  clock.advance(LOOKUP_TTL_MS);
+  assert.equal(await show(codec, { value: tagged(1, '2a') }), '{"refundCents":21}');
+  assert.match(await show(codec, { value: tagged(2, '01') }), /^registry: /);
+  assert.equal(link.requests, 1);
+  link.isDown = false;
+  clock.advance(LOOKUP_TTL_MS);
+  assert.equal(await show(codec, { value: tagged(2, '01') }), '{"isSet":true}');
+});
+
+test("a schema that the user's ACLs hide is neither used nor replaced by a visible one", async (t) => {
+  const secured = await startTestGateway({
+    bootstrap: `127.0.0.1:${saslPort}`,
+    properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
+    overrides: { externalRegistry: { url: gateway.registryUrl, userInfo: null, inheritsCredentials: false } },
+  });
+  t.after(() => secured.close());
+  const acl = { principal: 'User:app', host: '*', permission: 'ALLOW', operation: 'READ', resourceType: 'TOPIC' };
+  const acls = ['shared', 'refunds'].map((resourceName) => ({ ...acl, resourceName, patternType: 'LITERAL' }));
+  await gateway.api('POST', '/acls', { acls });
+  const readAsApp = async (data: string, ...headers: object[]): Promise<string> => {
+    const path = await produce('shared', { value: { encoding: 'hex', data }, headers });
+    const { body } = await secured.api('GET', path, undefined, basicAuth('app', 'secret'));
+    return String(body.value.error ?? body.value.data);
+  };
+  assert.match(await readAsApp('00000000012a'), /denied/);
+  assert.match(await readAsApp('2a', await guidHeader(1, '.staging')), /denied/);
+  assert.equal(await readAsApp('2a', await guidHeader(1, '.')), '{"refundCents":21}');
+});
+
+test("references are resolved in their schema's context, even after a soft deletion", async () => {
+  await registry.register('A/%', avro({ f: 'string' }, 'A'));
+  await registry.register(':.c:A/%', avro({ f: 'long' }, 'A'));
+  await registry.register(':.c:B', avro({ f: 'A' }, 'B', [{ name: 'A', subject: 'A/%', version: 1 }]));
+  await registry.register(':.c:deep-value', avro({ f: 'B' }, 'C', [{ name: 'B', subject: 'B', version: 1 }]));
+  const text = '{"f":{"f":{"f":9007199254740993}}}';
+  const value = (await codecOf('deep').encoder('value', { encoding: 'schema', schemaContext: 'c' })).encode(text);
+  for (const name of ['deep-value', 'B', 'A/%']) await registry.deleteSubject(`:.c:${name}`);
+  const codec = codecOf('deep');
+  assert.equal(await show(codec, { value }), text);
+  // Once the schema is loaded, decoding is synchronous.
+  assert.partialDeepStrictEqual(codec.decode({ key: null, value, headers: [] }, 'value'), { text });
+});
+
+test('a schema that only an older registry accepts still encodes and decodes', async () => {
+  await registry.request('PUT', '/config/legacy-value', { validateNewSchemas: false });
+  const schema = '{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":null}]}';
+  await registry.register('legacy-value', { schemaType: 'AVRO', schema, references: [] });
+  const value = (await codecOf('legacy').encoder('value', { encoding: 'schema' })).encode('{"a":"x"}');
+  assert.equal(await show(codecOf('legacy'), { value }), '{"a":"x"}');
+});
+
+test('the logical view is an option of reads and writes', async () => {
+  const amount = { type: 'bytes', logicalType: 'decimal', precision: 18, scale: 2 };
+  await registry.register('payments-value', avro({ amount: ['null', amount] }));
+  const value = { encoding: 'schema', data: '{"amount":"12.50"}' };
+  await assert.rejects(produce('payments', { value }), /could be a decimal or its bytes/);
+  const path = await produce('payments', { value: { ...value, logicalTypes: true } });
+  assert.equal((await read(`${path}?logicalTypes=true`)).value.data, '{"amount":12.50}');
+  for (const query of ['', '?logicalTypes=false'])
+    assert.equal((await read(path + query)).value.data, '{"amount":{"bytes":"\\u0004â"}}');
+});
+
+test("a topic's formats name its subjects, messages and samples", async () => {
+  const formats = async (path: string): Promise<unknown> => (await gateway.api('GET', `/topics/${path}`)).body;
+  assert.partialDeepStrictEqual(await formats('sensors/formats'), {
+    contexts: ['.', '.staging'],
+    key: { format: 'auto', schema: null },
+    value: { format: 'schema', schema: { subject: ':.staging:sensors-value', sample: '{"temperature":0}' } },
+  });
+  assert.partialDeepStrictEqual(await formats('sensors/formats?schemaContext=.'), { value: { schema: null } });
+  assert.partialDeepStrictEqual(await formats('shared/formats?keySubject=events-value'), {
+    key: { schema: { schemaType: 'PROTOBUF', messages: [{ name: 'A' }, { name: 'B', sample: '{"b":0}' }] } },
+  });
+});
+
+test('a subject that a URL cannot express does not select the global setting', async () => {
+  for (const subject of ['', '.', '..'])
+    await assert.rejects(registry.setCompatibility(subject, 'NONE'), { status: 422 });
+  assert.equal((await registry.compatibility(null)).value, 'BACKWARD');
+});
