@@ -18,3 +18,8 @@ export function partitionKeyOf({
 }): string {
   return partitionKey(topic, partition);
 }
+
+/** Returns the distinct topics, in order of first appearance. */
+export function topicsOf(entries: readonly { readonly topic: string }[]): string[] {
+  return [...new Set(entries.map(({ topic }) => topic))];
+}

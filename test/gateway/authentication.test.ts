@@ -1,11 +1,11 @@
 // The node has an internal plaintext listener on which the anonymous principal is a super user, so any
 // request that used the node's identity would succeed.
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, test, type TestContext } from 'node:test';
 import { nullLogger } from '../../src/base/logger.ts';
 import { AccessControl } from '../../src/gateway/auth/access-control.ts';
 import { Authenticator } from '../../src/gateway/auth/authenticator.ts';
-import { REVERIFY_INTERVAL_MS } from '../../src/gateway/auth/caller-pool.ts';
+import { MAX_IDLE_MS, REVERIFY_INTERVAL_MS } from '../../src/gateway/auth/caller-pool.ts';
 import { accessFromProperties } from '../../src/gateway/host/cluster-access.ts';
 import { Broker } from '../../src/index.ts';
 import { createWorkerPorts } from '../../src/io/node/ports.ts';
@@ -154,16 +154,48 @@ test('credentials in the client properties are not shared with users', async (t)
 test('a deleted user loses access although the connection is still open', async (t) => {
   const user = { name: 'ben', password: 'b', mechanisms: ['SCRAM-SHA-256'] };
   assert.equal((await api('POST', '/users', user, ROOT)).status, 200);
+  const { access, sweepAfter } = startAccessControl(t);
+  const { authorization } = basicAuth('ben', 'b');
+  const { caller } = await access.identify(authorization);
+  assert.equal((await api('DELETE', '/users?name=ben', undefined, ROOT)).status, 200);
+  await caller.admin.probe();
+  await sweepAfter(0);
+  await eventually('the caller is closed', () => caller.signal.aborted, { timeoutMs: 5_000 });
+  await assert.rejects(access.identify(authorization), { status: 401 });
+});
+
+test('a caller that is kept alive outlasts the idle timeout until its user signs out', async (t) => {
+  const { access, sweepAfter } = startAccessControl(t);
+  const { token } = await access.signIn({ method: 'password', username: 'anna', password: 'a' });
+  const kept = await access.identify(null, token);
+  const idle = await access.identify(ROOT.authorization);
+  kept.caller.keepAlive(10 * MAX_IDLE_MS);
+  for (const identity of [kept, idle]) identity.release();
+  await sweepAfter(MAX_IDLE_MS);
+  await eventually('the idle caller is closed', () => idle.caller.signal.aborted, { timeoutMs: 5_000 });
+  assert.equal(kept.caller.signal.aborted, false);
+  access.signOut(token);
+  await sweepAfter(0);
+  assert.equal(kept.caller.signal.aborted, true);
+});
+
+/** `sweepAfter` advances the clock and starts the pool's periodic check. */
+function startAccessControl(t: TestContext): {
+  access: AccessControl;
+  sweepAfter: (elapsedMs: number) => Promise<void>;
+} {
   const real = createWorkerPorts();
-  let sweep = () => {};
+  let sweep: (() => void) | null = null;
+  let skippedMs = 0;
   const clock = Object.assign(Object.create(null), {
     wallMs: () => real.clock.wallMs(),
-    monotonicMs: () => real.clock.monotonicMs(),
+    monotonicMs: () => real.clock.monotonicMs() + skippedMs,
     defer: (callback: () => void) => real.clock.defer(callback),
     cancel: (handle: object) => real.clock.cancel(handle),
     schedule(deadlineMs: number, callback: () => void) {
-      if (Math.abs(deadlineMs - real.clock.monotonicMs() - REVERIFY_INTERVAL_MS) < 1_000) sweep = callback;
-      return real.clock.schedule(deadlineMs, callback);
+      if (Math.abs(deadlineMs - skippedMs - real.clock.monotonicMs() - REVERIFY_INTERVAL_MS) < 1_000)
+        sweep = callback;
+      return real.clock.schedule(deadlineMs - skippedMs, callback);
     },
   });
   const ports = { ...real, clock };
@@ -177,11 +209,11 @@ test('a deleted user loses access although the connection is still open', async 
     nullLogger,
   );
   t.after(() => access.close());
-  const { authorization } = basicAuth('ben', 'b');
-  const { caller } = await access.identify(authorization);
-  assert.equal((await api('DELETE', '/users?name=ben', undefined, ROOT)).status, 200);
-  await caller.admin.probe();
-  sweep();
-  await eventually('the caller is closed', () => caller.signal.aborted, { timeoutMs: 5_000 });
-  await assert.rejects(access.identify(authorization), { status: 401 });
-});
+  const sweepAfter = async (elapsedMs: number): Promise<void> => {
+    const start = await eventually('a sweep is scheduled', () => sweep, { timeoutMs: 5_000 });
+    sweep = null;
+    skippedMs += elapsedMs;
+    start();
+  };
+  return { access, sweepAfter };
+}

@@ -1,7 +1,14 @@
 import type { VNode } from 'preact';
 import type { ListedAcl } from '../../../src/gateway/api/acls/model.ts';
+import { groupLink, topicLink, transactionLink } from '../../shell/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import type { Column } from '../../ui/table/column.ts';
+
+const RESOURCE_LINKS: Readonly<Record<string, (name: string) => string>> = {
+  TOPIC: topicLink,
+  GROUP: groupLink,
+  TRANSACTIONAL_ID: transactionLink,
+};
 
 /** `DESCRIBE_CONFIGS` becomes `Describe configs`. */
 export function labelOf(name: string): string {
@@ -60,11 +67,17 @@ export const ACL_COLUMNS: readonly Column<ListedAcl>[] = [
   },
 ];
 
-export function ResourceName({ acl: { resourceName, patternType } }: { readonly acl: ListedAcl }): VNode {
+export function ResourceName({
+  acl: { resourceType, resourceName, patternType },
+}: {
+  readonly acl: ListedAcl;
+}): VNode {
   const note = patternType === 'PREFIXED' ? 'Prefix' : resourceName === '*' ? 'All' : null;
+  const href = note === null ? RESOURCE_LINKS[resourceType]?.(resourceName) : undefined;
   return (
     <>
-      <span class="mono">{resourceName}</span> {note && <Badge>{note}</Badge>}
+      <span class="mono">{href ? <a href={href}>{resourceName}</a> : resourceName}</span>{' '}
+      {note && <Badge>{note}</Badge>}
     </>
   );
 }

@@ -1,5 +1,10 @@
 /** Turns the fields of the dialog that creates ACLs into bindings. */
-import type { Acl, AclOperation, AclResourceType } from '../../../src/gateway/api/acls/model.ts';
+import type {
+  Acl,
+  AclOperation,
+  AclResourceType,
+  ClientConfigQuery,
+} from '../../../src/gateway/api/acls/model.ts';
 
 /** The only name that Kafka accepts for the cluster resource. */
 const CLUSTER_NAME = 'kafka-cluster';
@@ -99,6 +104,22 @@ export function aclsOf(draft: AclDraft): Acl[] {
     resourceType === 'CLUSTER' ? { resourceName: CLUSTER_NAME, patternType: 'LITERAL' } : resource,
     OPERATIONS[resourceType].filter((operation) => operations.includes(operation)),
   );
+}
+
+/** The client that the ACLs grant access to, or null if they grant none to a user. */
+export function granteeOf(acls: readonly Acl[]): ClientConfigQuery | null {
+  const [first] = acls;
+  if (first?.permission !== 'ALLOW' || !first.principal.startsWith('User:')) return null;
+  const nameOf = (type: AclResourceType): string | undefined => {
+    const acl = acls.find(({ resourceType }) => resourceType === type);
+    if (acl?.patternType === 'PREFIXED') return `${acl.resourceName}<NAME>`;
+    return acl?.resourceName === '*' ? '<NAME>' : acl?.resourceName;
+  };
+  return {
+    principal: first.principal,
+    groupId: nameOf('GROUP'),
+    transactionalId: nameOf('TRANSACTIONAL_ID'),
+  };
 }
 
 /** Adds the `User:` prefix unless the name already includes a principal type. */

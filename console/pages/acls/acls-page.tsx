@@ -1,12 +1,13 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { AclList, ListedAcl } from '../../../src/gateway/api/acls/model.ts';
+import type { AclList, ClientConfigQuery, ListedAcl } from '../../../src/gateway/api/acls/model.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { setQueryParams, useLocation, useQueryChoice, useQueryParam } from '../../shell/router.ts';
 import { useSession } from '../../shell/session.ts';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { Card, CodeBlock } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster, refreshPermissions } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { Select, TextField } from '../../ui/form.tsx';
@@ -18,6 +19,7 @@ import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { ACL_COLUMNS, aclKey, describeAcl, labelOf } from './acl-columns.tsx';
 import { RESOURCE_TYPES, toPrincipal } from './acl-draft.ts';
+import { ClientConfigDialog } from './client-config-dialog.tsx';
 import { CreateAclsDialog } from './create-acls-dialog.tsx';
 import './acls.css';
 
@@ -29,10 +31,15 @@ export function AclsPage(): VNode {
   const params = useLocation().query;
   const [isCreating, setCreating] = useState(false);
   const [deleting, setDeleting] = useState<ListedAcl | null>(null);
+  const [grantee, setGrantee] = useState<ClientConfigQuery | null>(null);
   const columns = useMemo(() => [...ACL_COLUMNS, deleteColumn(setDeleting)], []);
   const path = aclsPath(params);
   const query = useQuery<AclList>(path, { refreshMs: REFRESH_MS });
   if (query.error?.code === 'SECURITY_DISABLED') return <NoAuthorizer />;
+  const refresh = (): void => {
+    query.refresh();
+    refreshPermissions();
+  };
   const isDenied = query.error?.status === 403;
   const empty =
     path === 'acls' ? (
@@ -47,7 +54,13 @@ export function AclsPage(): VNode {
       />
     );
   const create = !isDenied && (
-    <Button variant="primary" icon="plus" mutating onClick={() => setCreating(true)}>
+    <Button
+      variant="primary"
+      icon="plus"
+      mutating
+      requires={onCluster('ALTER')}
+      onClick={() => setCreating(true)}
+    >
       Create ACLs
     </Button>
   );
@@ -70,13 +83,13 @@ export function AclsPage(): VNode {
       {isCreating && (
         <CreateAclsDialog
           principal={params.get('principal') ?? ''}
-          onCreated={query.refresh}
+          onCreated={refresh}
+          onGranted={setGrantee}
           onClose={() => setCreating(false)}
         />
       )}
-      {deleting && (
-        <DeleteDialog acl={deleting} onDeleted={query.refresh} onClose={() => setDeleting(null)} />
-      )}
+      {grantee && !isCreating && <ClientConfigDialog client={grantee} onClose={() => setGrantee(null)} />}
+      {deleting && <DeleteDialog acl={deleting} onDeleted={refresh} onClose={() => setDeleting(null)} />}
     </Page>
   );
 }
@@ -141,7 +154,13 @@ function deleteColumn(onDelete: (acl: ListedAcl) => void): Column<ListedAcl> {
     width: '60px',
     align: 'right',
     cell: (acl) => (
-      <IconButton icon="trash" label={`Delete: ${describeAcl(acl)}`} mutating onClick={() => onDelete(acl)} />
+      <IconButton
+        icon="trash"
+        label={`Delete: ${describeAcl(acl)}`}
+        mutating
+        requires={onCluster('ALTER')}
+        onClick={() => onDelete(acl)}
+      />
     ),
   };
 }

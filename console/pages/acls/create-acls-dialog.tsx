@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AclOperation } from '../../../src/gateway/api/acls/model.ts';
+import type { AclOperation, ClientConfigQuery } from '../../../src/gateway/api/acls/model.ts';
 import { api } from '../../ui/data/api.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { Checkbox, Segmented, Select, TextField } from '../../ui/form.tsx';
@@ -12,6 +12,7 @@ import {
   type AclDraft,
   aclsOf,
   emptyDraft,
+  granteeOf,
   OPERATIONS,
   RESOURCE_TYPES,
   type ResourcePattern,
@@ -36,10 +37,11 @@ const PERMISSIONS = [
 interface CreateAclsDialogProps {
   readonly principal: string;
   readonly onCreated: () => void;
+  readonly onGranted: (client: ClientConfigQuery | null) => void;
   readonly onClose: () => void;
 }
 
-export function CreateAclsDialog({ principal, onCreated, onClose }: CreateAclsDialogProps): VNode {
+export function CreateAclsDialog({ principal, onCreated, onGranted, onClose }: CreateAclsDialogProps): VNode {
   const [draft, setDraft] = useState(emptyDraft(principal));
   const update = (changes: Partial<AclDraft>): void => setDraft((last) => ({ ...last, ...changes }));
   const acls = aclsOf(draft);
@@ -47,6 +49,7 @@ export function CreateAclsDialog({ principal, onCreated, onClose }: CreateAclsDi
     // A failed request may still have created some of the ACLs.
     await api.post('acls', { acls }).finally(onCreated);
     toast(`Created ${formatCount(acls.length, 'ACL')}`);
+    onGranted(granteeOf(acls));
   };
   return (
     <FormDialog

@@ -4,6 +4,7 @@ import type { GroupDetail, OffsetResults } from '../../../src/gateway/api/groups
 import { withQuery } from '../../shell/paths.ts';
 import { navigate } from '../../shell/router.ts';
 import { api } from '../../ui/data/api.ts';
+import { onTopic } from '../../ui/data/permissions.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { Select, TextField } from '../../ui/form.tsx';
 import { formatCount } from '../../ui/format.ts';
@@ -66,6 +67,7 @@ export function DeleteOffsetsDialog({ group, onChange, onClose }: GroupDialogPro
       title="Delete offsets"
       submitLabel="Delete offsets"
       danger
+      requires={onTopic('READ', topic)}
       canSubmit={partitions !== null && !isBlocked}
       onSubmit={remove}
       onClose={onClose}

@@ -17,9 +17,11 @@ export function typeLabel({ type, protocolType }: GroupSummary): string {
   return protocolType === '' ? 'Simple' : `Classic (${protocolType})`;
 }
 
-export function formatLag({ lag, isLagPartial }: GroupSummary): string {
+export function formatLag({ lag, maxLag, isLagPartial }: GroupSummary): string {
   if (!isLagPartial) return formatInt(lag);
-  return lag === null ? 'Unknown' : `≥ ${formatInt(lag)}`;
+  const isNoneKnown = lag === null || lag === '0';
+  if (maxLag !== null) return `${isNoneKnown ? 'Up' : formatInt(lag)} to ${formatInt(maxLag)}`;
+  return isNoneKnown ? 'Unknown' : `≥ ${formatInt(lag)}`;
 }
 
 /** Old clients can commit offsets with an empty group ID. */

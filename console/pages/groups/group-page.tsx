@@ -1,21 +1,25 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { GroupDetail } from '../../../src/gateway/api/groups/model.ts';
+import type { GroupDetail, SkipPartition } from '../../../src/gateway/api/groups/model.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useQueryParam } from '../../shell/router.ts';
 import { Button, CopyButton } from '../../ui/button.tsx';
 import { Card, Stat, Stats } from '../../ui/card.tsx';
 import { Chart } from '../../ui/chart.tsx';
+import { onGroup } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
-import { formatCount, formatInt, MISSING } from '../../ui/format.ts';
+import { formatCount, formatInt } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
+import { BrokerLink } from '../../ui/resource-links.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import { Tabs } from '../../ui/tabs.tsx';
 import { Warnings } from '../topics/problems.tsx';
+import { type BacklogProps, StalledPartitions, TimeLagStat } from './backlogs.tsx';
 import { DeleteGroupDialog, DeleteOffsetsDialog } from './delete-dialogs.tsx';
 import { formatLag, GroupState, groupName, typeLabel } from './group-labels.tsx';
 import { MembersTable, OffsetsTable } from './group-tables.tsx';
 import { ResetOffsetsDialog } from './reset-offsets.tsx';
+import { SkipDialog } from './skip-dialog.tsx';
 
 const REFRESH_MS = 3_000;
 const BREADCRUMBS = [{ label: 'Groups', href: 'groups' }];
@@ -29,6 +33,7 @@ export function GroupPage(): VNode {
 function Group({ groupId }: { readonly groupId: string }): VNode {
   const query = useQuery<GroupDetail>(withQuery('group', { groupId }), { refreshMs: REFRESH_MS });
   const [dialog, setDialog] = useState<'reset' | 'offsets' | 'group' | null>(null);
+  const [skipping, setSkipping] = useState<SkipPartition | null>(null);
   const callbacks = { onChange: query.refresh, onClose: () => setDialog(null) };
   const { data } = query;
   const badges = data && (
@@ -40,16 +45,16 @@ function Group({ groupId }: { readonly groupId: string }): VNode {
   const actions = data && (
     <>
       {canHaveOffsets(data) && (
-        <Button mutating onClick={() => setDialog('reset')}>
+        <Button mutating requires={onGroup('READ', groupId)} onClick={() => setDialog('reset')}>
           Reset offsets
         </Button>
       )}
       {data.offsets.length > 0 && (
-        <Button mutating onClick={() => setDialog('offsets')}>
+        <Button mutating requires={onGroup('DELETE', groupId)} onClick={() => setDialog('offsets')}>
           Delete offsets
         </Button>
       )}
-      <Button icon="trash" mutating onClick={() => setDialog('group')}>
+      <Button icon="trash" mutating requires={onGroup('DELETE', groupId)} onClick={() => setDialog('group')}>
         Delete group
       </Button>
     </>
@@ -61,8 +66,17 @@ function Group({ groupId }: { readonly groupId: string }): VNode {
           <>
             <Warnings warnings={group.warnings} />
             <Summary group={group} />
+            <StalledPartitions group={group} onSkip={setSkipping} />
             {canHaveOffsets(group) && <LagChart samples={group.lagHistory} />}
-            <GroupTabs group={group} />
+            <GroupTabs group={group} onSkip={setSkipping} />
+            {skipping && (
+              <SkipDialog
+                {...skipping}
+                group={group}
+                onChange={query.refresh}
+                onClose={() => setSkipping(null)}
+              />
+            )}
             {dialog === 'reset' && <ResetOffsetsDialog group={group} {...callbacks} />}
             {dialog === 'offsets' && <DeleteOffsetsDialog group={group} {...callbacks} />}
             {dialog === 'group' && <DeleteGroupDialog group={group} onClose={callbacks.onClose} />}
@@ -80,12 +94,16 @@ function Summary({ group }: { readonly group: GroupDetail }): VNode {
       <Stat
         label="Total lag"
         value={formatLag(group)}
-        hint={group.isLagPartial && 'Some partitions are unavailable'}
+        hint={
+          group.isLagPartial &&
+          (group.maxLag === null ? 'Some partitions are unavailable' : 'Missing commits')
+        }
       />
+      <TimeLagStat group={group} />
       <Stat label="Members" value={formatInt(memberCount)} hint={epoch !== null && `Group epoch ${epoch}`} />
       <Stat label="Partitions" value={formatInt(offsets.length)} hint={formatCount(topics.length, 'topic')} />
       <Stat label="Type" value={typeLabel(group)} hint={assignor !== '' && `Assignor: ${assignor}`} />
-      <Stat label="Coordinator" value={coordinator === null ? MISSING : `Broker ${coordinator}`} />
+      <Stat label="Coordinator" value={<BrokerLink nodeId={coordinator} />} />
     </Stats>
   );
 }
@@ -94,26 +112,30 @@ function LagChart({ samples }: { readonly samples: GroupDetail['lagHistory'] }):
   const { timesMs, series } = useMemo(
     () => ({
       timesMs: samples.map(({ timeMs }) => timeMs),
-      series: [{ label: 'Total lag', values: samples.map(({ lag }) => (lag === null ? null : Number(lag))) }],
+      series: [
+        {
+          label: samples.some(({ lag, maxLag }) => (lag ?? '0') !== (maxLag ?? '0'))
+            ? 'Total lag, at most'
+            : 'Total lag',
+          values: samples.map(({ maxLag }) => (maxLag === null ? null : Number(maxLag))),
+        },
+      ],
     }),
     [samples],
   );
   return (
-    <Card
-      title="Lag over time"
-      description="Sampled since you first opened this group, and kept for an hour."
-    >
+    <Card title="Lag over time" description="Sampled from your first visit until an hour after your last.">
       <Chart label="Total lag over time" timesMs={timesMs} series={series} ticks="integer" heightPx={150} />
     </Card>
   );
 }
 
-function GroupTabs({ group }: { readonly group: GroupDetail }): VNode {
+function GroupTabs({ group, onSkip }: BacklogProps): VNode {
   const offsets = {
     id: 'offsets',
     label: 'Offsets',
     count: group.offsets.length,
-    render: () => <OffsetsTable group={group} />,
+    render: () => <OffsetsTable group={group} onSkip={onSkip} />,
   };
   const members = {
     id: 'members',

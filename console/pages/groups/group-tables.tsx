@@ -1,13 +1,39 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { GroupDetail, GroupMember, GroupOffset } from '../../../src/gateway/api/groups/model.ts';
+import type {
+  GroupDetail,
+  GroupMember,
+  GroupOffset,
+  PartitionBacklog,
+} from '../../../src/gateway/api/groups/model.ts';
+import { withQuery } from '../../shell/paths.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { formatInt, MISSING } from '../../ui/format.ts';
 import { EmptyState } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { formatRanges, toBigInt, topicPath } from '../topics/values.ts';
+import { type BacklogProps, formatTimeLag, NextRecord, rowKey, skipColumn } from './backlogs.tsx';
 
+interface OffsetRow extends GroupOffset {
+  readonly backlog: PartitionBacklog | undefined;
+}
+
+const BACKLOG_COLUMNS: readonly Column<OffsetRow>[] = [
+  {
+    id: 'timeLag',
+    header: 'Time lag',
+    align: 'right',
+    sort: ({ backlog }) => backlog?.timeLagMs,
+    cell: ({ backlog }) => (backlog ? formatTimeLag(backlog) : MISSING),
+  },
+  {
+    id: 'next',
+    header: 'Next',
+
+    cell: ({ backlog }) => (backlog ? <NextRecord {...backlog} /> : MISSING),
+  },
+];
 const OFFSET_FILTER = {
   label: 'Filter by topic or member',
   text: ({ topic, memberId }: GroupOffset): string => `${topic} ${memberId ?? ''}`,
@@ -31,7 +57,13 @@ const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
       </>
     ),
   },
-  { id: 'client', header: 'Client ID', sort: (m) => m.clientId, cell: (m) => m.clientId || MISSING },
+  {
+    id: 'client',
+    header: 'Client ID',
+    sort: (m) => m.clientId,
+    cell: ({ clientId }) =>
+      clientId ? <a href={withQuery('clients', { clientId })}>{clientId}</a> : MISSING,
+  },
   { id: 'host', header: 'Host', sort: (m) => m.host, cell: (m) => m.host },
   { id: 'assignment', header: 'Assignment', cell: (m) => <Assignment member={m} /> },
 ];
@@ -58,8 +90,20 @@ const STREAMS_COLUMNS: readonly Column<GroupMember>[] = [
   { id: 'tasks', header: 'Tasks', cell: ({ streams }) => streams && <Tasks streams={streams} /> },
 ];
 
-export function OffsetsTable({ group }: { readonly group: GroupDetail }): VNode {
-  const columns = useMemo(() => offsetColumns(group.type === 'share'), [group.type]);
+export function OffsetsTable({ group, onSkip }: BacklogProps): VNode {
+  const { groupId, type, offsets, backlogs } = group;
+  const columns = useMemo(
+    () => [
+      ...offsetColumns(type === 'share'),
+      ...BACKLOG_COLUMNS,
+      skipColumn<OffsetRow>(groupId, (row) => row.backlog, onSkip),
+    ],
+    [groupId, type, onSkip],
+  );
+  const rows = useMemo(() => {
+    const byPartition = new Map(backlogs.map((backlog) => [rowKey(backlog), backlog]));
+    return offsets.map((offset): OffsetRow => ({ ...offset, backlog: byPartition.get(rowKey(offset)) }));
+  }, [offsets, backlogs]);
   const empty = (
     <EmptyState title="No offsets">
       The group has no assigned partitions or committed offsets in topics that you may describe.
@@ -68,13 +112,12 @@ export function OffsetsTable({ group }: { readonly group: GroupDetail }): VNode 
   return (
     <Table
       label="Offsets"
-      rows={group.offsets}
+      rows={rows}
       columns={columns}
-      rowKey={({ topic, partition }) => `${topic}-${partition}`}
+      rowKey={rowKey}
       defaultSort="topic"
       filter={OFFSET_FILTER}
       empty={empty}
-      fixed
     />
   );
 }
@@ -104,7 +147,7 @@ export function MembersTable({ group: { type, members } }: { readonly group: Gro
 }
 
 function offsetColumns(isShare: boolean): Column<GroupOffset>[] {
-  const number = { align: 'right', width: '15%' } as const;
+  const number = { align: 'right' } as const;
   const columns: Column<GroupOffset>[] = [
     {
       id: 'topic',
@@ -119,7 +162,7 @@ function offsetColumns(isShare: boolean): Column<GroupOffset>[] {
     {
       id: 'partition',
       header: 'Partition',
-      width: '110px',
+      width: '100px',
       sort: (o) => o.partition,
       cell: (o) => o.partition,
     },
@@ -128,13 +171,17 @@ function offsetColumns(isShare: boolean): Column<GroupOffset>[] {
       header: 'Member',
       mono: true,
       sort: (o) => o.memberId,
-      cell: ({ memberId }) => <span title={memberId ?? undefined}>{memberId ?? MISSING}</span>,
+      cell: ({ memberId }) => (
+        <div class="groups-member truncate" title={memberId ?? undefined}>
+          {memberId ?? MISSING}
+        </div>
+      ),
     },
     {
       id: 'committed',
       header: isShare ? 'Share start offset' : 'Committed offset',
       align: 'right',
-      width: '20%',
+
       sort: (o) => toBigInt(o.committedOffset),
       cell: (offset) => (
         <>

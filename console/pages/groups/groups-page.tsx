@@ -1,12 +1,14 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { GroupList, GroupSummary } from '../../../src/gateway/api/groups/model.ts';
+import { groupLink, topicLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useQueryChoice } from '../../shell/router.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { Select } from '../../ui/form.tsx';
-import { formatInt, MISSING } from '../../ui/format.ts';
+import { formatInt } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
+import { LinkList } from '../../ui/resource-links.tsx';
 import { EmptyState, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
@@ -32,7 +34,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     header: 'Group',
     sort: (g) => g.groupId,
     cell: ({ groupId }) => (
-      <a href={withQuery('groups/detail', { id: groupId })} title={groupId}>
+      <a href={groupLink(groupId)} title={groupId}>
         {groupName(groupId)}
       </a>
     ),
@@ -45,7 +47,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     sort: (g) => g.state,
     cell: (g) => <GroupState state={g.state} />,
   },
-  { id: 'topics', header: 'Topics', cell: ({ topics }) => topics.join(', ') || MISSING },
+  { id: 'topics', header: 'Topics', cell: ({ topics }) => <LinkList names={topics} linkTo={topicLink} /> },
   {
     id: 'members',
     header: 'Members',
@@ -54,7 +56,14 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     sort: (g) => g.memberCount,
     cell: (g) => formatInt(g.memberCount),
   },
-  { id: 'lag', header: 'Lag', align: 'right', width: '150px', sort: (g) => toBigInt(g.lag), cell: formatLag },
+  {
+    id: 'lag',
+    header: 'Lag',
+    align: 'right',
+    width: '150px',
+    sort: (g) => toBigInt(g.maxLag ?? g.lag),
+    cell: formatLag,
+  },
 ];
 const TOPIC_COLUMNS = COLUMNS.filter(({ id }) => id !== 'topics').map((column) =>
   column.id === 'lag' ? { ...column, header: 'Lag in this topic', width: '170px' } : column,
@@ -98,6 +107,18 @@ function Groups({ list }: { readonly list: GroupList }): VNode {
         fixed
       />
     </>
+  );
+}
+
+/** The groups that a broker coordinates. */
+export function BrokerGroups({ nodeId }: { readonly nodeId: number }): VNode {
+  const query = useQuery<GroupList>('groups', { refreshMs: REFRESH_MS });
+  return (
+    <QueryView query={query}>
+      {(list) => (
+        <Groups list={{ ...list, groups: list.groups.filter(({ coordinator }) => coordinator === nodeId) }} />
+      )}
+    </QueryView>
   );
 }
 

@@ -11,6 +11,7 @@ import type {
 import { withQuery } from '../../shell/paths.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { Select, TextField } from '../../ui/form.tsx';
@@ -36,6 +37,8 @@ interface ResetForm {
 /** Neither is a valid topic name. */
 const ALL_TOPICS = '*';
 const OTHER_TOPIC = '?';
+/** Each permission check is a request. */
+const MAX_CHECKED_TOPICS = 20;
 const HOUR_MS = 3_600_000;
 const TARGETS = [
   { value: 'earliest', label: 'Earliest offset' },
@@ -93,6 +96,7 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
     load: (signal) => api.post(withQuery('group/offsets/preview', { groupId }), request, signal),
   });
   const planned = preview.data?.offsets ?? [];
+  const plannedTopics = [...new Set(planned.map(({ topic }) => topic))];
   const apply = async (): Promise<void> => {
     const offsets = planned.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
     const { results } = await api.post<OffsetResults>(withQuery('group/offsets', { groupId }), { offsets });
@@ -106,6 +110,7 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
       submitLabel="Apply reset"
       wide
       danger
+      requires={plannedTopics.slice(0, MAX_CHECKED_TOPICS).map((topic) => onTopic('READ', topic))}
       canSubmit={state === 'Empty' && planned.length > 0}
       onSubmit={apply}
       onClose={onClose}

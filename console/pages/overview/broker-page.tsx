@@ -10,6 +10,10 @@ import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
+import { Tabs } from '../../ui/tabs.tsx';
+import { BrokerGroups } from '../groups/groups-page.tsx';
+import { BrokerTopics } from './broker-topics.tsx';
+import { RelatedFindings } from './findings.tsx';
 
 const SOURCES: Readonly<Record<BrokerConfig['source'], string>> = {
   'dynamic-broker': 'Dynamic, this broker',
@@ -53,22 +57,34 @@ const FILTER = {
 };
 
 export function BrokerPage({ params: { nodeId = '' } }: PageProps): VNode {
+  const tabs = [
+    { id: 'configs', label: 'Configuration', render: () => <BrokerConfigs nodeId={nodeId} /> },
+    { id: 'topics', label: 'Topics', render: () => <BrokerTopics nodeId={nodeId} /> },
+    { id: 'groups', label: 'Coordinated groups', render: () => <BrokerGroups nodeId={Number(nodeId)} /> },
+  ];
+  return (
+    <Page title={`Broker ${nodeId}`} breadcrumbs={[{ label: 'Overview', href: '' }]}>
+      <RelatedFindings concerns={({ brokers }) => brokers?.includes(Number(nodeId))} />
+      <Tabs label="Broker" tabs={tabs} />
+    </Page>
+  );
+}
+
+function BrokerConfigs({ nodeId }: { readonly nodeId: string }): VNode {
   const query = useQuery<BrokerConfigList>(`cluster/brokers/${encodeURIComponent(nodeId)}/configs`);
   const [hidesDefaults, setHidesDefaults] = useQueryFlag('hideDefaults');
   return (
-    <Page title={`Broker ${nodeId}`} breadcrumbs={[{ label: 'Overview', href: '' }]}>
-      <QueryView query={query}>
-        {({ configs }) => (
-          <Table
-            label="Broker configs"
-            rows={hidesDefaults ? configs.filter(({ source }) => source !== 'default') : configs}
-            columns={COLUMNS}
-            rowKey={(config) => config.name}
-            filter={FILTER}
-            toolbar={<Checkbox label="Hide defaults" checked={hidesDefaults} onChange={setHidesDefaults} />}
-          />
-        )}
-      </QueryView>
-    </Page>
+    <QueryView query={query}>
+      {({ configs }) => (
+        <Table
+          label="Broker configs"
+          rows={hidesDefaults ? configs.filter(({ source }) => source !== 'default') : configs}
+          columns={COLUMNS}
+          rowKey={(config) => config.name}
+          filter={FILTER}
+          toolbar={<Checkbox label="Hide defaults" checked={hidesDefaults} onChange={setHidesDefaults} />}
+        />
+      )}
+    </QueryView>
   );
 }

@@ -12,6 +12,7 @@ import { Badge, ProgressBar } from '../../ui/badge.tsx';
 import { Card } from '../../ui/card.tsx';
 import { type Query, useQuery } from '../../ui/data/query.ts';
 import { formatBytes, formatDuration, formatInt, MISSING } from '../../ui/format.ts';
+import { BrokerLink } from '../../ui/resource-links.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
@@ -165,14 +166,6 @@ export function DisksCard({ query }: { readonly query: Query<LogDirList> }): VNo
         )}
       </QueryView>
     </Card>
-  );
-}
-
-function BrokerLink({ nodeId }: { readonly nodeId: number }): VNode {
-  return (
-    <a class="nowrap" href={`brokers/${nodeId}`}>
-      Broker {nodeId}
-    </a>
   );
 }
 

@@ -15,6 +15,7 @@ import { type Query, useQuery } from '../../ui/data/query.ts';
 import { formatByteRate, formatBytes, formatCount, formatInt, formatRate, MISSING } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
 import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
+import { FindingNotice } from './findings.tsx';
 import { BrokersCard, DisksCard, QuorumCard, REFRESH } from './node-cards.tsx';
 
 const THROUGHPUT_REFRESH_MS = 2_500;
@@ -97,10 +98,8 @@ function Findings({ health: { data, error } }: { readonly health: Query<ClusterH
   if (data === undefined || data.status === 'healthy') return null;
   return (
     <section class="overview-findings" aria-label="Health findings">
-      {data.findings.map(({ severity, message, action }, index) => (
-        <Notice key={index} tone={severity === 'error' ? 'danger' : 'warning'}>
-          <strong>{message}</strong> {action}
-        </Notice>
+      {data.findings.map((finding, index) => (
+        <FindingNotice key={index} {...finding} />
       ))}
       {data.skippedChecks.length > 0 && (
         <Notice tone="neutral">

@@ -4,6 +4,7 @@ import type { EntityQuotas, QuotaList } from '../../../src/gateway/api/quotas/mo
 import { Badge } from '../../ui/badge.tsx';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { MISSING } from '../../ui/format.ts';
@@ -37,7 +38,13 @@ export function QuotasPage(): VNode {
     query.refresh();
   };
   const add = query.data && (
-    <Button variant="primary" icon="plus" mutating onClick={() => setDialog({ kind: 'edit', row: null })}>
+    <Button
+      variant="primary"
+      icon="plus"
+      mutating
+      requires={onCluster('ALTER_CONFIGS')}
+      onClick={() => setDialog({ kind: 'edit', row: null })}
+    >
       Set quotas
     </Button>
   );
@@ -118,12 +125,14 @@ function quotaColumns(open: (dialog: OpenDialog) => void): Column<EntityQuotas>[
             icon="edit"
             label={`Edit the quotas of ${describeEntity(row.entity)}`}
             mutating
+            requires={onCluster('ALTER_CONFIGS')}
             onClick={() => open({ kind: 'edit', row })}
           />
           <IconButton
             icon="trash"
             label={`Remove the quotas of ${describeEntity(row.entity)}`}
             mutating
+            requires={onCluster('ALTER_CONFIGS')}
             onClick={() => open({ kind: 'remove', row })}
           />
         </>

@@ -17,6 +17,8 @@ import { useReadOnly } from '../../shell/session.ts';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { Card } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
+import { useDebounced } from '../../ui/data/debounce.ts';
+import { onSubject } from '../../ui/data/permissions.ts';
 import { useMutation, useQuery } from '../../ui/data/query.ts';
 import { Checkbox, Form, Select, TextArea, TextField } from '../../ui/form.tsx';
 import { Page } from '../../ui/page.tsx';
@@ -119,12 +121,20 @@ function Editor({ initial }: { readonly initial: SchemaDraft }): VNode {
           >
             Check compatibility
           </Button>
-          <Button type="submit" variant="primary" mutating busy={register.isPending}>
-            Register
-          </Button>
+          <RegisterButton subject={draft.subject} busy={register.isPending} />
         </div>
       </Form>
     </Card>
+  );
+}
+
+function RegisterButton({ subject, busy }: { readonly subject: string; readonly busy: boolean }): VNode {
+  const settled = useDebounced(subject);
+  const requires = settled === '' ? undefined : onSubject('WRITE', settled);
+  return (
+    <Button type="submit" variant="primary" mutating requires={requires} busy={busy}>
+      Register
+    </Button>
   );
 }
 

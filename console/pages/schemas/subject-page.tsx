@@ -1,12 +1,18 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { SchemaSettings, SchemaVersion, SubjectDetail } from '../../../src/gateway/api/schemas/model.ts';
-import { subjectLink } from '../../shell/links.ts';
+import type {
+  SchemaSettings,
+  SchemaVersion,
+  SubjectDetail,
+  SubjectTopic,
+} from '../../../src/gateway/api/schemas/model.ts';
+import { schemaLink, subjectLink, topicLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { navigate, setQueryParams, useQueryParam } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button, CopyButton, LinkButton } from '../../ui/button.tsx';
 import { Card, Properties } from '../../ui/card.tsx';
+import { onSubject } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { Select } from '../../ui/form.tsx';
 import { Page } from '../../ui/page.tsx';
@@ -32,19 +38,13 @@ export function SubjectPage(): VNode {
     query.refresh();
     settings.refresh();
   };
-  const newVersionLink = withQuery('schemas/register', { subject, version });
   const actions = query.data && (
-    <>
-      <Button icon="edit" mutating disabled={!settings.data} onClick={() => setDialog('settings')}>
-        Settings
-      </Button>
-      <Button icon="trash" mutating onClick={() => setDialog('subject')}>
-        Delete subject
-      </Button>
-      <LinkButton variant="primary" icon="plus" mutating href={newVersionLink}>
-        New version
-      </LinkButton>
-    </>
+    <SubjectActions
+      subject={subject}
+      version={version}
+      hasSettings={settings.data !== undefined}
+      open={setDialog}
+    />
   );
   const isSoftDeleted =
     dialog === 'subject' ? query.data?.isDeleted : versions.find((v) => v.version === version)?.isDeleted;
@@ -53,12 +53,19 @@ export function SubjectPage(): VNode {
       title={subject || 'Subject'}
       breadcrumbs={[SCHEMAS_CRUMB]}
       badges={query.data?.isDeleted && <Badge tone="warning">Soft-deleted</Badge>}
+      description={<TopicOfSubject subject={subject} />}
       actions={actions}
     >
       <QueryView query={query}>
         {(detail) => (
           <Version detail={detail} version={version} settings={settings.data}>
-            <Button small icon="trash" mutating onClick={() => setDialog('version')}>
+            <Button
+              small
+              icon="trash"
+              mutating
+              requires={onSubject('DELETE', subject)}
+              onClick={() => setDialog('version')}
+            >
               Delete version
             </Button>
           </Version>
@@ -82,6 +89,53 @@ export function SubjectPage(): VNode {
         />
       )}
     </Page>
+  );
+}
+
+interface SubjectActionsProps {
+  readonly subject: string;
+  readonly version: number;
+  readonly hasSettings: boolean;
+  readonly open: (dialog: 'settings' | 'subject') => void;
+}
+
+function SubjectActions({ subject, version, hasSettings, open }: SubjectActionsProps): VNode {
+  const newVersionLink = withQuery('schemas/register', { subject, version });
+  return (
+    <>
+      <Button
+        icon="edit"
+        mutating
+        requires={onSubject('ALTER_CONFIGS', subject)}
+        disabled={!hasSettings}
+        onClick={() => open('settings')}
+      >
+        Settings
+      </Button>
+      <Button icon="trash" mutating requires={onSubject('DELETE', subject)} onClick={() => open('subject')}>
+        Delete subject
+      </Button>
+      <LinkButton
+        variant="primary"
+        icon="plus"
+        mutating
+        requires={onSubject('WRITE', subject)}
+        href={newVersionLink}
+      >
+        New version
+      </LinkButton>
+    </>
+  );
+}
+
+function TopicOfSubject({ subject }: { readonly subject: string }): VNode | null {
+  const topic = useQuery<SubjectTopic>(withQuery('schemas/subject/topic', { subject })).data?.topic;
+  if (!topic) return null;
+  return (
+    <>
+      For topic <a href={topicLink(topic)}>{topic}</a> and{' '}
+      <a href={topicLink(topic, 'groups')}>its consumers</a>
+    </>
   );
 }
 
@@ -147,7 +201,7 @@ function Version({ detail: { subject, versions }, version, settings, children }:
           <Properties
             items={[
               ['Type', TYPE_LABELS[shown.type]],
-              ['Schema ID', <a href={`schemas/ids/${shown.id}`}>{shown.id}</a>],
+              ['Schema ID', <a href={schemaLink(shown.id)}>{shown.id}</a>],
               ['Compatibility', <Setting setting={settings?.compatibility} />],
               ['Mode', <Setting setting={settings?.mode} />],
               ['References', <References references={shown.references} />],
@@ -172,7 +226,7 @@ function ReferencedBy({
         versions.length === 0
           ? [
               <li>
-                <a href={`schemas/ids/${id}`}>Schema {id}</a>
+                <a href={schemaLink(id)}>Schema {id}</a>
               </li>,
             ]
           : versions.map(({ subject, version }) => (

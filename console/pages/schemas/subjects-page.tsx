@@ -7,6 +7,7 @@ import { navigate, useQueryFlag } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button, LinkButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { REGISTRY_ADMIN } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { Checkbox, Form, TextField } from '../../ui/form.tsx';
 import { Page } from '../../ui/page.tsx';
@@ -15,6 +16,7 @@ import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { TYPE_LABELS } from './links.ts';
 import { Setting, SettingsDialog, useSettings } from './settings.tsx';
+import { StoreNotice } from './store-notice.tsx';
 
 /** The API's limit, which exceeds the number of rows that a table renders. */
 const MAX_LEVEL_SUBJECTS = 100;
@@ -113,7 +115,13 @@ export function SubjectsPage(): VNode {
   const actions = (
     <>
       <IdLookup />
-      <Button icon="edit" mutating disabled={!settings?.compatibility} onClick={() => setEditing(true)}>
+      <Button
+        icon="edit"
+        mutating
+        requires={REGISTRY_ADMIN}
+        disabled={!settings?.compatibility}
+        onClick={() => setEditing(true)}
+      >
         Global settings
       </Button>
       <LinkButton variant="primary" icon="plus" mutating href="schemas/register">
@@ -129,6 +137,7 @@ export function SubjectsPage(): VNode {
   );
   return (
     <Page title="Schemas" description={description} actions={actions}>
+      <StoreNotice onRestored={refresh} />
       <QueryView query={query}>
         {({ subjects, isTruncated }) => (
           <>

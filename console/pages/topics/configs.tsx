@@ -6,6 +6,7 @@ import { useReadOnly } from '../../shell/session.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { IconButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { Checkbox, TextField } from '../../ui/form.tsx';
@@ -14,6 +15,7 @@ import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
+import { useRisks } from './risks.tsx';
 import { explainConfigValue, topicPath } from './values.ts';
 
 const SOURCE_LABELS: Readonly<Record<TopicConfig['source'], string>> = {
@@ -79,12 +81,14 @@ export function TopicConfigsTab({ topic }: { readonly topic: string }): VNode {
           {config.source === 'topic' && (
             <IconButton
               icon="refresh"
+              requires={onTopic('ALTER_CONFIGS', topic)}
               label={`Reset ${config.name}`}
               onClick={() => setEdit({ config, action: 'unset' })}
             />
           )}
           <IconButton
             icon="edit"
+            requires={onTopic('ALTER_CONFIGS', topic)}
             label={`Edit ${config.name}`}
             onClick={() => setEdit({ config, action: 'set' })}
           />
@@ -110,23 +114,27 @@ export function TopicConfigsTab({ topic }: { readonly topic: string }): VNode {
           />
         )}
       </QueryView>
-      {edit && <ConfigDialog edit={edit} apply={apply} onClose={() => setEdit(null)} />}
+      {edit && <ConfigDialog topic={topic} edit={edit} apply={apply} onClose={() => setEdit(null)} />}
     </>
   );
 }
 
 interface ConfigDialogProps {
+  readonly topic: string;
   readonly edit: Edit;
   readonly apply: (changes: ConfigChanges) => Promise<void>;
   readonly onClose: () => void;
 }
 
-function ConfigDialog({ edit: { config, action }, apply, onClose }: ConfigDialogProps): VNode {
+function ConfigDialog({ topic, edit: { config, action }, apply, onClose }: ConfigDialogProps): VNode {
   const { name, documentation, defaultValue, isSensitive } = config;
   const [value, setValue] = useState(config.value ?? '');
   const isSet = action === 'set';
+  const changes = isSet ? { set: { [name]: value } } : { unset: [name] };
+  const risks = useRisks(topic, { action: 'alter-configs', ...changes });
   const submit = async (): Promise<void> => {
-    await apply(isSet ? { set: { [name]: value } } : { unset: [name] });
+    await risks.requireSeen();
+    await apply(changes);
     toast(isSet ? `Updated ${name}` : `Reset ${name} to its default`);
   };
   return (
@@ -153,6 +161,7 @@ function ConfigDialog({ edit: { config, action }, apply, onClose }: ConfigDialog
       {RETENTION_CONFIGS.has(name) && (
         <Notice tone="warning">The change also applies to existing records, and may delete them.</Notice>
       )}
+      {risks.notices}
     </FormDialog>
   );
 }

@@ -4,10 +4,13 @@ import type { ConfigDefinitions, NewTopic } from '../../../src/gateway/api/topic
 import { navigate } from '../../shell/router.ts';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { useDebounced } from '../../ui/data/debounce.ts';
+import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { TextField } from '../../ui/form.tsx';
 import { toast } from '../../ui/toast.tsx';
+import { useRisks } from './risks.tsx';
 import { explainConfigValue, topicPath } from './values.ts';
 
 interface ConfigRow {
@@ -24,13 +27,22 @@ export function CreateTopicDialog({ onClose }: { readonly onClose: () => void })
   const nameError = /^[\w.-]{0,249}$/.test(name)
     ? null
     : 'Use up to 249 letters, digits, periods, underscores and hyphens.';
+  const replication = factor === '' ? {} : { replicationFactor: Number(factor) };
+  const set = Object.fromEntries(configs.map((row) => [row.name.trim(), row.value]));
+  const isNamed = nameError === null && !/^\.{0,2}$/.test(name);
+  const risks = useRisks(
+    name,
+    isNamed && !('' in set) ? { action: 'create-topic', ...replication, set } : null,
+  );
+  const isNameSettled = useDebounced(name) === name;
   const create = async (): Promise<void> => {
     const topic: NewTopic = {
       name,
       ...(partitions !== '' && { partitionCount: Number(partitions) }),
-      ...(factor !== '' && { replicationFactor: Number(factor) }),
-      configs: Object.fromEntries(configs.map((row) => [row.name.trim(), row.value])),
+      ...replication,
+      configs: set,
     };
+    await risks.requireSeen();
     await api.post('topics', topic);
     toast(`Created topic ${name}`);
     navigate(topicPath(name));
@@ -43,6 +55,7 @@ export function CreateTopicDialog({ onClose }: { readonly onClose: () => void })
       onSubmit={create}
       onClose={onClose}
       canSubmit={canSubmit}
+      requires={isNamed && isNameSettled ? onTopic('CREATE', name) : undefined}
     >
       <TextField label="Name" value={name} onChange={setName} error={nameError} required />
       <div class="field-row">
@@ -64,6 +77,7 @@ export function CreateTopicDialog({ onClose }: { readonly onClose: () => void })
         />
       </div>
       <ConfigRows rows={configs} onChange={setConfigs} />
+      {risks.notices}
     </FormDialog>
   );
 }

@@ -1,11 +1,14 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Partition, PartitionResults } from '../../../src/gateway/api/topics/model.ts';
+import { brokerLink } from '../../shell/links.ts';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { Button } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster, onTopic } from '../../ui/data/permissions.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
 import { formatBytes, formatCount, formatInt, MISSING } from '../../ui/format.ts';
+import { BrokerLink } from '../../ui/resource-links.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
@@ -30,7 +33,13 @@ const COLUMNS: readonly Column<Partition>[] = [
     sort: (p) => statusOf(p)[0],
     cell: (p) => <Badge tone={statusOf(p)[1]}>{statusOf(p)[0]}</Badge>,
   },
-  { id: 'leader', header: 'Leader', width: '90px', sort: (p) => p.leader, cell: (p) => p.leader ?? MISSING },
+  {
+    id: 'leader',
+    header: 'Leader',
+    width: '110px',
+    sort: (p) => p.leader,
+    cell: (p) => <BrokerLink nodeId={p.leader} />,
+  },
   { id: 'replicas', header: 'Replicas', cell: (p) => <Replicas partition={p} /> },
   { id: 'isr', header: 'ISR', sort: (p) => p.isr.length, cell: (p) => p.isr.join(', ') || MISSING },
   {
@@ -62,13 +71,18 @@ export function PartitionsTab({ topic, onChange }: Omit<TopicDialogProps, 'onClo
   const props = { topic, onChange, onClose: () => setDialog(null) };
   const toolbar = (
     <>
-      <Button icon="plus" mutating onClick={() => setDialog('add')}>
+      <Button icon="plus" mutating requires={onTopic('ALTER', topic.name)} onClick={() => setDialog('add')}>
         Add partitions
       </Button>
-      <Button mutating onClick={() => setDialog('reassign')}>
+      <Button mutating requires={onCluster('ALTER')} onClick={() => setDialog('reassign')}>
         Reassign replicas
       </Button>
-      <Button mutating disabled={!topic.partitions.some(needsElection)} onClick={() => setDialog('elect')}>
+      <Button
+        mutating
+        requires={onCluster('ALTER')}
+        disabled={!topic.partitions.some(needsElection)}
+        onClick={() => setDialog('elect')}
+      >
         Elect preferred leaders
       </Button>
     </>
@@ -118,39 +132,32 @@ function ElectionDialog({ topic, onChange, onClose }: TopicDialogProps): VNode {
   );
 }
 
-function Replicas({
-  partition: { replicas, isr, offlineReplicas, reassignment },
-}: {
-  readonly partition: Partition;
-}): VNode {
+function Replicas({ partition }: { readonly partition: Partition }): VNode {
   return (
     <span class="topics-replicas">
-      {replicas.map((id) => {
-        if (offlineReplicas.includes(id))
-          return (
-            <Badge key={id} tone="danger" title="Offline">
-              {id}
-            </Badge>
-          );
-        if (isr.includes(id))
-          return (
-            <Badge key={id} title="In sync">
-              {id}
-            </Badge>
-          );
-        const isAdding = reassignment?.adding.some(({ broker }) => broker === id);
+      {partition.replicas.map((id) => {
+        const [state, tone] = replicaState(partition, id);
         return (
-          <Badge
-            key={id}
-            tone={isAdding ? 'info' : 'warning'}
-            title={isAdding ? 'Being added' : 'Out of sync'}
-          >
-            {id}
-          </Badge>
+          <a key={id} href={brokerLink(id)}>
+            <Badge tone={tone} title={state}>
+              {id}
+            </Badge>
+          </a>
         );
       })}
     </span>
   );
+}
+
+function replicaState(
+  { isr, offlineReplicas, reassignment }: Partition,
+  id: number,
+): readonly [string, Tone] {
+  if (offlineReplicas.includes(id)) return ['Offline', 'danger'];
+  if (isr.includes(id)) return ['In sync', 'neutral'];
+  return reassignment?.adding.some(({ broker }) => broker === id)
+    ? ['Being added', 'info']
+    : ['Out of sync', 'warning'];
 }
 
 /** During a reassignment, the first replica may be one that is still being copied. */

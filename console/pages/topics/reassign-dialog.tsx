@@ -17,6 +17,7 @@ import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { checkResults } from './problems.tsx';
+import { useRisks } from './risks.tsx';
 import type { TopicDialogProps } from './topic-dialogs.tsx';
 import { parseIds, topicPath } from './values.ts';
 
@@ -39,8 +40,11 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
     topic.sizeBytes === null
       ? ''
       : ` (${formatBytes(copies.reduce((sum, { sizeBytes }) => sum + Number(sizeBytes), 0))})`;
+  const partitions = moves.map(({ from, replicas }) => ({ partition: from.partition, replicas }));
+  const canSubmit = moves.length > 0 && moves.every(({ from }) => isValid(from));
+  const risks = useRisks(topic.name, canSubmit ? { action: 'reassign', partitions } : null);
   const start = async (): Promise<void> => {
-    const partitions = moves.map(({ from, replicas }) => ({ partition: from.partition, replicas }));
+    await risks.requireSeen();
     const { results } = await api.post<PartitionResults>(`${topicPath(topic.name)}/reassignment`, {
       partitions,
     });
@@ -66,7 +70,6 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
       ),
     },
   ];
-  const canSubmit = moves.length > 0 && moves.every(({ from }) => isValid(from));
   return (
     <FormDialog
       title="Reassign replicas"
@@ -77,6 +80,7 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
       onClose={onClose}
     >
       <Planner topic={topic} onPlan={setEdits} />
+      {risks.notices}
       <Table label="Target replicas" rows={topic.partitions} columns={columns} rowKey={(p) => p.partition} />
       <Notice>
         {moves.length === 0

@@ -5,6 +5,7 @@ import { ProgressBar } from '../../ui/badge.tsx';
 import { Button } from '../../ui/button.tsx';
 import { Card } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster } from '../../ui/data/permissions.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { formatBytes, formatCount, MISSING } from '../../ui/format.ts';
 import type { Column } from '../../ui/table/column.ts';
@@ -40,7 +41,7 @@ export function ReassignmentProgress({ topic, onChange }: Omit<TopicDialogProps,
       title="Reassignment in progress"
       description={`${formatCount(moving.length, 'partition')} remaining. Old replicas are removed once the new ones are in sync.`}
       actions={
-        <Button mutating onClick={() => setCanceling(true)}>
+        <Button mutating requires={onCluster('ALTER')} onClick={() => setCanceling(true)}>
           Cancel reassignment
         </Button>
       }

@@ -9,6 +9,7 @@ import { formatBytes, formatCount } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { checkResults } from './problems.tsx';
+import { useRisks } from './risks.tsx';
 import { topicPath } from './values.ts';
 
 export interface TopicDialogProps {
@@ -19,7 +20,9 @@ export interface TopicDialogProps {
 }
 
 export function DeleteTopicDialog({ topic, onClose }: Omit<TopicDialogProps, 'onChange'>): VNode {
+  const risks = useRisks(topic.name, { action: 'delete-topic' });
   const remove = async (): Promise<void> => {
+    await risks.requireSeen();
     await api.delete(topicPath(topic.name));
     toast(`Deleted topic ${topic.name}`);
     navigate('topics');
@@ -37,13 +40,16 @@ export function DeleteTopicDialog({ topic, onClose }: Omit<TopicDialogProps, 'on
         {topic.sizeBytes !== null && ` (${formatBytes(topic.sizeBytes)})`} and every group’s offsets for it.
       </p>
       {topic.isInternal && <Notice tone="danger">The brokers store their own state in this topic.</Notice>}
+      {risks.notices}
     </ConfirmDialog>
   );
 }
 
 export function AddPartitionsDialog({ topic, onChange, onClose }: TopicDialogProps): VNode {
   const [count, setCount] = useState(String(topic.partitionCount + 1));
+  const risks = useRisks(topic.name, { action: 'add-partitions' });
   const add = async (): Promise<void> => {
+    await risks.requireSeen();
     await api.post(`${topicPath(topic.name)}/partitions`, { partitionCount: Number(count) });
     toast(`${topic.name} now has ${formatCount(Number(count), 'partition')}`);
     onChange();
@@ -63,6 +69,7 @@ export function AddPartitionsDialog({ topic, onChange, onClose }: TopicDialogPro
         Partitions cannot be removed later. Keys will map to different partitions, so new records may be
         consumed before older ones with the same key.
       </Notice>
+      {risks.notices}
     </FormDialog>
   );
 }
@@ -81,7 +88,9 @@ export function DeleteRecordsDialog({ topic, onChange, onClose }: TopicDialogPro
   const unavailable = selected.filter(
     ({ startOffset, endOffset }) => startOffset === null || endOffset === null,
   );
+  const risks = useRisks(topic.name, { action: 'delete-records' });
   const remove = async (): Promise<void> => {
+    await risks.requireSeen();
     const body = {
       partitions: deletions.map(({ partition, beforeOffset }) => ({ partition, beforeOffset })),
     };
@@ -122,6 +131,7 @@ export function DeleteRecordsDialog({ topic, onChange, onClose }: TopicDialogPro
           : 'There are no records to delete.'}
         {unavailable.length > 0 && ` It skips ${formatCount(unavailable.length, 'unavailable partition')}.`}
       </Notice>
+      {risks.notices}
       <TextField label={`Type ${topic.name} to confirm`} value={typed} onChange={setTyped} mono />
     </FormDialog>
   );

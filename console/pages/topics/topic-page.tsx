@@ -4,18 +4,22 @@ import type { TopicDetail } from '../../../src/gateway/api/topics/model.ts';
 import type { PageProps } from '../../shell/page-definition.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button, CopyButton } from '../../ui/button.tsx';
+import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { formatBytes, formatCount } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import { type Tab, Tabs } from '../../ui/tabs.tsx';
 import { TopicGroups } from '../groups/groups-page.tsx';
+import { RelatedFindings } from '../overview/findings.tsx';
 import { TopicRecords } from '../records/topic-records.tsx';
+import { TopicTransactions } from '../transactions/topic-transactions.tsx';
 import { TopicConfigsTab } from './configs.tsx';
 import { PartitionsTab } from './partitions.tsx';
 import { Warnings } from './problems.tsx';
+import { RelatedLinks } from './related-links.tsx';
 import { DeleteRecordsDialog, DeleteTopicDialog } from './topic-dialogs.tsx';
-import { TopicHealth } from './topic-health.tsx';
+import { severity, TopicHealth } from './topic-health.tsx';
 import { topicPath } from './values.ts';
 
 const REFRESH_MS = 3_000;
@@ -41,10 +45,10 @@ export function TopicPage({ params }: PageProps): VNode {
   );
   const actions = topic && (
     <>
-      <Button mutating onClick={() => setDialog('records')}>
+      <Button mutating requires={onTopic('DELETE', name)} onClick={() => setDialog('records')}>
         Delete records
       </Button>
-      <Button icon="trash" mutating onClick={() => setDialog('topic')}>
+      <Button icon="trash" mutating requires={onTopic('DELETE', name)} onClick={() => setDialog('topic')}>
         Delete topic
       </Button>
     </>
@@ -54,13 +58,22 @@ export function TopicPage({ params }: PageProps): VNode {
       title={name}
       breadcrumbs={BREADCRUMBS}
       badges={badges}
-      description={topic && summary(topic)}
+      description={
+        topic && (
+          <>
+            {summary(topic)} · <RelatedLinks topic={name} />
+          </>
+        )
+      }
       actions={actions}
     >
       <QueryView query={query}>
         {(loaded) => (
           <>
             <Warnings warnings={loaded.warnings} />
+            {(severity(loaded) > 1 || loaded.isInternal) && (
+              <RelatedFindings concerns={({ topics }) => topics?.includes(name)} />
+            )}
             <Tabs key={deletionCount} label="Topic" tabs={tabsOf(loaded, query.refresh)} />
             {dialog === 'records' && (
               <DeleteRecordsDialog topic={loaded} onChange={onRecordsDeleted} onClose={close} />
@@ -84,6 +97,7 @@ function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
     },
     { id: 'configs', label: 'Configuration', render: () => <TopicConfigsTab topic={topic.name} /> },
     { id: 'groups', label: 'Groups', render: () => <TopicGroups topic={topic.name} /> },
+    { id: 'transactions', label: 'Transactions', render: () => <TopicTransactions topic={topic.name} /> },
   ];
 }
 

@@ -9,6 +9,7 @@ import { withQuery } from '../../shell/paths.ts';
 import { setQueryParams, useQueryChoice, useQueryParam } from '../../shell/router.ts';
 import { Button } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { Form, Select, TextField } from '../../ui/form.tsx';
@@ -122,6 +123,7 @@ function hangingColumns(onAbort: (row: HangingTransaction) => void): Column<Hang
         <Button
           small
           mutating
+          requires={onCluster('ALTER')}
           aria-label={`Abort producer ${row.producerId} on ${row.topic}:${row.partition}`}
           onClick={() => onAbort(row)}
         >

@@ -1,15 +1,18 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Transaction } from '../../../src/gateway/api/transactions/model.ts';
+import { topicLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useQueryParam } from '../../shell/router.ts';
 import { Button } from '../../ui/button.tsx';
 import { Card, Stat, Stats } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onTransactionalId } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { formatCount, formatDuration, formatTime, MISSING } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
+import { BrokerLink } from '../../ui/resource-links.tsx';
 import { EmptyState, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
@@ -19,7 +22,11 @@ import { StateBadge } from './state-badge.tsx';
 const REFRESH_MS = 3_000;
 
 const COLUMNS: readonly Column<Transaction['partitions'][number]>[] = [
-  { id: 'topic', header: 'Topic', cell: ({ topic }) => <a href={`topics/${topic}`}>{topic}</a> },
+  {
+    id: 'topic',
+    header: 'Topic',
+    cell: ({ topic }) => <a href={topicLink(topic, 'transactions')}>{topic}</a>,
+  },
   { id: 'partition', header: 'Partition', width: '120px', align: 'right', cell: (row) => row.partition },
 ];
 
@@ -42,7 +49,13 @@ export function TransactionPage(): VNode {
       badges={state && <StateBadge state={state} />}
       actions={
         state === 'Ongoing' && (
-          <Button variant="danger" icon="stop" mutating onClick={() => setAborting(true)}>
+          <Button
+            variant="danger"
+            icon="stop"
+            mutating
+            requires={onTransactionalId('WRITE', transactionalId)}
+            onClick={() => setAborting(true)}
+          >
             Abort transaction
           </Button>
         )
@@ -73,7 +86,7 @@ function Details({ transaction }: { readonly transaction: Transaction }): VNode 
     <>
       <Stats>
         <Stat label="Producer ID" value={producerId} hint={`Epoch ${producerEpoch}`} />
-        <Stat label="Coordinator" value={`Broker ${coordinator}`} />
+        <Stat label="Coordinator" value={<BrokerLink nodeId={coordinator} />} />
         <Stat label="Timeout" value={formatDuration(timeoutMs)} />
         <Stat
           label="Open for"

@@ -4,6 +4,7 @@ import type {
   TransactionState,
   TransactionSummary,
 } from '../../../src/gateway/api/transactions/model.ts';
+import { transactionLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { setQueryParams, useQueryChoice, useQueryParam } from '../../shell/router.ts';
 import { Button } from '../../ui/button.tsx';
@@ -11,6 +12,7 @@ import { useQuery } from '../../ui/data/query.ts';
 import { Select, TextField } from '../../ui/form.tsx';
 import { formatInt } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
+import { BrokerLink } from '../../ui/resource-links.tsx';
 import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
@@ -39,7 +41,7 @@ const COLUMNS: readonly Column<TransactionSummary>[] = [
   {
     id: 'id',
     header: 'Transactional ID',
-    cell: ({ transactionalId: id }) => <a href={withQuery('transactions/detail', { id })}>{id}</a>,
+    cell: ({ transactionalId: id }) => <a href={transactionLink(id)}>{id}</a>,
     sort: (row) => row.transactionalId,
   },
   {
@@ -62,7 +64,7 @@ const COLUMNS: readonly Column<TransactionSummary>[] = [
     header: 'Coordinator',
     width: '140px',
     align: 'right',
-    cell: (row) => `Broker ${row.coordinator}`,
+    cell: (row) => <BrokerLink nodeId={row.coordinator} />,
     sort: (row) => row.coordinator,
   },
 ];

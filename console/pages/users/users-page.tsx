@@ -1,11 +1,13 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { User, UserList } from '../../../src/gateway/api/users/model.ts';
+import { principalLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useSession } from '../../shell/session.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
+import { onCluster } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { formatCount } from '../../ui/format.ts';
@@ -14,11 +16,12 @@ import { EmptyState, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
+import { ClientConfigDialog } from '../acls/client-config-dialog.tsx';
 import { PasswordDialog } from './password-dialog.tsx';
 
 type OpenDialog =
   | { readonly kind: 'password'; readonly user: User | null }
-  | { readonly kind: 'delete'; readonly user: User };
+  | { readonly kind: 'delete' | 'connect'; readonly user: User };
 
 const REFRESH_MS = 30_000;
 const FILTER = { label: 'Filter users', text: (user: User): string => user.name };
@@ -33,6 +36,7 @@ export function UsersPage(): VNode {
       variant="primary"
       icon="plus"
       mutating
+      requires={onCluster('ALTER')}
       onClick={() => setDialog({ kind: 'password', user: null })}
     >
       Create user
@@ -69,6 +73,9 @@ export function UsersPage(): VNode {
       {dialog?.kind === 'delete' && (
         <DeleteDialog name={dialog.user.name} onDeleted={query.refresh} onClose={close} />
       )}
+      {dialog?.kind === 'connect' && (
+        <ClientConfigDialog client={{ principal: `User:${dialog.user.name}` }} onClose={close} />
+      )}
     </Page>
   );
 }
@@ -92,7 +99,7 @@ function userColumns(open: (dialog: OpenDialog) => void): Column<User>[] {
       header: 'Access',
       width: '120px',
       cell: ({ name }) => (
-        <a href={withQuery('acls', { principal: `User:${name}` })} aria-label={`View ACLs of ${name}`}>
+        <a href={principalLink(`User:${name}`)} aria-label={`View ACLs of ${name}`}>
           View ACLs
         </a>
       ),
@@ -101,20 +108,27 @@ function userColumns(open: (dialog: OpenDialog) => void): Column<User>[] {
       id: 'actions',
       header: 'Actions',
       hideHeader: true,
-      width: '100px',
+      width: '130px',
       align: 'right',
       cell: (user) => (
         <>
           <IconButton
+            icon="monitor"
+            label={`Client configuration of ${user.name}`}
+            onClick={() => open({ kind: 'connect', user })}
+          />
+          <IconButton
             icon="edit"
             label={`Change the password of ${user.name}`}
             mutating
+            requires={onCluster('ALTER')}
             onClick={() => open({ kind: 'password', user })}
           />
           <IconButton
             icon="trash"
             label={`Delete ${user.name}`}
             mutating
+            requires={onCluster('ALTER')}
             onClick={() => open({ kind: 'delete', user })}
           />
         </>

@@ -11,6 +11,9 @@ export type Requirement = Permission | readonly Permission[] | undefined;
 
 type Operation = Permission['operation'];
 
+/** For changes to the entire schema registry. */
+export const REGISTRY_ADMIN: Requirement = [onSubject('DESCRIBE', ''), onSubject('ALTER_CONFIGS', '')];
+
 /** Controls that appear within this time share one request. */
 const CACHE_MS = 5_000;
 
@@ -30,6 +33,10 @@ export function onGroup(operation: Operation, resourceName: string): Permission 
 
 export function onSubject(operation: Operation, resourceName: string): Permission {
   return { operation, resourceType: 'SUBJECT', resourceName };
+}
+
+export function onTransactionalId(operation: 'WRITE', resourceName: string): Permission {
+  return { operation, resourceType: 'TRANSACTIONAL_ID', resourceName };
 }
 
 export function onCluster(operation: Operation): Permission {

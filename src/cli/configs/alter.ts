@@ -2,6 +2,7 @@ import { alterConfigs, formatResource, ResourceType } from '../../client/admin/c
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
+import { warnAboutRisks } from '../topics/risks.ts';
 import {
   type ConfigChangeFlags,
   parseConfigChanges,
@@ -36,6 +37,8 @@ export async function runAlterConfigs(
     const { admin } = session;
     await checkBrokersExist(session, resources);
     for (const resource of resources) await checkDeletedConfigsExist(admin, resource, changes);
+    for (const resource of resources)
+      await warnAboutRisks(session, { kind: 'alter-configs', resource, changes });
     const results = await alterConfigs(admin, resources, changes, { validateOnly });
     const changedNames = changes.map(({ name }) => name);
     for (const { name, error } of results) {

@@ -52,6 +52,7 @@ export function groupsCommand(): Command {
     )
     .option('--members', 'show only members and their assignments or tasks')
     .option('--offsets', 'show only offsets and lag')
+    .option('--time-lag', "also show each partition's next record and its age; needs Read on the topics")
     .action(describeGroups);
   addResetOffsetsCommand(groups);
   withConfirmationOption(withConnectionOptions(groups.command('delete <group...>')))

@@ -1,29 +1,36 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { partitionKey } from '../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../base/partition-key.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { GroupDescription, StreamsMemberDetails } from '../../client/admin/group-description.ts';
 import {
   consumedPartitions,
   fetchStoredOffsets,
-  type PartitionLag,
-  partitionLags,
+  groupLag,
+  type GroupLag,
+  subscribedPartitions,
 } from '../../client/admin/groups/group-lag.ts';
+import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
+import { fetchTimeLags, TIME_LAG_COLUMNS, type TimeLag, timeLagCells } from './time-lag.ts';
 
 export interface DescribeGroupsFlags extends ConnectionFlags {
   readonly members?: boolean;
   readonly offsets?: boolean;
+  readonly timeLag?: boolean;
 }
 
 export interface GroupWithOffsets {
   readonly group: GroupDescription;
-  readonly offsets: readonly PartitionLag[];
+  readonly lag: GroupLag;
+  /** For each of `lag.partitions`, if requested. */
+  readonly timeLags: readonly TimeLag[] | null;
 }
 
 /** How long to wait for a group's coordinator to become available, for example during a failover. */
@@ -37,17 +44,18 @@ export function describeGroups(names: readonly string[], flags: DescribeGroupsFl
       names.length > 0
         ? [...new Set(names)]
         : (await session.groups.listGroups()).map(({ groupId }) => groupId);
-    const descriptions = await describeAll(session, groupIds);
+    const descriptions = await describeAll(session, groupIds, flags);
     if (session.json) {
       session.out(JSON.stringify(descriptions.map(toJson), null, 2));
       return;
     }
     if (groupIds.length === 0) session.note('No groups found.');
     const showAll = flags.members !== true && flags.offsets !== true;
-    for (const [i, { group, offsets }] of descriptions.entries()) {
+    for (const [i, described] of descriptions.entries()) {
+      const { group, lag } = described;
       if (i > 0) session.out('');
-      session.out(formatGroupSummary(group, offsets));
-      if (showAll || flags.offsets === true) printOffsets(session, group, offsets);
+      session.out(formatGroupSummary(group, lag));
+      if (showAll || flags.offsets === true) printOffsets(session, described);
       if (showAll || flags.members === true) printMembers(session, group);
     }
   });
@@ -57,6 +65,7 @@ export function describeGroups(names: readonly string[], flags: DescribeGroupsFl
 export async function describeAll(
   session: GroupSession,
   groupIds: readonly string[],
+  { timeLag = false }: Pick<DescribeGroupsFlags, 'timeLag'> = {},
 ): Promise<GroupWithOffsets[]> {
   const descriptions: GroupWithOffsets[] = [];
   let waitMs = COORDINATOR_WAIT_MS;
@@ -66,7 +75,10 @@ export async function describeAll(
       const [group] = await session.groups.describeGroups([groupId]);
       if (group === undefined) continue;
       if (group.error !== null) session.fail(group.error);
-      else descriptions.push({ group, offsets: await fetchGroupOffsets(session, group) });
+      else {
+        const lag = await fetchLag(session, group);
+        descriptions.push({ group, lag, timeLags: timeLag ? await fetchTimeLags(session, lag) : null });
+      }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       session.fail(error);
@@ -77,23 +89,25 @@ export async function describeAll(
   return descriptions;
 }
 
-/** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
-async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<PartitionLag[]> {
+async function fetchLag(session: GroupSession, group: GroupDescription): Promise<GroupLag> {
   const progress = { group, stored: await fetchStoredOffsets(session.groups, group) };
-  const lookUp = (timestampMs: number) => fetchLogOffsets(session, consumedPartitions(progress), timestampMs);
-  return partitionLags(
-    progress,
-    ...(await Promise.all([lookUp(OffsetSpec.LATEST), lookUp(OffsetSpec.EARLIEST)])),
-  );
+  const topics = await session.admin.describeTopics(topicsOf(consumedPartitions(progress)));
+  const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
+  const subscribed = subscribedPartitions(progress, counts);
+  const [starts, ends] = await Promise.all([
+    fetchLogOffsets(session, topics, subscribed, OffsetSpec.EARLIEST),
+    fetchLogOffsets(session, topics, subscribed, OffsetSpec.LATEST),
+  ]);
+  return groupLag(progress, subscribed, { starts, ends });
 }
 
 /** Returns offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
 async function fetchLogOffsets(
   session: Session,
+  topics: readonly TopicInfo[],
   topicPartitions: readonly TopicPartition[],
   timestampMs: number,
 ): Promise<Map<string, number>> {
-  const topics = await session.admin.describeTopics([...new Set(topicPartitions.map(({ topic }) => topic))]);
   const existingTopics = new Map(
     topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map((topic) => [topic.name, topic]),
   );
@@ -106,26 +120,42 @@ async function fetchLogOffsets(
   return new Map(found.map(({ topic, partition, offset }) => [partitionKey(topic, partition), offset]));
 }
 
-function formatGroupSummary(group: GroupDescription, offsets: readonly PartitionLag[]): string {
-  const lags = offsets.flatMap(({ lag }) => (lag === null ? [] : [lag]));
-  const lag = lags.length === 0 ? '' : `, lag ${lags.reduce((sum, partitionLag) => sum + partitionLag, 0)}`;
-  const assignor = group.assignor === '' ? '' : `, assignor ${group.assignor}`;
-  const epoch = group.epoch === null ? '' : `, epoch ${group.epoch}`;
-  return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${pluralize(group.members.length, 'member')}${lag}`;
+function formatLag(lag: GroupLag): string {
+  const { total, max, unavailable } = lag;
+  if (unavailable.length > 0) return total ? `, lag ${total} or more` : ', lag unknown';
+  const uncommitted = uncommittedPartitions(lag);
+  if (uncommitted.length === 0) return total === null ? '' : `, lag ${total}`;
+  return `, lag ${total || 'up'} to ${max} (no committed offset for ${formatSomePartitions(uncommitted)})`;
 }
 
-function printOffsets(session: Session, { type }: GroupDescription, offsets: readonly PartitionLag[]): void {
+function uncommittedPartitions({ backlogs }: GroupLag): TopicPartition[] {
+  return backlogs
+    .filter(({ committedOffset }) => committedOffset === null)
+    .map(({ topic, partition }) => ({ topic, partition }));
+}
+
+function formatGroupSummary(group: GroupDescription, lag: GroupLag): string {
+  const assignor = group.assignor === '' ? '' : `, assignor ${group.assignor}`;
+  const epoch = group.epoch === null ? '' : `, epoch ${group.epoch}`;
+  return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${pluralize(group.members.length, 'member')}${formatLag(lag)}`;
+}
+
+function printOffsets(session: Session, described: GroupWithOffsets): void {
+  const { group, timeLags } = described;
+  const offsets = described.lag.partitions;
   if (offsets.length === 0) return;
-  const isShare = type === 'share';
-  const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => [
+  const isShare = group.type === 'share';
+  const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag, member }, i) => [
     topic,
     partition,
     committedOffset,
     logEndOffset,
     lag,
+    ...(timeLags === null ? [] : timeLagCells(timeLags[i])),
     ...(isShare ? [] : [member?.memberId ?? '']),
   ]);
-  const columns = isShare ? ['START', 'END', 'LAG'] : ['COMMITTED', 'END', 'LAG', 'MEMBER'];
+  const lagColumns = ['END', 'LAG', ...(timeLags === null ? [] : TIME_LAG_COLUMNS)];
+  const columns = isShare ? ['START', ...lagColumns] : ['COMMITTED', ...lagColumns, 'MEMBER'];
   for (const line of formatTable(['TOPIC', 'PARTITION', ...columns], rows)) session.out(`  ${line}`);
 }
 
@@ -167,7 +197,7 @@ function formatAssignment(assignment: readonly TopicPartition[]): string {
     .join(' ');
 }
 
-function toJson({ group, offsets }: GroupWithOffsets) {
+function toJson({ group, lag, timeLags }: GroupWithOffsets) {
   const {
     error: _error,
     protocolType: _protocolType,
@@ -176,6 +206,11 @@ function toJson({ group, offsets }: GroupWithOffsets) {
   } = group;
   return {
     ...described,
-    offsets: offsets.map(({ member, ...offset }) => ({ ...offset, memberId: member?.memberId ?? null })),
+    offsets: lag.partitions.map(({ member, ...offset }, i) => ({
+      ...offset,
+      memberId: member?.memberId ?? null,
+      ...timeLags?.[i],
+    })),
+    uncommittedPartitions: uncommittedPartitions(lag),
   };
 }

@@ -3,6 +3,7 @@ import {
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
+  storeOffsets,
 } from '../../client/admin/groups/offset-reset.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
@@ -74,9 +75,7 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       offset,
     }));
     if (flags.execute === true && planned.length > 0) {
-      const results = await (isShare
-        ? groups.shareOffsets.alter(groupId, planned)
-        : groups.commitOffsets(groupId, planned));
+      const results = await storeOffsets(groups, { groupId, type: isShare ? 'share' : 'classic' }, planned);
       for (const { error } of results) if (error !== null) session.fail(error);
     }
     printPlan(session, planned, flags);

@@ -131,8 +131,8 @@ function describe(flags: GroupsFlags, connection: ConnectionFlags): Promise<void
   });
 }
 
-function offsetsTable({ group, offsets }: GroupWithOffsets): string {
-  const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => {
+function offsetsTable({ group, lag: { partitions } }: GroupWithOffsets): string {
+  const rows = partitions.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => {
     const { memberId = null, host = null, clientId = null } = member ?? {};
     return [group.groupId, topic, partition, committedOffset, logEndOffset, lag, memberId, host, clientId];
   });

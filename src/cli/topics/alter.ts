@@ -11,6 +11,7 @@ import {
 import { withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
 import { type RegexFlags, selectTopics } from './matching.ts';
+import { warnAboutRisks } from './risks.ts';
 
 export interface AlterTopicsFlags extends ConnectionFlags, ConfigChangeFlags, RegexFlags {
   readonly partitions?: string;
@@ -34,9 +35,12 @@ export async function alterTopics(names: readonly string[], flags: AlterTopicsFl
       for (const { name, error } of responses) if (error !== null) errors.set(name, error);
     };
     const topicNames = await selectTopics(session, names, flags);
+    if (partitions !== null) await warnAboutRisks(session, { kind: 'add-partitions', topics: topicNames });
     if (changes.length > 0) {
       const topics = topicNames.map((name) => ({ type: ResourceType.TOPIC, name }));
       for (const topic of topics) await checkDeletedConfigsExist(admin, topic, changes);
+      for (const resource of topics)
+        await warnAboutRisks(session, { kind: 'alter-configs', resource, changes });
       collectErrors(await alterConfigs(admin, topics, changes, options));
     }
     // Do not add partitions to a topic whose config change failed.

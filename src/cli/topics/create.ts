@@ -3,6 +3,7 @@ import { ResourceType } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, expandUnits, parseKeyValuePairs, parseInteger } from '../command-options.ts';
 import { withConfigSuggestion } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
+import { warnAboutRisks } from './risks.ts';
 
 export interface NewTopicFlags {
   readonly partitions?: string;
@@ -24,6 +25,7 @@ export async function createTopics(names: readonly string[], flags: CreateTopics
   const validateOnly = flags.dryRun ?? false;
   await withSession(flags, async (session) => {
     const topics = names.map((name) => ({ name, ...topicOptions }));
+    for (const topic of topics) await warnAboutRisks(session, { kind: 'create-topic', topic });
     const outcomes = await session.admin.createTopics(topics, { validateOnly });
     const results = outcomes.map(({ name, topicId, error }) => {
       const existed = error?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true;

@@ -1,8 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { canPrompt } from '../../io/process/terminal.ts';
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
 import { type RegexFlags, selectTopics } from './matching.ts';
+import { warnAboutRisks } from './risks.ts';
 
 export interface DeleteTopicsFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {
   readonly ifExists?: boolean;
@@ -17,12 +19,12 @@ export async function deleteTopics(names: readonly string[], flags: DeleteTopics
         ? `Delete topic ${topics[0]} and all its records`
         : `Delete topics ${topics.join(', ')} and all their records`,
     );
-  // Explicit names are confirmed before connecting. Patterns are confirmed once the matching topics are
-  // known.
-  if (flags.regex !== true && !(await confirmDeletion(names))) return;
+  // Without a terminal, a missing --yes is reported before connecting.
+  if (flags.regex !== true && !canPrompt()) await confirmDeletion(names);
   await withSession(flags, async (session) => {
     const topics = await selectTopics(session, names, flags);
-    if (flags.regex === true && !(await confirmDeletion(topics))) return;
+    await warnAboutRisks(session, { kind: 'delete-topics', topics });
+    if (!(await confirmDeletion(topics))) return;
     const outcomes = await session.admin.deleteTopics(topics);
     const results = [];
     for (const { name, error } of outcomes) {

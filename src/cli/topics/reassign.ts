@@ -15,6 +15,7 @@ import { readReassignmentFile, type ReassignmentFile } from '../reassignment/rea
 import { revertThrottleIfIdle, removeThrottle } from '../reassignment/throttle.ts';
 import { withSession, type Session } from '../session.ts';
 import { findUndersizedInternalTopics } from '../../client/admin/internal-replicas.ts';
+import { warnAboutRisks } from './risks.ts';
 
 export interface ReassignFlags extends ConnectionFlags {
   readonly all?: boolean;
@@ -131,6 +132,7 @@ async function executeReassignment(
 ): Promise<void> {
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
   const plan = file?.placements ?? (await buildPlan(session, selected, flags));
+  await warnAboutRisks(session, { kind: 'reassign', placements: plan });
   if (flags.dryRun !== true) {
     const earlier = (await selectedReassignments(session, selected)).filter(
       ({ topic }) => flags.internal !== true || isInternalTopic(topic),

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { topicsOf } from '../../base/partition-key.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { DeleteRecordsResult } from '../../client/admin/delete-records.ts';
@@ -9,6 +10,7 @@ import { showProgress } from '../output/progress.ts';
 import { confirm, withSession, type Session } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
+import { warnAboutRisks } from './risks.ts';
 import { parseTrimTarget, type PlannedTrim, planTrim, type TrimTargetFlags } from './trim-target.ts';
 
 export interface TrimFlags extends ConnectionFlags, ConfirmationFlags, TrimTargetFlags {
@@ -30,6 +32,7 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
   await withSession(flags, async (session) => {
     const planned = await planTrim(session, args, target);
     const affected = planned.filter(({ first, offset }) => offset > first);
+    await warnAboutRisks(session, { kind: 'delete-records', topics: topicsOf(affected) });
     if (flags.dryRun === true) {
       printPlan(session, planned, 'TO DELETE');
       return;
@@ -54,7 +57,7 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
  */
 function describeDeletion(trims: readonly PlannedTrim[]): string {
   const offsetCount = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
-  const topics = [...new Set(trims.map(({ topic }) => topic))].join(', ');
+  const topics = topicsOf(trims).join(', ');
   return `up to ${pluralize(offsetCount, 'record')} from ${pluralize(trims.length, 'partition')} of ${topics}`;
 }
 

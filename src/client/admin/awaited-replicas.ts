@@ -1,5 +1,5 @@
 /** The health check for leaderless partitions that wait for a more complete replica or an operator. */
-import { partitionKey } from '../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../base/partition-key.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
@@ -15,7 +15,7 @@ export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicI
       .filter(({ leader, replicas }) => leader < 0 && replicas.length > 1)
       .map((info) => ({ topic: name, ...info })),
   );
-  const eligible = await describeEligibleReplicas(admin, [...new Set(leaderless.map(({ topic }) => topic))]);
+  const eligible = await describeEligibleReplicas(admin, topicsOf(leaderless));
   const brokers = new Set<number>();
   const partitions: TopicPartition[] = [];
   const ambiguous: TopicPartition[] = [];
@@ -49,6 +49,7 @@ function describeAmbiguous(partitions: readonly TopicPartition[]): Finding[] {
       action:
         'If this persists, look for controller.election_ambiguous in the log of the active controller, ' +
         'then run "odradek topics elect-leaders --unclean TOPIC", which may lose the batch named there.',
+      topics: topicsOf(partitions),
     },
   ];
 }
@@ -64,6 +65,8 @@ function describeAwaited(partitions: readonly TopicPartition[], brokers: Readonl
         `${pluralize(partitions.length, 'partition')} waiting for ${names}, which may have records that the ` +
         `available replicas lack: ${formatSomePartitions(partitions)}.`,
       action: `Restore ${names}, or give up those records with "odradek topics elect-leaders --unclean --all".`,
+      topics: topicsOf(partitions),
+      brokers: [...brokers],
     },
   ];
 }

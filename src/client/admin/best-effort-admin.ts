@@ -29,9 +29,11 @@ export interface PartialOffsets {
 }
 
 export class BestEffortAdmin {
+  readonly ports: ClientPorts;
   readonly #cluster: Cluster;
 
   constructor(ports: ClientPorts, options: ClientOptions) {
+    this.ports = ports;
     this.#cluster = new Cluster(ports, { ...options, requestTimeoutMs: BROKER_TIMEOUT_MS });
   }
 

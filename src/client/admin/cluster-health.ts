@@ -1,4 +1,5 @@
 /** The health checks behind `odradek cluster health` and the console's overview. */
+import { topicsOf } from '../../base/partition-key.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import {
@@ -80,7 +81,8 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
   // Refreshes the addresses that the broker checks connect to.
   const { clusterId } = await source.admin.describeCluster();
   const brokerFindings = Promise.all(brokers.map((broker) => checkBroker(source, broker, clusterId))).then(
-    (all) => all.flat(),
+    (all) =>
+      brokers.flatMap(({ nodeId }, i) => (all[i] ?? []).map((found) => ({ ...found, brokers: [nodeId] }))),
   );
   // The checks run concurrently, so that their timeouts do not add up.
   const results = await Promise.all([
@@ -115,9 +117,10 @@ function checkDuplicateAddresses(brokers: readonly BrokerDescription[]): Finding
   const live = brokers.filter(({ isFenced }) => !isFenced);
   return [...Map.groupBy(live, ({ host, port }) => `${host}:${port}`)]
     .filter(([, sharing]) => sharing.length > 1)
-    .map(([address, sharing]) =>
-      wrongAddress(`Brokers ${sharing.map(({ nodeId }) => nodeId).join(', ')} all advertise ${address}.`),
-    );
+    .map(([address, sharing]) => ({
+      ...wrongAddress(`Brokers ${sharing.map(({ nodeId }) => nodeId).join(', ')} all advertise ${address}.`),
+      brokers: sharing.map(({ nodeId }) => nodeId),
+    }));
 }
 
 function wrongAddress(message: string): Finding {
@@ -225,7 +228,11 @@ async function checkPartitions(source: HealthSource): Promise<Finding[]> {
     for (const { info } of matches) reported.add(info);
     const partitions = matches.map(({ topic, info }) => ({ topic, partition: info.partition }));
     const message = `${pluralize(matches.length, 'partition')} ${summary}: ${formatSomePartitions(partitions)}.`;
-    findings.push({ severity: 'error', code, message, action });
+    const missing = matches.flatMap(({ info }) =>
+      info.replicas.filter((id) => info.leader < 0 || !info.isr.includes(id)),
+    );
+    const brokers = [...new Set(missing)].sort((a, b) => a - b);
+    findings.push({ severity: 'error', code, message, action, topics: topicsOf(matches).sort(), brokers });
   }
   return [...findings, ...(await checkAwaitedReplicas(source.admin, topics))];
 }
@@ -249,6 +256,7 @@ async function checkInternalTopics({ admin }: HealthSource): Promise<Finding[]> 
     code: 'undersized_internal_topic',
     message: `${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`,
     action: 'Run "odradek topics reassign --internal".',
+    topics: [topic],
   }));
 }
 

@@ -120,12 +120,15 @@ export class GroupAdmin {
 
   /**
    * Returns the group's committed offsets sorted by topic and partition, or none if the group does not exist.
+   * @param requireStable whether to fail with UNSTABLE_OFFSET_COMMIT while a transactional commit is pending
    * @throws ClientError
    */
-  async committedOffsets(groupId: string): Promise<CommittedOffset[]> {
+  async committedOffsets(groupId: string, requireStable = false): Promise<CommittedOffset[]> {
     const buildRequest = (version: number) =>
       // Version 8 replaced the single group with a list of groups (KIP-709).
-      version >= 8 ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null, groups: [] };
+      version >= 8
+        ? { groups: [{ groupId, topics: null }], requireStable }
+        : { groupId, topics: null, groups: [], requireStable: requireStable && version === 7 };
     const response = await this.#coordinators.send(groupId, {
       call: OFFSET_FETCH,
       buildRequest,

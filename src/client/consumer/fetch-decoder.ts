@@ -156,7 +156,7 @@ class FetchDecoder {
   }
 }
 
-function isCompleteBatch(bytes: Buffer, start: number): boolean {
+export function isCompleteBatch(bytes: Buffer, start: number): boolean {
   if (start + BATCH_HEADER_BYTES > bytes.length) return false;
   const length = bytes.readInt32BE(start + BatchField.batchLength);
   return (

@@ -62,6 +62,8 @@ export class AccessControl {
   }
 
   signOut(sessionToken: string): void {
+    const session = this.#sessions.get(sessionToken);
+    if (session !== undefined) this.#callers.endKeepAlive(session.credentials);
     this.#sessions.end(sessionToken);
   }
 

@@ -49,9 +49,7 @@ export class CallerPool {
    * @throws ApiError 401 or 429, or ClientError
    */
   async acquire(credentials: Credentials, mustVerify = false): Promise<CallerLease> {
-    const key = this.#ports.secrets
-      .hmac('sha256', this.#hashKey, Buffer.from(JSON.stringify(credentials)))
-      .toString('base64');
+    const key = this.#keyOf(credentials);
     const entry = (mustVerify ? undefined : this.#entries.get(key)) ?? (await this.#verify(key, credentials));
     entry.leaseCount++;
     let isReleased = false;
@@ -65,10 +63,21 @@ export class CallerPool {
     };
   }
 
+  /** Subjects the caller to the idle timeout again. */
+  endKeepAlive(credentials: Credentials): void {
+    this.#entries.get(this.#keyOf(credentials))?.caller.keepAlive(0);
+  }
+
   close(): void {
     this.#isClosed = true;
     if (this.#timer !== null) this.#ports.clock.cancel(this.#timer);
     for (const key of this.#entries.keys()) this.#remove(key);
+  }
+
+  #keyOf(credentials: Credentials): string {
+    return this.#ports.secrets
+      .hmac('sha256', this.#hashKey, Buffer.from(JSON.stringify(credentials)))
+      .toString('base64');
   }
 
   #verify(key: string, credentials: Credentials): Promise<Entry> {
@@ -123,9 +132,9 @@ export class CallerPool {
 
   /** Verifies one entry at a time. An entry stays valid if the cluster is unreachable. */
   async #sweep(): Promise<void> {
-    for (const [key, { credentials, leaseCount, lastUsedMs }] of this.#entries) {
+    for (const [key, { credentials, caller, leaseCount, lastUsedMs }] of this.#entries) {
       const isIdle = leaseCount === 0 && this.#ports.clock.monotonicMs() - lastUsedMs >= MAX_IDLE_MS;
-      if (isIdle) this.#remove(key);
+      if (isIdle && !caller.isKeptAlive) this.#remove(key);
       else await this.#authenticate(key, credentials).catch(() => undefined);
     }
     this.#timer = null;

@@ -25,6 +25,7 @@ export class Caller {
   readonly admin: Admin;
   readonly #shared = new Map<(caller: Caller) => Closeable, Closeable>();
   readonly #closed = new AbortController();
+  #keepAliveUntilMs = -Infinity;
 
   constructor(name: string | null, ports: GatewayPorts, clientOptions: ClientOptions) {
     this.name = name;
@@ -53,6 +54,15 @@ export class Caller {
     if (this.signal.aborted) created.close();
     else this.#shared.set(create, created);
     return created;
+  }
+
+  get isKeptAlive(): boolean {
+    return this.ports.clock.monotonicMs() < this.#keepAliveUntilMs;
+  }
+
+  /** Exempts the caller from the idle timeout, for background work. Replaces an earlier duration. */
+  keepAlive(durationMs: number): void {
+    this.#keepAliveUntilMs = this.ports.clock.monotonicMs() + durationMs;
   }
 
   close(): void {

@@ -12,6 +12,9 @@ export interface Finding {
   readonly code: string;
   readonly message: string;
   readonly action: string;
+  /** What the finding concerns. The client adds these; they are not sent. */
+  readonly topics?: string[];
+  readonly brokers?: number[];
 }
 
 export const NodeFindingsRequest = message(DescribeLogDirsRequest, () => ({

@@ -5,8 +5,8 @@ import { defineCall } from '../../../src/client/apis.ts';
 import type { Call } from '../../../src/client/call.ts';
 import { type ClientOptions, Cluster } from '../../../src/client/cluster.ts';
 import { encodeAssignment, encodeSubscription } from '../../../src/client/consumer-protocol.ts';
-import { CoordinatorClient } from '../../../src/client/coordinator-client.ts';
-import { JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../../../src/client/group-apis.ts';
+import { CoordinatorClient, primaryErrorCode } from '../../../src/client/coordinator-client.ts';
+import { JOIN_GROUP, LEAVE_GROUP, OFFSET_COMMIT, SYNC_GROUP } from '../../../src/client/group-apis.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../src/client/share-apis.ts';
 import { ErrorCode } from '../../../src/base/errors.ts';
 import {
@@ -56,6 +56,21 @@ export class GroupMembers {
         : this.admin.commitOffsets(groupId, entries));
       for (const { error } of results) assert.ifError(error);
     });
+  }
+
+  /** Commits an offset for partition 0 on behalf of the member from `joinConsumer`. */
+  async commitAsMember(groupId: string, topic: string, committedOffset: number): Promise<void> {
+    const { memberId, epoch } = (await this.admin.describeGroups([groupId]))[0]?.members[0] ?? assert.fail();
+    const topics = [
+      { name: topic, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] },
+    ];
+    const response = await this.#coordinators.send(groupId, {
+      call: OFFSET_COMMIT,
+      buildRequest: () => ({ groupId, memberId, generationIdOrMemberEpoch: epoch ?? -1, topics }),
+      errorCodeOf: (each) => primaryErrorCode(each.topics),
+      maxVersion: 9,
+    });
+    assert.equal(primaryErrorCode(response.topics), ErrorCode.NONE);
   }
 
   joinClassicConsumer(groupId: string, topic: string, partitions: readonly number[]): Promise<Leave> {

@@ -63,5 +63,9 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
     await page.getByRole('link', { name: 'billing' }).click();
     await page.getByRole('heading', { name: 'billing', level: 1 }).waitFor();
     await checkPage('group');
+    await page.getByRole('button', { name: 'Skip record in orders-0' }).first().click();
+    await page.getByRole('region', { name: 'Record to skip' }).getByText('third order').waitFor();
+    await page.getByRole('button', { name: 'Skip this record' }).click();
+    await page.getByText('Skipped record 2 of orders-0').waitFor();
   });
 });

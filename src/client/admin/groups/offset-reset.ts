@@ -8,6 +8,7 @@ import { OffsetSpec } from '../../list-offsets.ts';
 import type { Admin } from '../admin.ts';
 import type { GroupAdmin } from '../group-admin.ts';
 import type { GroupDescription } from '../group-description.ts';
+import type { OffsetResult } from '../offset-results.ts';
 import type { StoredOffset } from './group-lag.ts';
 
 export type OffsetTarget =
@@ -81,6 +82,20 @@ export async function checkGroupInactive(
     `cannot reset offsets: group ${groupId} is ${group.state} with ${members}; stop its consumers first`,
     { errorCode: ErrorCode.NON_EMPTY_GROUP },
   );
+}
+
+/**
+ * Sets the committed offsets or, in a share group, the start offsets.
+ * @throws ClientError if the entire request fails
+ */
+export function storeOffsets(
+  groups: GroupAdmin,
+  { groupId, type }: Pick<GroupDescription, 'groupId' | 'type'>,
+  offsets: readonly StoredOffset[],
+): Promise<OffsetResult[]> {
+  return type === 'share'
+    ? groups.shareOffsets.alter(groupId, offsets)
+    : groups.commitOffsets(groupId, offsets);
 }
 
 /** @param offsetForTime -1 if no record is at or after the target time, or the target is not a time */

@@ -6,7 +6,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { AclOperation } from '../../../security/authorizer.ts';
 import { DESCRIBE_CLUSTER, METADATA } from '../../apis.ts';
-import { responseError } from '../../client-error.ts';
+import { ClientError, responseError } from '../../client-error.ts';
 import { ADD_OFFSETS_TO_TXN } from '../../transaction-apis.ts';
 import type { Admin } from '../admin.ts';
 import { alterConfigs, ResourceType } from '../configs.ts';
@@ -38,7 +38,7 @@ export async function isAllowedOnTopic(
       : includes(topic?.topicAuthorizedOperations, operation);
   if (operation !== 'CREATE' || isAllowed === true) return isAllowed;
   // Create on the cluster also suffices, and neither permission implies Describe.
-  const [result] = await admin.createTopics([{ name }], { validateOnly: true });
+  const [result] = await admin.createTopics([{ name, numPartitions: 1 }], { validateOnly: true });
   return result?.error?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED;
 }
 
@@ -47,9 +47,13 @@ export async function isAllowedOnGroup(
   operation: Operation,
   groupId: string,
 ): Promise<boolean | null> {
-  const { error, authorizedOperations } = await groups.describeWithOperations(groupId);
-  if (error?.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) return withoutDescribe(operation);
-  return error === null ? includes(authorizedOperations, operation) : null;
+  try {
+    const { error, authorizedOperations } = await groups.describeWithOperations(groupId);
+    return error === null ? includes(authorizedOperations, operation) : afterGroupError(error, operation);
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.retriable) throw error;
+    return afterGroupError(error, operation);
+  }
 }
 
 export async function isAllowedOnCluster(admin: Admin, operation: Operation): Promise<boolean | null> {
@@ -73,6 +77,10 @@ export async function mayWriteTransactionalId(admin: Admin, transactionalId: str
   const request = { transactionalId, producerId: -1, producerEpoch: -1, groupId: '' };
   const { errorCode } = await admin.request(ADD_OFFSETS_TO_TXN, () => request);
   return errorCode !== ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+}
+
+function afterGroupError({ errorCode }: ClientError, operation: Operation): false | null {
+  return errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED ? withoutDescribe(operation) : null;
 }
 
 function withoutDescribe(operation: Operation): false | null {

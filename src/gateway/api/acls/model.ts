@@ -87,7 +87,11 @@ export const Permission = z.object({
   resourceType: z
     .enum(['TOPIC', 'GROUP', 'CLUSTER', 'TRANSACTIONAL_ID', 'SUBJECT'])
     .describe("A schema registry subject is governed by its topic's ACLs"),
-  resourceName: z.string().max(8_000).optional().describe('Omitted for the cluster'),
+  resourceName: z
+    .string()
+    .max(8_000)
+    .optional()
+    .describe('Omitted for the cluster and for the entire registry'),
 });
 export type Permission = z.infer<typeof Permission>;
 
@@ -96,3 +100,28 @@ export const PermissionCheck = z.object({
   description: z.string().describe('The permission, such as "Write on topic orders"'),
 });
 export type PermissionCheck = z.infer<typeof PermissionCheck>;
+
+const PropertyValue = z
+  .string()
+  .max(1_000)
+  .regex(/^[^\r\n]+$/, 'expected one line of text');
+
+export const ClientConfigQuery = z.object({
+  principal: PropertyValue.describe('For example User:alice'),
+  groupId: PropertyValue.optional(),
+  transactionalId: PropertyValue.optional(),
+});
+export type ClientConfigQuery = z.infer<typeof ClientConfigQuery>;
+
+export const ClientConfig = z.object({
+  authentication: z.string().describe('A SASL mechanism, Certificate or None'),
+  isCredentialMissing: z.boolean().describe('Whether the user is known to lack this SCRAM credential'),
+  java: z.string().describe('A properties file, with placeholders such as `<PASSWORD>`'),
+  librdkafka: z.string().describe('The same for librdkafka, as read by `kcat -F`'),
+});
+export type ClientConfig = z.infer<typeof ClientConfig>;
+
+export const ClientConfigs = z.object({
+  configs: z.array(ClientConfig).describe('The most likely one first'),
+});
+export type ClientConfigs = z.infer<typeof ClientConfigs>;

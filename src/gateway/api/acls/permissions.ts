@@ -23,6 +23,7 @@ const OPERATION_LABELS: Readonly<Record<Permission['operation'], string>> = {
 
 export async function checkPermission({
   caller,
+  config,
   query,
 }: RouteContext<undefined, Permission>): Promise<PermissionCheck> {
   const { operation, resourceType, resourceName: name = '' } = query;
@@ -47,6 +48,10 @@ export async function checkPermission({
         operation === 'WRITE' ? await mayWriteTransactionalId(admin, name) : null,
       );
     case 'SUBJECT':
+      // Such a registry applies its own rules.
+      if (config.registry === null && config.externalRegistry?.inheritsCredentials)
+        return result(`subject ${name}`, null);
+      if (name === '') return result('the cluster', await isAllowedOnCluster(admin, operation));
       return result(`topic ${resourceOf(name)}`, await isAllowedOnTopic(admin, operation, resourceOf(name)));
   }
 }

@@ -18,11 +18,14 @@ import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
 import { awaitPropagation } from '../propagation.ts';
+import { buildClientConfigs } from './client-configs.ts';
 import {
   Acl,
   type AclFilter,
   AclList,
   AclsQuery,
+  ClientConfigQuery,
+  ClientConfigs,
   CreateAclsRequest,
   type ListedAcl,
   Permission,
@@ -101,6 +104,18 @@ export const ACL_ROUTES: readonly Route[] = [
     query: Permission,
     response: PermissionCheck,
     handle: checkPermission,
+  }),
+  jsonRoute({
+    id: 'listClientConfigs',
+    method: 'GET',
+    path: '/client-configs',
+    tag,
+    summary: 'Get the client properties with which a principal can connect',
+    query: ClientConfigQuery,
+    response: ClientConfigs,
+    handle: async ({ caller, config, query }) => ({
+      configs: await buildClientConfigs(caller, config.access, query),
+    }),
   }),
 ];
 

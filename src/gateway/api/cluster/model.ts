@@ -33,6 +33,8 @@ export const ClusterHealth = z.object({
       code: z.string().describe('The same codes as in `odradek cluster health --json`'),
       message: z.string(),
       action: z.string(),
+      topics: z.array(z.string()).optional().describe('The affected topics'),
+      brokers: z.array(z.int()).optional().describe('The brokers that cause the problem'),
     }),
   ),
   skippedChecks: z.array(z.string()).describe('Why checks did not run, such as a missing ACL'),

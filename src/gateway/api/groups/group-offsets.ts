@@ -1,11 +1,12 @@
 /** Previews, commits and deletes a group's offsets. */
 import { BrokerError } from '../../../base/broker-error.ts';
-import { partitionKey } from '../../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../../base/partition-key.ts';
 import { fetchStoredOffsets } from '../../../client/admin/groups/group-lag.ts';
 import {
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
+  storeOffsets,
 } from '../../../client/admin/groups/offset-reset.ts';
 import type { OffsetResult } from '../../../client/admin/offset-results.ts';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -20,7 +21,7 @@ import {
   toProblem,
 } from '../topics/partial-results.ts';
 import { requireTopic, selectPartitions } from '../topics/topic-state.ts';
-import { createGroupAdmin, offsetsAdminFor, requireGroup, topicsOf } from './group-state.ts';
+import { createGroupAdmin, offsetsAdminFor, requireGroup } from './group-state.ts';
 import {
   MAX_OFFSETS,
   type NewOffsets,
@@ -39,10 +40,10 @@ export async function previewReset(
   const target = toOffsetTarget(request.target);
   const group = await requireGroup(caller, groupId);
   const stored = await fetchStoredOffsets(offsetsAdminFor(caller, group.type), group);
-  const partitions = await resolve(caller, request.topics ?? toSelections(stored), { requireLeader: true });
-  const plan = await planOffsetReset(caller.admin, partitions, target, stored).catch((error: unknown) => {
-    throw error instanceof BrokerError ? new ApiError(409, error.code, error.message) : error;
+  const partitions = await resolvePartitions(caller, request.topics ?? toSelections(stored), {
+    requireLeader: true,
   });
+  const plan = await planOffsetReset(caller.admin, partitions, target, stored).catch(throwAsConflict);
   return {
     offsets: plan.map(({ topic, partition, current, requested, offset, startOffset, endOffset }) => ({
       topic,
@@ -66,12 +67,7 @@ export async function commitOffsets(
   const type = await checkGroupInactive(caller.shared(createGroupAdmin), groupId);
   // A commit would recreate a deleted share or streams group as a classic group, and block its ID.
   if (type === null) throw kafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} does not exist`);
-  const groups = offsetsAdminFor(caller, type);
-  return toResults(
-    await (type === 'share'
-      ? groups.shareOffsets.alter(groupId, offsets)
-      : groups.commitOffsets(groupId, offsets)),
-  );
+  return toResults(await storeOffsets(offsetsAdminFor(caller, type), { groupId, type }, offsets));
 }
 
 export async function deleteOffsets(
@@ -88,7 +84,7 @@ export async function deleteOffsets(
       'INVALID_REQUEST',
       'The offsets of a share group can be deleted only for entire topics',
     );
-  const partitions = await resolve(caller, topics, { requireLeader: false });
+  const partitions = await resolvePartitions(caller, topics, { requireLeader: false });
   return toResults(
     await (isShare
       ? groups.shareOffsets.delete(groupId, partitions)
@@ -100,7 +96,7 @@ export async function deleteOffsets(
  * Returns the distinct partitions, sorted. Unknown and offline partitions are rejected here because the admin
  * client would retry them until its timeout.
  */
-async function resolve(
+export async function resolvePartitions(
   caller: Caller,
   selections: readonly TopicSelection[],
   { requireLeader }: { readonly requireLeader: boolean },
@@ -126,6 +122,10 @@ async function resolve(
       throw new ApiError(400, 'INVALID_REQUEST', `Select at most ${MAX_OFFSETS} partitions`);
   }
   return resolved.sort(compareTopicPartitions);
+}
+
+export function throwAsConflict(error: unknown): never {
+  throw error instanceof BrokerError ? new ApiError(409, error.code, error.message) : error;
 }
 
 function toSelections(partitions: readonly TopicPartition[]): TopicSelection[] {

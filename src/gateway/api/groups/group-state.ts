@@ -1,21 +1,24 @@
 /** Describes groups and their lag. An unavailable broker makes the result partial instead of failing it. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { partitionKey } from '../../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../../base/partition-key.ts';
 import type { BestEffortAdmin } from '../../../client/admin/best-effort-admin.ts';
 import { GroupAdmin } from '../../../client/admin/group-admin.ts';
 import type { GroupDescription, MemberDescription } from '../../../client/admin/group-description.ts';
 import {
   consumedPartitions,
   fetchStoredOffsets,
+  groupLag,
+  type GroupLag,
   type GroupProgress,
-  type PartitionLag,
-  partitionLags,
+  type LogOffsets,
+  subscribedPartitions,
 } from '../../../client/admin/groups/group-lag.ts';
 import {
   MAX_DESCRIBED_GROUPS_PER_BROKER,
   type SurveyedGroup,
   surveyGroups,
 } from '../../../client/admin/groups/group-survey.ts';
+import type { ClientError } from '../../../client/client-error.ts';
 import { compareTopicPartitions, type TopicPartition } from '../../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
@@ -23,6 +26,19 @@ import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { kafkaError } from '../../http/api-error.ts';
 import { createBestEffortAdmin, type Problem, toInt64, toWarnings } from '../topics/partial-results.ts';
 import type { GroupDetail, GroupList, GroupMember, GroupSummary } from './model.ts';
+
+export interface GroupSnapshot {
+  readonly description: Omit<GroupDetail, 'lagHistory' | 'backlogs'>;
+  readonly lag: GroupLag;
+  readonly metadata: MetadataResponse;
+}
+
+interface Logs extends LogOffsets {
+  readonly metadata: MetadataResponse;
+  /** The partitions of each group. */
+  readonly subscribed: readonly (readonly TopicPartition[])[];
+  readonly failures: readonly ClientError[];
+}
 
 const OFFSETS_TOPIC = '__consumer_offsets';
 
@@ -44,6 +60,11 @@ function createShareGroupAdmin(caller: Caller): GroupAdmin {
   return createGroupAdmin(caller);
 }
 
+/** Fetches have their own connections, because they can wait for a disk or a quota. */
+export function createFetchAdmin(caller: Caller): BestEffortAdmin {
+  return createBestEffortAdmin(caller);
+}
+
 function createShareSurveyAdmin(caller: Caller): BestEffortAdmin {
   return createBestEffortAdmin(caller);
 }
@@ -60,18 +81,10 @@ export async function listGroups(caller: Caller, topic: string | undefined): Pro
     cluster.brokers.map(({ nodeId }) => nodeId),
   );
   const isSelected = (entry: TopicPartition): boolean => topic === undefined || entry.topic === topic;
-  const partitions = survey.groups
-    .flatMap((group) => consumedPartitions(progressOf(group)))
-    .filter(isSelected);
-  const metadata = await admin.metadata(topicsOf(partitions));
-  const [starts, ends] = await Promise.all([
-    admin.listOffsets(metadata, partitions, OffsetSpec.EARLIEST),
-    admin.listOffsets(metadata, partitions, OffsetSpec.LATEST),
-  ]);
-  const groups = survey.groups.map((group): GroupSummary => {
+  const logs = await fetchLogs(admin, survey.groups.map(progressOf), isSelected);
+  const groups = survey.groups.map((group, index): GroupSummary => {
     const { groupId, type, protocolType, coordinator, description, stored } = group;
-    const lags = partitionLags(progressOf(group), ends.offsets, starts.offsets).filter(isSelected);
-    const { lag, isLagPartial } = totalLag(lags);
+    const lag = groupLag(progressOf(group), logs.subscribed[index] ?? [], logs);
     return {
       groupId,
       type,
@@ -79,12 +92,12 @@ export async function listGroups(caller: Caller, topic: string | undefined): Pro
       state: description?.state ?? group.state,
       coordinator,
       memberCount: description?.members.length ?? null,
-      topics: topicsOf(lags),
-      lag,
-      isLagPartial: isLagPartial || stored === null,
+      topics: topicsOf(lag.partitions),
+      ...totalLag(lag),
+      ...(stored === null && { isLagPartial: true, maxLag: null }),
     };
   });
-  const warnings = [...toWarnings([...survey.failures, ...ends.failures]), ...coordinatorWarnings(cluster)];
+  const warnings = [...toWarnings([...survey.failures, ...logs.failures]), ...coordinatorWarnings(cluster)];
   if (survey.exceedsLimit)
     warnings.push({
       code: 'TOO_MANY_GROUPS',
@@ -102,10 +115,7 @@ export async function requireGroup(caller: Caller, groupId: string): Promise<Gro
   return group;
 }
 
-export async function describeGroup(
-  caller: Caller,
-  groupId: string,
-): Promise<Omit<GroupDetail, 'lagHistory'>> {
+export async function describeGroup(caller: Caller, groupId: string): Promise<GroupSnapshot> {
   const admin = caller.shared(createBestEffortAdmin);
   const groups = caller.shared(createGroupAdmin);
   const group = await requireGroup(caller, groupId);
@@ -113,54 +123,65 @@ export async function describeGroup(
     fetchStoredOffsets(offsetsAdminFor(caller, group.type), group),
     groups.coordinator(groupId),
   ]);
-  const partitions = consumedPartitions({ group, stored });
-  const metadata = await admin.metadata(topicsOf(partitions));
-  const [starts, ends] = await Promise.all([
-    admin.listOffsets(metadata, partitions, OffsetSpec.EARLIEST),
-    admin.listOffsets(metadata, partitions, OffsetSpec.LATEST),
-  ]);
-  const lags = partitionLags({ group, stored }, ends.offsets, starts.offsets);
+  const logs = await fetchLogs(admin, [{ group, stored }], () => true);
+  const measured = groupLag({ group, stored }, logs.subscribed.flat(), logs);
   const { type, protocolType, state, assignor, epoch, members } = group;
-  return {
+  const description = {
     groupId,
     type,
     protocolType,
     state,
     coordinator: coordinator?.nodeId ?? null,
     memberCount: members.length,
-    topics: topicsOf(partitions),
-    ...totalLag(lags),
+    topics: topicsOf(measured.partitions),
+    ...totalLag(measured),
     assignor,
     epoch,
     members: members.map(toMember).sort((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-    offsets: lags.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => ({
+    offsets: measured.partitions.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => ({
       topic,
       partition,
       committedOffset: toInt64(committedOffset),
-      startOffset: toInt64(starts.offsets.get(partitionKey(topic, partition))),
+      startOffset: toInt64(logs.starts.get(partitionKey(topic, partition))),
       endOffset: toInt64(logEndOffset),
       lag: lag === null ? null : String(Math.max(0, lag)),
       memberId: member?.memberId ?? null,
     })),
-    warnings: toWarnings([...starts.failures, ...ends.failures]),
+    warnings: toWarnings(logs.failures),
   };
+  return { description, lag: measured, metadata: logs.metadata };
 }
 
-function progressOf({ type, description, stored }: SurveyedGroup): GroupProgress {
-  const fallback = { type: type === 'share' ? 'share' : 'classic', members: [] } as const;
+async function fetchLogs(
+  admin: BestEffortAdmin,
+  groups: readonly GroupProgress[],
+  isSelected: (partition: TopicPartition) => boolean,
+): Promise<Logs> {
+  const metadata = await admin.metadata(topicsOf(groups.flatMap(consumedPartitions).filter(isSelected)));
+  const counts = new Map(metadata.topics.map(({ name, partitions }) => [name, partitions.length]));
+  const subscribed = groups.map((group) => subscribedPartitions(group, counts).filter(isSelected));
+  const [starts, ends] = await Promise.all([
+    admin.listOffsets(metadata, subscribed.flat(), OffsetSpec.EARLIEST),
+    admin.listOffsets(metadata, subscribed.flat(), OffsetSpec.LATEST),
+  ]);
+  const failures = [...starts.failures, ...ends.failures];
+  return { metadata, subscribed, starts: starts.offsets, ends: ends.offsets, failures };
+}
+
+function progressOf({ type, protocolType, description, stored }: SurveyedGroup): GroupProgress {
+  const fallback = { type: type === 'share' ? 'share' : 'classic', protocolType, members: [] } as const;
   return { group: description ?? fallback, stored: stored ?? [] };
 }
 
-export function topicsOf(entries: readonly { readonly topic: string }[]): string[] {
-  return [...new Set(entries.map(({ topic }) => topic))];
-}
-
-/** An offset beyond the end of one log must not cancel out the lag in the others. */
-function totalLag(lags: readonly PartitionLag[]): Pick<GroupSummary, 'lag' | 'isLagPartial'> {
-  const known = lags.flatMap(({ lag }) => (lag === null ? [] : [BigInt(Math.max(0, lag))]));
+function totalLag({
+  total,
+  max,
+  unavailable,
+}: GroupLag): Pick<GroupSummary, 'lag' | 'maxLag' | 'isLagPartial'> {
   return {
-    lag: known.length === 0 ? null : String(known.reduce((sum, lag) => sum + lag)),
-    isLagPartial: lags.some(({ committedOffset, lag }) => committedOffset !== null && lag === null),
+    lag: total?.toString() ?? null,
+    maxLag: max?.toString() ?? null,
+    isLagPartial: unavailable.length > 0 || (max ?? 0n) > (total ?? 0n),
   };
 }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../sim/virtual/clock.ts';
 import { HISTORY_MS, LagHistory, MAX_WATCHED_GROUPS, SAMPLE_INTERVAL_MS } from './lag-history.ts';
 
-const LAG = { lag: '5', isLagPartial: false };
+const LAG = { lag: '5', maxLag: '5', isLagPartial: false };
 
 function setUp(results: (typeof LAG | Error)[] = []) {
   const clock = new VirtualClock();
@@ -33,7 +33,7 @@ test('a viewed group is sampled in the background, with gaps for failures and pa
   history.view('g', LAG);
   await runRounds(4);
   assert.deepEqual(
-    history.view('g', LAG).map(({ lag }) => lag),
+    history.view('g', LAG).samples.map(({ lag }) => lag),
     ['5', '6', null, null, '7'],
   );
 });
@@ -45,10 +45,10 @@ test('a history covers a bounded time, and sampling stops when the group is no l
     history.view('g', LAG);
     await runRounds(rounds / 2);
   }
-  assert.equal(history.view('g', LAG).length, rounds + 1);
+  assert.equal(history.view('g', LAG).samples.length, rounds + 1);
   await runRounds(rounds);
   assert.equal(clock.pendingEvents, 0);
-  assert.equal(history.view('g', LAG).length, 1);
+  assert.equal(history.view('g', LAG).samples.length, 1);
 });
 
 test('the least recently viewed group is evicted, and closing stops a round in flight from repeating', async () => {

@@ -3,6 +3,7 @@ import { ErrorBody, Int64 } from '../common.ts';
 
 /** The most partitions whose offsets one request can change. */
 export const MAX_OFFSETS = 10_000;
+const MAX_SKIP_WAIT_MS = 10_000;
 
 const Index = z.int32().min(0);
 const TopicName = z.string().regex(/^[\w.-]{1,249}$/, 'expected a topic name');
@@ -26,7 +27,12 @@ export const GroupSummary = z.object({
   memberCount: z.int().nullable().describe('Null if the group could not be described'),
   topics: z.array(z.string()).describe('The topics that have an offset or are assigned to a member'),
   lag: Int64.nullable().describe('The sum over the partitions whose lag is known, or null if there are none'),
-  isLagPartial: z.boolean().describe('Whether some offsets were unavailable, so that the lag may be higher'),
+  maxLag: Int64.nullable().describe(
+    'Also counts the entire log of each partition without an offset. Null if a partition is unavailable',
+  ),
+  isLagPartial: z
+    .boolean()
+    .describe('Whether some offsets are unavailable or not committed yet, so that the lag may be higher'),
 });
 export type GroupSummary = z.infer<typeof GroupSummary>;
 
@@ -67,14 +73,34 @@ export type GroupOffset = z.infer<typeof GroupOffset>;
 export const LagSample = z.object({
   timeMs: z.int(),
   lag: Int64.nullable().describe('Null if the lag was unknown or partial'),
+  maxLag: Int64.nullable(),
 });
 export type LagSample = z.infer<typeof LagSample>;
+
+export const PartitionBacklog = z.object({
+  topic: z.string(),
+  partition: z.int(),
+  status: z
+    .enum(['caught-up', 'behind', 'possibly-stalled', 'stalled', 'no-commit'])
+    .describe(
+      'stalled: a record has been seen waiting for a minute. possibly-stalled: no progress has been seen, ' +
+        'and the next record is over a minute old or unreadable. caught-up: the remaining offsets hold no record.',
+    ),
+  nextOffset: Int64.nullable().describe('The next record. With no-commit, the first record of the log'),
+  isTransactionOpen: z.boolean().describe('Whether that record begins an open transaction'),
+  timeLagMs: z.int().nullable().describe('The age of that record, by its timestamp'),
+  waitingSinceMs: z.int().describe('Since when the offset has been seen unchanged with this backlog'),
+  isLowerBound: z.boolean().describe('Whether the wait may have begun before it was first observed'),
+  error: ErrorBody.shape.error.nullable().describe('Why the next record is unknown'),
+});
+export type PartitionBacklog = z.infer<typeof PartitionBacklog>;
 
 export const GroupDetail = GroupSummary.extend({
   assignor: z.string(),
   epoch: z.int().nullable(),
   members: z.array(GroupMember),
   offsets: z.array(GroupOffset),
+  backlogs: z.array(PartitionBacklog).describe('The partitions whose offset is before the end of the log'),
   lagHistory: z
     .array(LagSample)
     .describe('Oldest first. Sampling starts when the user first describes the group'),
@@ -141,3 +167,27 @@ export const OffsetResults = z.object({
     .describe('If every partition fails, the response is the first error instead'),
 });
 export type OffsetResults = z.infer<typeof OffsetResults>;
+
+export const SkipPartition = z.strictObject({ topic: TopicName, partition: Index });
+export type SkipPartition = z.infer<typeof SkipPartition>;
+
+export const Skip = SkipPartition.extend({
+  topicId: z.string().max(100),
+  committedOffset: Int64.nullable(),
+  recordOffset: Int64.describe('The record to skip. The group continues at the following offset'),
+});
+export type Skip = z.infer<typeof Skip>;
+
+export const SkipPreview = z.object({
+  skip: Skip,
+  redeliveredRecords: Int64.nullable().describe(
+    'How many completed records a share group may deliver again. Null if unknown',
+  ),
+});
+export type SkipPreview = z.infer<typeof SkipPreview>;
+
+export const SkipRequest = z.strictObject({
+  skip: Skip,
+  waitMs: z.int().min(0).max(MAX_SKIP_WAIT_MS).optional().describe('How long to wait for an empty group'),
+});
+export type SkipRequest = z.infer<typeof SkipRequest>;

@@ -1,9 +1,8 @@
-import type { Caller } from '../../auth/caller.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
+import { createLagHistory, viewGroup } from './group-detail.ts';
 import { commitOffsets, deleteOffsets, previewReset } from './group-offsets.ts';
-import { createGroupAdmin, describeGroup, listGroups } from './group-state.ts';
-import { LagHistory } from './lag-history.ts';
+import { createGroupAdmin, listGroups } from './group-state.ts';
 import {
   GroupDetail,
   GroupList,
@@ -14,7 +13,11 @@ import {
   OffsetResults,
   ResetPreview,
   ResetRequest,
+  SkipPartition,
+  SkipPreview,
+  SkipRequest,
 } from './model.ts';
+import { previewSkip, skipRecord } from './skip.ts';
 
 /** Room for a preview of `MAX_OFFSETS` partitions with the longest topic names. */
 const MAX_OFFSETS_BODY_BYTES = 5 * 1024 * 1024;
@@ -35,13 +38,10 @@ export const GROUP_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/group',
     tag: 'Groups',
-    summary: 'Describe the members, offsets and lag history of a group',
+    summary: 'Describe the members, offsets, stalls and lag history of a group',
     query: GroupQuery,
     response: GroupDetail,
-    async handle({ caller, query: { groupId } }) {
-      const group = await describeGroup(caller, groupId);
-      return { ...group, lagHistory: caller.shared(createLagHistory).view(groupId, group) };
-    },
+    handle: ({ caller, query }) => viewGroup(caller, query.groupId),
   }),
   jsonRoute({
     id: 'deleteGroup',
@@ -94,8 +94,34 @@ export const GROUP_ROUTES: readonly Route[] = [
     response: OffsetResults,
     handle: ({ caller, query, body }) => deleteOffsets(caller, query.groupId, body.topics),
   }),
+  jsonRoute({
+    id: 'previewSkip',
+    method: 'POST',
+    path: '/group/skip/preview',
+    tag: 'Groups',
+    summary: 'Find the record that a skip would pass over',
+    description: 'To apply the skip, pass it to `POST /group/skip`.',
+    isReadOnly: true,
+    query: GroupQuery,
+    body: SkipPartition,
+    response: SkipPreview,
+    handle: ({ caller, query, body }) => previewSkip(caller, query.groupId, body),
+  }),
+  jsonRoute({
+    id: 'skipRecord',
+    method: 'POST',
+    path: '/group/skip',
+    tag: 'Groups',
+    summary: 'Skip one record as soon as the group is empty',
+    description:
+      'Fails with 409 and OFFSET_MOVED or RECORD_CHANGED if the preview no longer holds, or with ' +
+      'NON_EMPTY_GROUP if the group is still active after `waitMs`.',
+    query: GroupQuery,
+    body: SkipRequest,
+    response: Empty,
+    async handle({ caller, query, body, signal }) {
+      await skipRecord(caller, query.groupId, body, signal);
+      return {};
+    },
+  }),
 ];
-
-function createLagHistory(caller: Caller): LagHistory {
-  return new LagHistory(caller.ports.clock, (groupId) => describeGroup(caller, groupId));
-}

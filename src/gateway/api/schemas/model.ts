@@ -160,3 +160,14 @@ export const SubjectLevels = z.object({
   levels: z.array(z.object({ subject: z.string(), compatibility: EffectiveLevel.nullable() })),
 });
 export type SubjectLevels = z.infer<typeof SubjectLevels>;
+
+export const TopicSubjects = z.object({ subjects: z.array(z.string()) });
+export type TopicSubjects = z.infer<typeof TopicSubjects>;
+
+export const SubjectTopic = z.object({ topic: z.string().nullable() });
+export type SubjectTopic = z.infer<typeof SubjectTopic>;
+
+export const RegistryStatus = z.object({
+  readOnlyReason: z.string().nullable().describe('Set if the registry has lost its topic'),
+});
+export type RegistryStatus = z.infer<typeof RegistryStatus>;

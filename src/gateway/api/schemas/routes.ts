@@ -2,6 +2,8 @@ import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
 import type { RegistryClient } from '../../../schema/registry-client.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { Empty } from '../common.ts';
+import { TopicParams } from '../topics/model.ts';
 import {
   CompatibilityCheck,
   DeletedVersions,
@@ -10,6 +12,7 @@ import {
   IdParams,
   LevelsRequest,
   Registration,
+  RegistryStatus,
   SchemaById,
   SchemaDraft,
   SchemaSettings,
@@ -21,6 +24,8 @@ import {
   SubjectList,
   SubjectListQuery,
   SubjectQuery,
+  SubjectTopic,
+  TopicSubjects,
   VersionQuery,
 } from './model.ts';
 import { alterSettings, describeSettings, listLevels } from './settings.ts';
@@ -32,6 +37,7 @@ import {
   listSubjects,
   register,
 } from './subjects.ts';
+import { subjectsOfTopic, topicOfSubject } from './topic-subjects.ts';
 
 const tag = 'Schemas';
 /** Leaves room for the JSON escapes in a schema of the maximum size. */
@@ -165,6 +171,52 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     handle: async ({ registry, query: { subject = null }, body }) => {
       await alterSettings(required(registry), subject, body);
       return describeSettings(required(registry), subject);
+    },
+  }),
+  jsonRoute({
+    id: 'listTopicSubjects',
+    method: 'GET',
+    path: '/topics/{topic}/subjects',
+    tag,
+    summary: 'List the subjects that are named after a topic',
+    params: TopicParams,
+    response: TopicSubjects,
+    handle: async ({ registry, params }) => ({
+      subjects: await subjectsOfTopic(required(registry), params.topic),
+    }),
+  }),
+  jsonRoute({
+    id: 'findSubjectTopic',
+    method: 'GET',
+    path: '/schemas/subject/topic',
+    tag,
+    summary: 'Find the topic that a subject is named after',
+    query: SubjectQuery,
+    response: SubjectTopic,
+    handle: async ({ caller, query }) => ({ topic: await topicOfSubject(caller, query.subject) }),
+  }),
+  jsonRoute({
+    id: 'describeRegistryStatus',
+    method: 'GET',
+    path: '/schemas/status',
+    tag,
+    summary: 'Check whether the registry has made itself read-only',
+    response: RegistryStatus,
+    async handle({ registry }) {
+      const { reason = null } = await required(registry).request<{ reason?: string }>('GET', '/mode');
+      return { readOnlyReason: reason };
+    },
+  }),
+  jsonRoute({
+    id: 'restoreSchemas',
+    method: 'POST',
+    path: '/schemas/restore',
+    tag,
+    summary: "Write the schemas in the registry's memory back to its lost topic",
+    response: Empty,
+    async handle({ registry }) {
+      await required(registry).request('POST', '/restore', {});
+      return {};
     },
   }),
 ];

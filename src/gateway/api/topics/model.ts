@@ -19,6 +19,15 @@ export const TopicName = z
   .regex(/^[\w.-]{1,249}$/, 'a topic name has 1 to 249 letters, digits, periods, underscores or hyphens');
 export const TopicParams = z.object({ topic: TopicName });
 
+export const TopicListQuery = z.object({
+  broker: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .optional()
+    .describe('Covers only the partitions with a replica on this broker'),
+});
+
 export const TopicSummary = z.object({
   name: z.string(),
   isInternal: z.boolean(),
@@ -152,3 +161,22 @@ export const PartitionResults = z.object({
     .describe('If every partition fails, the response is the first error instead'),
 });
 export type PartitionResults = z.infer<typeof PartitionResults>;
+
+export const ProposedChange = ConfigChanges.extend({
+  action: z.enum([
+    'create-topic',
+    'alter-configs',
+    'reassign',
+    'add-partitions',
+    'delete-records',
+    'delete-topic',
+  ]),
+  replicationFactor: NewTopic.shape.replicationFactor.describe('For create-topic, whose configs go in `set`'),
+  partitions: NewReassignment.shape.partitions.optional().describe('For reassign'),
+});
+export type ProposedChange = z.infer<typeof ProposedChange>;
+
+export const ChangeRisks = z.object({
+  risks: z.array(ErrorBody.shape.error).describe('A check that could not run has the code CHECK_FAILED'),
+});
+export type ChangeRisks = z.infer<typeof ChangeRisks>;

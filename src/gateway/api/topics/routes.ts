@@ -12,11 +12,13 @@ import {
   TopicConfigs,
   TopicDetail,
   TopicList,
+  TopicListQuery,
   TopicParams,
 } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin, parseInt64 } from './partial-results.ts';
 import { waitForTopic } from '../propagation.ts';
 import { REPLICA_ROUTES, toPartitionResults } from './replica-routes.ts';
+import { RISK_ROUTE } from './risks.ts';
 import { alterTopicConfigs, configDefinitions, describeTopicConfigs } from './topic-configs.ts';
 import { describeTopic, listTopics, requireTopic, selectPartitions } from './topic-state.ts';
 
@@ -27,8 +29,9 @@ export const TOPIC_ROUTES: readonly Route[] = [
     path: '/topics',
     tag: 'Topics',
     summary: 'List the topics with their health and size',
+    query: TopicListQuery,
     response: TopicList,
-    handle: ({ caller }) => listTopics(caller.shared(createBestEffortAdmin)),
+    handle: ({ caller, query }) => listTopics(caller.shared(createBestEffortAdmin), query.broker),
   }),
   jsonRoute({
     id: 'createTopic',
@@ -143,5 +146,6 @@ export const TOPIC_ROUTES: readonly Route[] = [
     response: ConfigDefinitions,
     handle: () => Promise.resolve(configDefinitions()),
   }),
+  RISK_ROUTE,
   ...REPLICA_ROUTES,
 ];

@@ -1,9 +1,10 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import {
   alterConfigs,
+  type ConfigChange,
   ConfigOperation,
-  type DescribedConfig,
   describeConfigs,
+  type DescribedConfig,
   ResourceType,
 } from '../../../client/admin/configs.ts';
 import { DESCRIBE_CONFIGS } from '../../../client/apis.ts';
@@ -58,15 +59,19 @@ async function fetchBrokerValues(caller: Caller, names: readonly string[]): Prom
   return new Map(configs.map(({ name, value }) => [name, value]));
 }
 
+export function toConfigChanges({ set = {}, unset = [] }: ConfigChanges): ConfigChange[] {
+  return [
+    ...Object.entries(set).map(([name, value]) => ({ name, operation: ConfigOperation.SET, value })),
+    ...unset.map((name) => ({ name, operation: ConfigOperation.DELETE, value: null })),
+  ];
+}
+
 export async function alterTopicConfigs(
   caller: Caller,
   topic: string,
   { set = {}, unset = [] }: ConfigChanges,
 ): Promise<void> {
-  const changes = [
-    ...Object.entries(set).map(([name, value]) => ({ name, operation: ConfigOperation.SET, value })),
-    ...unset.map((name) => ({ name, operation: ConfigOperation.DELETE, value: null })),
-  ];
+  const changes = toConfigChanges({ set, unset });
   if (changes.length === 0) throw new ApiError(400, 'INVALID_REQUEST', 'No configs to set or unset');
   // The controller ignores the deletion of an unknown config, which would hide a typo.
   const before = new Map((await describeTopicConfigs(caller, topic)).map((config) => [config.name, config]));

@@ -35,11 +35,14 @@ interface ReplicaState {
 
 type PartitionState = Omit<Partition, 'startOffset' | 'endOffset'>;
 
-export async function listTopics(admin: BestEffortAdmin): Promise<TopicList> {
+export async function listTopics(admin: BestEffortAdmin, broker?: number): Promise<TopicList> {
   const metadata = await admin.metadata(null);
   const state = await fetchReplicaState(admin, metadata, null);
+  const isSelected = ({ replicas }: PartitionState): boolean =>
+    broker === undefined || replicas.includes(broker);
   const topics = metadata.topics
-    .map((topic) => summarize(topic, describePartitions(topic, state)))
+    .map((topic) => summarize(topic, describePartitions(topic, state).filter(isSelected)))
+    .filter(({ partitionCount }) => broker === undefined || partitionCount > 0)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   return { topics, warnings: toWarnings(state.failures) };
 }

@@ -92,3 +92,16 @@ export type AbortHangingRequest = z.infer<typeof AbortHangingRequest>;
 
 export const AbortRequest = z.strictObject({ transactionalId: TransactionalId });
 export type AbortRequest = z.infer<typeof AbortRequest>;
+
+export const OpenTransaction = HangingTransaction.extend({
+  transactionalId: z
+    .string()
+    .nullable()
+    .describe('Null if the transaction is hanging, or if its ID is hidden or unavailable'),
+});
+export type OpenTransaction = z.infer<typeof OpenTransaction>;
+
+export const OpenTransactions = HangingTransactions.pick({ offlinePartitions: true }).extend({
+  transactions: z.array(OpenTransaction),
+});
+export type OpenTransactions = z.infer<typeof OpenTransactions>;

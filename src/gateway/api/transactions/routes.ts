@@ -7,11 +7,14 @@ import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
+import { TopicParams } from '../topics/model.ts';
 import {
   AbortHangingRequest,
   AbortRequest,
   HangingQuery,
+  type HangingTransaction,
   HangingTransactions,
+  OpenTransactions,
   Transaction,
   TransactionList,
   TransactionQuery,
@@ -102,6 +105,17 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     response: Empty,
     handle: ({ caller, body }) => abortHanging(caller, body),
   }),
+  jsonRoute({
+    id: 'listOpenTransactions',
+    method: 'GET',
+    path: '/topics/{topic}/transactions',
+    tag,
+    summary: 'List the open transactions in a topic',
+    description: 'Requires Read on the topic.',
+    params: TopicParams,
+    response: OpenTransactions,
+    handle: ({ caller, params }) => listOpen(caller, params.topic),
+  }),
 ];
 
 function createTransactionAdmin({ ports, clientOptions }: Caller): TransactionAdmin {
@@ -127,17 +141,39 @@ async function findHanging(
     { nowMs: caller.ports.clock.wallMs(), olderThanMs },
   );
   return {
-    transactions: hanging.map((producer) => ({
-      topic: producer.topic,
-      partition: producer.partition,
-      producerId: String(producer.producerId),
-      producerEpoch: producer.producerEpoch,
-      startOffset: String(producer.transactionStart),
-      lastWriteTimeMs: producer.lastTimeMs,
-    })),
+    transactions: hanging.map(toPartitionTransaction),
     searchedPartitions: online.length,
     offlinePartitions: all.length - online.length,
     warning,
+  };
+}
+
+async function listOpen(caller: Caller, topic: string): Promise<OpenTransactions> {
+  const all = (await existingTopics(caller, [topic])).flatMap(({ partitions }) => partitions);
+  const online = all.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition }));
+  const admin = caller.shared(createTransactionAdmin);
+  const open = (await admin.producers(online)).filter(({ transactionStart }) => transactionStart !== null);
+  const producerIds = [...new Set(open.map(({ producerId }) => producerId))];
+  const states = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence'];
+  const listed = open.length === 0 ? [] : await admin.list({ producerIds, states });
+  const ids = new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
+  return {
+    transactions: open.map((producer) => ({
+      ...toPartitionTransaction(producer),
+      transactionalId: ids.get(producer.producerId) ?? null,
+    })),
+    offlinePartitions: all.length - online.length,
+  };
+}
+
+function toPartitionTransaction(producer: PartitionProducer): HangingTransaction {
+  return {
+    topic: producer.topic,
+    partition: producer.partition,
+    producerId: String(producer.producerId),
+    producerEpoch: producer.producerEpoch,
+    startOffset: String(producer.transactionStart),
+    lastWriteTimeMs: producer.lastTimeMs,
   };
 }
 

@@ -24,6 +24,8 @@ async function manage({ page, goto, checkPage, api }: ConsoleFixture): Promise<v
   await dialog.getByLabel('Group', { exact: true }).fill('acl-readers');
   await checkPage('acls-create');
   await dialog.getByRole('button', { name: 'Create 3 ACLs' }).click();
+  await dialog.getByText('credential yet').waitFor();
+  await dialog.getByRole('button', { name: 'Done' }).click();
   await dialog.waitFor({ state: 'hidden' });
   await page.getByRole('button', { name: 'Create ACLs' }).click();
   await dialog.getByRole('radio', { name: 'Custom' }).check();

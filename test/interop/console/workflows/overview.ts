@@ -26,6 +26,12 @@ export const KILLED_NODE_WORKFLOW: Workflow = {
     await page.getByText('The disks of broker 3 are not listed').waitFor();
     await page.getByText('2 of 3').waitFor();
     await checkPage('overview-unhealthy');
+    const findings = page.getByRole('region', { name: 'Health findings' });
+    for (const name of ['Broker 3', '_schemas']) {
+      await findings.getByRole('link', { name }).first().click();
+      await page.getByRole('heading', { name, level: 1 }).waitFor();
+      await findings.getByText('with out-of-sync replicas').waitFor();
+    }
   },
 };
 

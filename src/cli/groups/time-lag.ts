@@ -1,0 +1,71 @@
+/** The `--time-lag` option of `odradek groups describe`. */
+import { partitionKeyOf } from '../../base/partition-key.ts';
+import { BestEffortAdmin } from '../../client/admin/best-effort-admin.ts';
+import type { GroupLag } from '../../client/admin/groups/group-lag.ts';
+import { findNextRecords, type NextRecord, timeLagMs } from '../../client/admin/groups/next-record.ts';
+import type { Session } from '../session.ts';
+
+export interface TimeLag {
+  /** The age of the next record. Null if it is unknown. */
+  readonly timeLagMs: number | null;
+  readonly nextOffset: number | null;
+  readonly isTransactionOpen: boolean;
+}
+
+export const TIME_LAG_COLUMNS = ['TIME LAG', 'NEXT RECORD'];
+/** Each search has its own limit in bytes. */
+const PARTITIONS_PER_SEARCH = 8;
+const UNKNOWN: TimeLag = { timeLagMs: null, nextOffset: null, isTransactionOpen: false };
+
+/** Returns the time lag of each of `lag.partitions`, and warns about the partitions that it cannot read. */
+export async function fetchTimeLags(session: Session, lag: GroupLag): Promise<TimeLag[]> {
+  const found = await search(session, lag);
+  const warnings = new Set<string>();
+  const timeLags = lag.partitions.map((entry): TimeLag => {
+    const key = partitionKeyOf(entry);
+    const next = found.get(key);
+    if (next === undefined) return entry.lag === null ? UNKNOWN : { ...UNKNOWN, timeLagMs: 0 };
+    if (next.kind === 'unknown')
+      warnings.add(next.error?.message ?? `the search in ${key} reached its limit`);
+    return {
+      timeLagMs: timeLagMs(next, session.ports.clock.wallMs()),
+      nextOffset: 'offset' in next ? next.offset : null,
+      isTransactionOpen: next.kind === 'transaction',
+    };
+  });
+  for (const warning of warnings) session.note(`Warning: unknown time lag: ${warning}.`);
+  return timeLags;
+}
+
+export function timeLagCells(lag: TimeLag = UNKNOWN): (string | null)[] {
+  return [
+    lag.timeLagMs === null ? null : formatAge(lag.timeLagMs),
+    lag.nextOffset === null ? null : `${lag.nextOffset}${lag.isTransactionOpen ? ' (open transaction)' : ''}`,
+  ];
+}
+
+async function search({ ports, clientOptions }: Session, lag: GroupLag): Promise<Map<string, NextRecord>> {
+  const backlogs = lag.backlogs.filter(({ committedOffset }) => committedOffset !== null);
+  const found = new Map<string, NextRecord>();
+  const admin = new BestEffortAdmin(ports, clientOptions);
+  try {
+    for (const [topic, all] of Map.groupBy(backlogs, (backlog) => backlog.topic)) {
+      const metadata = await admin.metadata([topic]);
+      for (let start = 0; start < all.length; start += PARTITIONS_PER_SEARCH) {
+        const chunk = all.slice(start, start + PARTITIONS_PER_SEARCH);
+        for (const [key, next] of await findNextRecords(admin, metadata, chunk)) found.set(key, next);
+      }
+    }
+    return found;
+  } finally {
+    admin.close();
+  }
+}
+
+/** `45s`, `3m20s` or `51h7m`. */
+function formatAge(ageMs: number): string {
+  const seconds = Math.floor(ageMs / 1_000);
+  const minutes = Math.floor(seconds / 60);
+  if (minutes === 0) return `${seconds}s`;
+  return minutes < 60 ? `${minutes}m${seconds % 60}s` : `${Math.floor(minutes / 60)}h${minutes % 60}m`;
+}

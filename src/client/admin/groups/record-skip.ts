@@ -1,0 +1,153 @@
+/** Moves a group past exactly one record. */
+import { BrokerError } from '../../../base/broker-error.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKeyOf } from '../../../base/partition-key.ts';
+import { ClientError, responseError } from '../../client-error.ts';
+import type { TopicPartition } from '../../consumer-protocol.ts';
+import { OffsetSpec } from '../../list-offsets.ts';
+import type { BestEffortAdmin } from '../best-effort-admin.ts';
+import type { GroupAdmin } from '../group-admin.ts';
+import type { GroupDescription } from '../group-description.ts';
+import { fetchStoredOffsets, type StoredOffset } from './group-lag.ts';
+import { findNextRecords } from './next-record.ts';
+import { checkGroupInactive, storeOffsets } from './offset-reset.ts';
+
+export interface SkipTarget {
+  readonly admin: BestEffortAdmin;
+  readonly groups: GroupAdmin;
+  readonly group: Pick<GroupDescription, 'groupId' | 'type'>;
+}
+
+export interface Skip extends TopicPartition {
+  readonly topicId: string;
+  /** Null if the group has none, in which case the first record of the log is skipped. */
+  readonly committedOffset: number | null;
+  readonly recordOffset: number;
+}
+
+export interface PlannedSkip extends Skip {
+  /** The completed records that a share group may deliver again, or null if their number is unknown. */
+  readonly redeliveredRecords: number | null;
+}
+
+/** Short enough to catch a consumer between two restarts. */
+const POLL_INTERVAL_MS = 100;
+/** The group has members, or a transaction is about to change its offsets. */
+const BUSY_ERRORS: readonly ErrorCode[] = [
+  ErrorCode.NON_EMPTY_GROUP,
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.REBALANCE_IN_PROGRESS,
+  ErrorCode.UNSTABLE_OFFSET_COMMIT,
+];
+
+/** @throws ClientError, or BrokerError `NOTHING_TO_SKIP` */
+export async function planSkip(target: SkipTarget, partition: TopicPartition): Promise<PlannedSkip> {
+  return await planFrom(target, partition, await storedOffset(target, partition, false));
+}
+
+/**
+ * Applies a planned skip as soon as the group is empty. Kafka has no conditional commit, so the offset is
+ * compared one round trip before the commit, which the coordinator rejects if a member has joined meanwhile.
+ * @throws BrokerError `OFFSET_MOVED` or `RECORD_CHANGED` if the plan no longer holds
+ * @throws ClientError NON_EMPTY_GROUP if the group is still active after `waitMs`, or on an abort
+ */
+export async function applySkip(
+  target: SkipTarget,
+  skip: Skip,
+  waitMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { admin, groups, group } = target;
+  const { clock } = admin.ports;
+  const deadlineMs = clock.monotonicMs() + waitMs;
+  const current = await planFrom(target, skip, await requireUnmoved(target, skip, false));
+  if (current.topicId !== skip.topicId || current.recordOffset !== skip.recordOffset)
+    throw new BrokerError(
+      'RECORD_CHANGED',
+      `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,
+    );
+  const offsets = [{ topic: skip.topic, partition: skip.partition, offset: skip.recordOffset + 1 }];
+  while (!signal.aborted) {
+    try {
+      if ((await checkGroupInactive(groups, group.groupId)) === null)
+        throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.GROUP_ID_NOT_FOUND);
+      await requireUnmoved(target, skip, true);
+      if (signal.aborted) break;
+      for (const { error } of await storeOffsets(groups, group, offsets)) if (error !== null) throw error;
+      return;
+    } catch (error) {
+      if (!(error instanceof ClientError && BUSY_ERRORS.includes(error.errorCode))) throw error;
+    }
+    if (clock.monotonicMs() >= deadlineMs) break;
+    await new Promise<void>((resolve) => {
+      clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
+    });
+  }
+  const detail = 'it has members or a pending transactional commit; stop its consumers first';
+  throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.NON_EMPTY_GROUP, detail);
+}
+
+async function planFrom(
+  { admin, group }: SkipTarget,
+  { topic, partition }: TopicPartition,
+  stored: StoredOffset | undefined,
+): Promise<PlannedSkip> {
+  const key = partitionKeyOf({ topic, partition });
+  const metadata = await admin.metadata([topic]);
+  const lookUp = async (timestampMs: number): Promise<number> => {
+    const { offsets, failures } = await admin.listOffsets(metadata, [{ topic, partition }], timestampMs);
+    const found = offsets.get(key);
+    if (found !== undefined) return found;
+    throw failures[0] ?? responseError(`list offsets for ${key}`, ErrorCode.LEADER_NOT_AVAILABLE);
+  };
+  const [startOffset, endOffset] = await Promise.all([
+    lookUp(OffsetSpec.EARLIEST),
+    lookUp(OffsetSpec.LATEST),
+  ]);
+  const offset = stored?.offset ?? startOffset;
+  if (offset < startOffset || offset > endOffset)
+    throw nothingToSkip(`Offset ${offset} is outside the log of ${key}. Reset the offset instead.`);
+  const next = (await findNextRecords(admin, metadata, [{ topic, partition, offset }])).get(key);
+  if (next === undefined || next.kind === 'unknown')
+    throw next?.error ?? nothingToSkip(`The search for the next record of ${key} reached its limit.`);
+  if (next.kind === 'none' || stored?.lag === 0)
+    throw nothingToSkip(`The group has consumed every record of ${key}.`);
+  if (next.kind === 'transaction')
+    throw nothingToSkip(`Offset ${next.offset} of ${key} begins an open transaction, which must end first.`);
+  const lag = group.type === 'share' && stored !== undefined ? (stored.lag ?? null) : endOffset - offset;
+  return {
+    topic,
+    partition,
+    topicId: metadata.topics[0]?.topicId ?? '',
+    committedOffset: stored?.offset ?? null,
+    recordOffset: next.offset,
+    redeliveredRecords: lag === null ? null : Math.max(0, endOffset - offset - lag),
+  };
+}
+
+async function storedOffset(
+  { groups, group }: SkipTarget,
+  { topic, partition }: TopicPartition,
+  requireStable: boolean,
+): Promise<StoredOffset | undefined> {
+  const stored = await fetchStoredOffsets(groups, group, requireStable);
+  return stored.find((entry) => entry.topic === topic && entry.partition === partition);
+}
+
+async function requireUnmoved(
+  target: SkipTarget,
+  skip: Skip,
+  requireStable: boolean,
+): Promise<StoredOffset | undefined> {
+  const stored = await storedOffset(target, skip, requireStable);
+  if ((stored?.offset ?? null) === skip.committedOffset) return stored;
+  const change = `from ${skip.committedOffset ?? 'none'} to ${stored?.offset ?? 'none'}`;
+  throw new BrokerError(
+    'OFFSET_MOVED',
+    `The offset of ${partitionKeyOf(skip)} has moved ${change} since the preview. Nothing was skipped.`,
+  );
+}
+
+function nothingToSkip(message: string): BrokerError {
+  return new BrokerError('NOTHING_TO_SKIP', message);
+}

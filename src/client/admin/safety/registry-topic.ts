@@ -1,0 +1,82 @@
+/** Checks whether a change endangers the topic in which a schema registry stores its schemas. */
+import { DESCRIBE_CONFIGS } from '../../apis.ts';
+import type { Admin } from '../admin.ts';
+import { ResourceType } from '../configs.ts';
+import {
+  type ConfigsChange,
+  changedValue,
+  fetchTopicConfig,
+  type Risk,
+  type TopicChange,
+} from './topic-change.ts';
+
+/** Also the default of Confluent's registry and Karapace. */
+const DEFAULT_TOPIC = '_schemas';
+const TOPIC_SETTING = 'odradek.schema.registry.topic';
+const DATA_LOSS = 'Records that use a deleted schema can no longer be decoded.';
+const CONSEQUENCES = {
+  'delete-topics': `Deleting it deletes every schema. ${DATA_LOSS}`,
+  'delete-records': `Deleting its records deletes schemas. ${DATA_LOSS}`,
+  'add-partitions': 'The registry cannot start if it has more than one partition.',
+  'alter-configs': `Unless cleanup.policy is exactly compact, the registry cannot start and retention may delete schemas. ${DATA_LOSS}`,
+} as const;
+
+/**
+ * @param knownTopic the registry's topic, if the caller knows it
+ * @throws ClientError
+ */
+export async function checkRegistryTopic(
+  admin: Admin,
+  change: TopicChange,
+  knownTopic: string | undefined,
+): Promise<Risk[]> {
+  if (change.kind === 'create-topic' || change.kind === 'reassign') return [];
+  const topics =
+    change.kind === 'alter-configs'
+      ? await losingCompaction(admin, change, knownTopic)
+      : await registryTopics(admin, change.topics, knownTopic);
+  return topics.map((topic) => ({
+    code: 'REGISTRY_TOPIC',
+    message: `The schema registry stores its schemas in ${topic}. ${CONSEQUENCES[change.kind]}`,
+  }));
+}
+
+async function losingCompaction(
+  admin: Admin,
+  { resource, changes }: ConfigsChange,
+  knownTopic: string | undefined,
+): Promise<string[]> {
+  const isTopic = resource.type === ResourceType.TOPIC;
+  const change = changes.find(({ name }) => name === (isTopic ? 'cleanup.policy' : 'log.cleanup.policy'));
+  if (change === undefined) return [];
+  const topics = await registryTopics(admin, isTopic ? [resource.name] : null, knownTopic);
+  return [...(await fetchTopicConfig(admin, topics, 'cleanup.policy'))]
+    .filter(([, config]) => (changedValue(config, resource, change) ?? 'compact') !== 'compact')
+    .map(([topic]) => topic);
+}
+
+/** @param names null for all topics */
+async function registryTopics(
+  admin: Admin,
+  names: readonly string[] | null,
+  knownTopic: string | undefined,
+): Promise<string[]> {
+  const existing = (await admin.describeTopics(names)).filter(({ partitions }) => partitions.length > 0);
+  const hasCandidate = existing.some(({ partitions }) => partitions.length === 1);
+  const configured = knownTopic ?? (hasCandidate ? await configuredTopic(admin) : undefined);
+  return existing.map(({ name }) => name).filter((name) => name === DEFAULT_TOPIC || name === configured);
+}
+
+/**
+ * Needs DescribeConfigs on the cluster. The request names every broker, so that whichever one receives it
+ * describes itself, even if its advertised address is unreachable.
+ */
+async function configuredTopic(admin: Admin): Promise<string | undefined> {
+  const resources = admin.knownBrokers.map(({ nodeId }) => ({
+    resourceType: ResourceType.BROKER,
+    resourceName: String(nodeId),
+    configurationKeys: [TOPIC_SETTING],
+  }));
+  const { results } = await admin.request(DESCRIBE_CONFIGS, () => ({ resources }));
+  return results.flatMap(({ configs }) => configs)[0]?.value ?? undefined;
+}

@@ -1,0 +1,69 @@
+/** Adds stalls and lag history to the description of a group. */
+import { findNextRecords } from '../../../client/admin/groups/next-record.ts';
+import {
+  MAX_TRACKED_PARTITIONS,
+  type PartitionProgress,
+  type StallTracker,
+} from '../../../client/admin/groups/stall-tracker.ts';
+import type { Caller } from '../../auth/caller.ts';
+import { toInt64, toProblem } from '../topics/partial-results.ts';
+import { createFetchAdmin, describeGroup, type GroupSnapshot } from './group-state.ts';
+import { HISTORY_MS, LagHistory } from './lag-history.ts';
+import type { GroupDetail, PartitionBacklog } from './model.ts';
+
+/** Pass this to `Caller.shared`. */
+export function createLagHistory(caller: Caller): LagHistory {
+  return new LagHistory(caller.ports.clock, async (groupId, stalls) => {
+    const snapshot = await describeGroup(caller, groupId);
+    await observe(caller, stalls, snapshot, false);
+    return snapshot.description;
+  });
+}
+
+export async function viewGroup(caller: Caller, groupId: string): Promise<GroupDetail> {
+  const snapshot = await describeGroup(caller, groupId);
+  const { description, lag } = snapshot;
+  const { samples, stalls } = caller.shared(createLagHistory).view(groupId, description);
+  caller.keepAlive(HISTORY_MS);
+  const backlogs = (await observe(caller, stalls, snapshot, true)).map(toBacklog);
+  const warnings = [...description.warnings];
+  if (backlogs.length < lag.backlogs.length)
+    warnings.push({
+      code: 'TOO_MANY_PARTITIONS',
+      message: `Stalls and time lag cover only the ${MAX_TRACKED_PARTITIONS} partitions with the largest lag`,
+    });
+  return { ...description, backlogs, lagHistory: samples, warnings };
+}
+
+function observe(
+  caller: Caller,
+  stalls: StallTracker,
+  { lag, metadata }: GroupSnapshot,
+  searchesMoving: boolean,
+): Promise<PartitionProgress[]> {
+  const admin = caller.shared(createFetchAdmin);
+  return stalls.observe(lag, (backlogs) => findNextRecords(admin, metadata, backlogs), searchesMoving);
+}
+
+function toBacklog({
+  topic,
+  partition,
+  status,
+  next,
+  timeLagMs,
+  waitingSinceMs,
+  isLowerBound,
+}: PartitionProgress): PartitionBacklog {
+  const limit = { code: 'SEARCH_LIMIT', message: 'The search for the next record reached its limit' };
+  return {
+    topic,
+    partition,
+    status,
+    nextOffset: toInt64('offset' in next ? next.offset : null),
+    isTransactionOpen: next.kind === 'transaction',
+    timeLagMs,
+    waitingSinceMs,
+    isLowerBound,
+    error: next.kind === 'unknown' ? (next.error === null ? limit : toProblem(next.error)) : null,
+  };
+}

@@ -1,0 +1,30 @@
+import { ResourceType } from '../../../client/admin/configs.ts';
+import { findRisks } from '../../../client/admin/safety/change-risks.ts';
+import type { TopicChange } from '../../../client/admin/safety/topic-change.ts';
+import { jsonRoute, type Route } from '../../http/route.ts';
+import { ChangeRisks, ProposedChange, TopicParams } from './model.ts';
+import { toConfigChanges } from './topic-configs.ts';
+
+export const RISK_ROUTE: Route = jsonRoute({
+  id: 'checkTopicChange',
+  method: 'POST',
+  path: '/topics/{topic}/risks',
+  tag: 'Topics',
+  summary: 'Check a change against min.insync.replicas and the schema registry, without applying it',
+  isReadOnly: true,
+  params: TopicParams,
+  body: ProposedChange,
+  response: ChangeRisks,
+  handle: async ({ caller, config, params, body }) => ({
+    risks: await findRisks(caller.admin, toChange(params.topic, body), config.registry?.topic),
+  }),
+});
+
+function toChange(topic: string, change: ProposedChange): TopicChange {
+  const { action: kind, replicationFactor = -1, set = {}, partitions = [] } = change;
+  if (kind === 'create-topic') return { kind, topic: { name: topic, replicationFactor, configs: set } };
+  if (kind === 'reassign') return { kind, placements: partitions.map((entry) => ({ topic, ...entry })) };
+  if (kind === 'alter-configs')
+    return { kind, resource: { type: ResourceType.TOPIC, name: topic }, changes: toConfigChanges(change) };
+  return { kind: kind === 'delete-topic' ? 'delete-topics' : kind, topics: [topic] };
+}

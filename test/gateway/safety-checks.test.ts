@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { PermissionCheck } from '../../src/gateway/api/acls/model.ts';
+import { ClusterHealth } from '../../src/gateway/api/cluster/model.ts';
+import { Empty } from '../../src/gateway/api/common.ts';
+import { GroupDetail } from '../../src/gateway/api/groups/model.ts';
+import { ChangeRisks, type ProposedChange } from '../../src/gateway/api/topics/model.ts';
+import { Broker } from '../../src/index.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { ApiCalls, startRestricted } from '../harness/gateway/api-calls.ts';
+import { GroupMembers } from '../harness/gateway/group-members.ts';
+import { startTestGateway } from '../harness/gateway/in-process.ts';
+import { OpenTransactions } from '../harness/gateway/open-transactions.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
+
+const MIN_ISR = 'min.insync.replicas';
+
+const cluster = await Broker.startCluster({
+  nodes: 3,
+  settings: { [MIN_ISR]: 2, 'default.replication.factor': 3, 'odradek.schema.registry.topic': 'contracts' },
+});
+const gateway = await startTestGateway({ bootstrap: cluster.bootstrapServers });
+const api = new ApiCalls(gateway);
+after(async () => {
+  await gateway.close();
+  await cluster.close();
+});
+
+for (const name of ['orders', '_schemas', 'contracts'])
+  await api.ok(Empty, 'POST /topics', { name, partitionCount: 1, configs: { 'cleanup.policy': 'compact' } });
+await api.ok(Empty, 'POST /topics', { name: 'logs', replicationFactor: 2, configs: { [MIN_ISR]: '1' } });
+
+async function risks(topic: string, change: ProposedChange, calls = api): Promise<string> {
+  return (await calls.ok(ChangeRisks, `POST /topics/${topic}/risks`, change)).risks
+    .map(({ code }) => code)
+    .join();
+}
+
+function reassign(...replicas: number[]): ProposedChange {
+  return { action: 'reassign', partitions: [{ partition: 0, replicas }] };
+}
+
+test('creation, config changes and reassignments are checked against the effective min ISR', async () => {
+  const cases: [string, ProposedChange, string][] = [
+    ['new', { action: 'create-topic', replicationFactor: 3 }, ''],
+    ['new', { action: 'create-topic', replicationFactor: 1 }, 'MIN_ISR_ABOVE_REPLICAS'],
+    ['new', { action: 'create-topic', replicationFactor: 1, set: { [MIN_ISR]: '1' } }, ''],
+    ['new', { action: 'create-topic', set: { [MIN_ISR]: '3' } }, 'NO_SPARE_REPLICA'],
+    ['orders', { action: 'alter-configs', set: { [MIN_ISR]: '1' } }, ''],
+    ['orders', { action: 'alter-configs', set: { [MIN_ISR]: '4' } }, 'MIN_ISR_ABOVE_REPLICAS'],
+    ['logs', { action: 'alter-configs', unset: [MIN_ISR] }, 'NO_SPARE_REPLICA'],
+    ['orders', reassign(3, 2, 1), ''],
+    ['orders', reassign(1), 'MIN_ISR_ABOVE_REPLICAS'],
+    ['logs', reassign(1), ''],
+  ];
+  for (const [topic, change, expected] of cases)
+    assert.equal(await risks(topic, change), expected, JSON.stringify(change));
+  await api.fails(/^404/, 'GET /topics/new');
+});
+
+test("a change that endangers the registry's topic is reported under its default or configured name", async () => {
+  const changes: ProposedChange[] = [
+    { action: 'delete-topic' },
+    { action: 'delete-records' },
+    { action: 'add-partitions' },
+    { action: 'alter-configs', set: { 'cleanup.policy': 'compact, delete' } },
+    { action: 'alter-configs', unset: ['cleanup.policy'] },
+  ];
+  for (const change of changes) {
+    const found = await Promise.all(['_schemas', 'contracts', 'orders'].map((topic) => risks(topic, change)));
+    assert.deepEqual(found, ['REGISTRY_TOPIC', 'REGISTRY_TOPIC', ''], JSON.stringify(change));
+  }
+  assert.equal(
+    await risks('_schemas', { action: 'alter-configs', set: { 'cleanup.policy': 'compact' } }),
+    '',
+  );
+});
+
+test('the CLI prints the same warnings to standard error, and still succeeds', async () => {
+  await cluster.produce('_schemas', { key: 'k', value: 'v' });
+  const cases: [string, RegExp][] = [
+    ['topics create new --replication-factor 1 --dry-run', /=2 would exceed the replication factor of new\./],
+    [
+      `configs alter broker default -c ${MIN_ISR}=3 --dry-run`,
+      /=3 would equal .* of _schemas, contracts, orders, so/,
+    ],
+    ['topics reassign orders --replication-factor 2 --dry-run', /=2 would equal/],
+    ['topics alter _schemas --append-config cleanup.policy=delete --dry-run', /exactly compact/],
+    ['topics trim _schemas --all --dry-run', /Deleting its records deletes schemas/],
+    ['topics delete contracts --yes', /deletes every schema/],
+  ];
+  for (const [line, warning] of cases) {
+    const { code, stdout, stderr } = await new Cli(cluster.bootstrapServers).call([
+      ...line.split(' '),
+      '--json',
+    ]);
+    assert.match(stderr, warning);
+    assert.deepEqual([code, Array.isArray(JSON.parse(stdout))], [0, true]);
+  }
+});
+
+test('permissions are reported without Describe on the cluster, and checking them changes nothing', async (t) => {
+  const {
+    api: limited,
+    broker,
+    bootstrap,
+  } = await startRestricted(
+    t,
+    ['orders', 'hidden'],
+    [
+      ['topic', 'orders', 'WRITE'],
+      ['topic', 'mine', 'CREATE'],
+      ['group', 'billing', 'READ'],
+      ['transactionalId', 'mine', 'WRITE'],
+      ['transactionalId', 'theirs', 'DESCRIBE'],
+    ],
+  );
+  const members = new GroupMembers(bootstrap);
+  const transactions = new OpenTransactions({ bootstrap: [bootstrap] });
+  t.after(() => Promise.all([members.close(), transactions.close()]));
+  await broker.produce('orders', 'a');
+  await members.commit('billing', 'orders', [0]);
+  const producer = await transactions.ongoing('mine', 'orders');
+  const expected = {
+    'WRITE TOPIC orders': true,
+    'DELETE TOPIC orders': false,
+    'WRITE TOPIC hidden': false,
+    'ALTER_CONFIGS TOPIC hidden': null,
+    'CREATE TOPIC mine': true,
+    'CREATE TOPIC other': false,
+    'WRITE SUBJECT orders-value': true,
+    'DELETE SUBJECT orders-value': false,
+    'READ GROUP billing': true,
+    'DELETE GROUP billing': false,
+    'READ GROUP other': false,
+    'ALTER CLUSTER': false,
+    'ALTER_CONFIGS CLUSTER': false,
+    'WRITE TRANSACTIONAL_ID mine': true,
+    'WRITE TRANSACTIONAL_ID theirs': false,
+  };
+  for (const [permission, isAllowed] of Object.entries(expected)) {
+    const [operation, type, name = ''] = permission.split(' ');
+    const request = `GET /permissions?operation=${operation}&resourceType=${type}&resourceName=${name}`;
+    assert.equal((await limited.ok(PermissionCheck, request)).isAllowed, isAllowed, permission);
+  }
+  await producer.commit();
+  await limited.ok(Empty, 'POST /topics', { name: 'mine' });
+  assert.equal(
+    await risks('orders', { action: 'alter-configs', set: { [MIN_ISR]: '2' } }, limited),
+    'CHECK_FAILED',
+  );
+  assert.partialDeepStrictEqual((await limited.ok(GroupDetail, 'GET /group?groupId=billing')).backlogs, [
+    { timeLagMs: null, error: { code: 'TOPIC_AUTHORIZATION_FAILED' } },
+  ]);
+});
+
+// This test comes last because it stops a broker.
+test('with a broker down, a change that would reject writes is reported, and findings name their subjects', async () => {
+  await cluster.nodes[2]?.stop();
+  await retryUntilPasses(async () => {
+    assert.equal(
+      await risks('orders', { action: 'alter-configs', set: { [MIN_ISR]: '3' } }),
+      'UNDER_MIN_ISR',
+    );
+    assert.equal(await risks('orders', reassign(1, 3)), 'UNDER_MIN_ISR');
+    assert.partialDeepStrictEqual((await api.ok(ClusterHealth, 'GET /cluster/health')).findings, [
+      { code: 'broker_fenced', brokers: [3] },
+      { code: 'under_replicated_partitions', brokers: [3], topics: ['orders'] },
+    ]);
+  });
+});
