@@ -113,6 +113,7 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
     })),
     { name: 'memory', args: ['test/memory/main.ts'] },
     { name: 'memory-portable', args: ['test/memory/main.ts', '--portable'] },
+    { name: 'memory-gateway', args: ['test/memory/gateway.ts'] },
     { name: 'scale', args: ['test/scale/main.ts'] },
     { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {
