@@ -7,6 +7,7 @@ import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
 import { compactionRows } from './rows/compaction.ts';
 import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows, fieldFilterRows } from './rows/console-search.ts';
+import { SCHEMA_LOOKUP_OPTIONS, schemaLookupRows } from './rows/schema-lookup.ts';
 import { fetchRows } from './rows/fetch.ts';
 import { IDLE_PARTITION_OPTIONS, idlePartitionRows } from './rows/idle-partitions.ts';
 import { ingestRows } from './rows/ingest.ts';
@@ -181,6 +182,13 @@ export const BENCHES: readonly Bench[] = [
     measuresWallClock: true,
     options: CONSOLE_SEARCH_OPTIONS,
     run: fieldFilterRows,
+  },
+  {
+    name: 'schema-lookup',
+    title: 'Schema lookups during searches and compatibility checks',
+    measuresWallClock: true,
+    options: SCHEMA_LOOKUP_OPTIONS,
+    run: schemaLookupRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {

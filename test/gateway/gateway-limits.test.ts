@@ -1,6 +1,7 @@
-// How streams end, and what a caller of a secured cluster can reach.
+// How streams end, what a request may cost, and what a caller of a secured cluster can reach.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
@@ -10,6 +11,8 @@ import { Broker } from '../../src/index.ts';
 import { createCa, type KeyPair } from '../../src/io/node/tls/certificate-generator.ts';
 import { startWebServer } from '../../src/io/node/web-server.ts';
 import { type ApiResponse, basicAuth, jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
+import { getUnread, recordsWithHeaders, wordRecords } from '../harness/gateway/loads.ts';
+import { NEEDS_PROC, onlySubprocessOf, subprocessesOf } from '../harness/gateway/processes.ts';
 import { certificateFor, keyStoreOf, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { eventually } from '../harness/wait.ts';
@@ -49,6 +52,7 @@ const broker = await Broker.start({
     'ssl.truststore.type': 'PEM',
     'ssl.truststore.certificates': testCa.certificate,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'message.max.bytes': 20_000_000,
     'super.users': 'User:node;User:CN=node;User:ANONYMOUS',
   },
 });
@@ -164,6 +168,65 @@ test("no kind of sign-in yields the node's identity", async () => {
     ],
     [401, 401, 401, 401, 401, 403, 403, 200],
   );
+});
+
+async function createTopic(name: string, records: object): Promise<string> {
+  const acl = { principal: 'User:alice', host: '*', permission: 'ALLOW', operation: 'READ' };
+  const acls = [{ ...acl, resourceType: 'TOPIC', resourceName: name, patternType: 'LITERAL' }];
+  assert.equal((await api('POST', '/acls', { acls }, NODE)).status, 200);
+  assert.equal((await api('POST', '/topics', { name }, NODE)).status, 200);
+  assert.equal((await api('POST', `/topics/${name}/records`, records, NODE)).status, 200);
+  return `/topics/${name}/records`;
+}
+
+test('a large request is denied before its body is sent', async () => {
+  const readable = await createTopic('readable', wordRecords(1, 1));
+  for (const path of [readable, '/topics/hidden/records', '/group/offsets?groupId=hidden']) {
+    const headers = { ...ALICE, 'content-type': 'application/json', 'content-length': 5_000_000 };
+    const request = httpRequest(`${broker.consoleUrl}api/v1${path}`, { method: 'POST', headers });
+    request.flushHeaders();
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    assert.equal(response.destroy().statusCode, 403, path);
+  }
+  assert.equal((await api('GET', '/topics/hidden/records', undefined, ALICE)).status, 403);
+});
+
+test('a malformed body is rejected at its first error, and one with too many values unparsed', async () => {
+  const { status, body } = await api('POST', '/topics/any/records', recordsWithHeaders(500, { name: 'h', value: 1 }), NODE);
+  assert.equal(status, 400);
+  assert.match(body.error.message, /^Invalid body: records\[0\]\.headers\[0\]\.key: [^;]*$/);
+  const values = Array<object>(300_000).fill({});
+  assert.equal((await api('POST', '/acls', { acls: values }, ALICE)).status, 413);
+  const registry = jsonClient(broker.schemaRegistryUrl);
+  assert.equal((await registry('POST', '/subjects/a/versions', { references: values }, NODE)).status, 413);
+});
+
+test("unread responses hold their user's share of the byte budget, but not that of others", async () => {
+  const path = await createTopic('large', wordRecords(1, 16_000_000));
+  const open = (user: typeof NODE): Promise<IncomingMessage> => getUnread(`${broker.consoleUrl}api/v1${path}/0/0`, user);
+  const unread = [await open(ALICE), await open(ALICE)];
+  const waiting = open(ALICE);
+  assert.equal((await api('GET', path, undefined, NODE)).status, 200);
+  // The third request is admitted only by disconnecting a client that does not read.
+  assert.equal((await waiting).destroy().statusCode, 200);
+  const outcomes = await Promise.allSettled(unread.map((response) => text(response)));
+  assert.equal(outcomes[0]?.status, 'rejected');
+});
+
+test('lookups do not wait for a stuck worker, and its end is reported or made up for', NEEDS_PROC, async () => {
+  const path = await createTopic('exported', wordRecords(40, 500_000));
+  const exported = await getUnread(`${broker.consoleUrl}api/v1${path}/export`, NODE);
+  const tail = await getUnread(`${broker.consoleUrl}api/v1${path}/tail`, NODE);
+  const workers = subprocessesOf(onlySubprocessOf(process.pid, 'gateway'), 'worker');
+  for (const pid of workers) process.kill(pid, 'SIGSTOP');
+  const page = api('GET', `${path}?limit=1`, undefined, NODE);
+  assert.equal((await jsonClient(broker.schemaRegistryUrl)('GET', '/subjects', undefined, NODE)).status, 200);
+  for (const pid of workers) process.kill(pid, 'SIGKILL');
+  assert.equal((await page).body.records.length, 1);
+  await assert.rejects(text(tail));
+  let end = '';
+  await assert.rejects(once(exported.on('data', (data) => (end = (end + String(data)).slice(-200))), 'end'));
+  assert.match(end, /\n\{"error":\{"code":"WORKER_FAILED",.*\n$/);
 });
 
 test("an external registry's shared credentials do not exceed a user's ACLs", async (t) => {

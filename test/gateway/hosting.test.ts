@@ -1,12 +1,14 @@
 // The gateway in its child process, next to an embedded broker or cluster.
 import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { Broker } from '../../src/index.ts';
 import { sendHttpRequest } from '../../src/io/node/http-client.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
-import { NEEDS_PROC, onlySubprocessOf, subprocessesOf } from '../harness/gateway/processes.ts';
+import { isRunning, NEEDS_PROC, onlySubprocessOf, procFile, subprocessesOf } from '../harness/gateway/processes.ts';
 import { certificateFor, testCa } from '../harness/security/tls.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -49,6 +51,50 @@ test(
     assert.deepEqual(errors, ['The gateway stopped unexpectedly; restarting it']);
   },
 );
+
+/** Runs a program that embeds a broker until its stdin ends, and makes its gateway start a worker. */
+async function startEmbeddingProgram(t: TestContext): Promise<{ program: ChildProcess; pids: [number, number]; readPage: () => Promise<void> }> {
+  const directory = temporaryDirectory('embedding');
+  const source = `
+    import { Broker } from '${new URL('../../dist/index.mjs', import.meta.url).href}';
+    process.on('SIGINT', () => console.log('interrupted')).stdin.resume();
+    console.log((await Broker.start({ console: true, topics: ['t'] })).consoleUrl);`;
+  const program = spawn(process.execPath, ['--input-type=module', '-e', source], {
+    env: { ...process.env, TMPDIR: directory.path },
+    stdio: ['pipe', 'pipe', 'inherit'],
+    detached: true,
+  });
+  t.after(() => {
+    program.kill('SIGKILL');
+    directory.remove();
+  });
+  await once(program.stdout, 'readable');
+  const api = jsonClient(`${String(program.stdout.read()).trim()}api/v1`);
+  const readPage = async (): Promise<void> => assert.equal((await api('GET', '/topics/t/records')).status, 200);
+  const gatewayPid = onlySubprocessOf(program.pid as number, 'gateway');
+  assert.deepEqual(subprocessesOf(gatewayPid, 'worker'), []);
+  await readPage();
+  return { program, pids: [gatewayPid, onlySubprocessOf(gatewayPid, 'worker')], readPage };
+}
+
+test('the gateway survives shutdown signals, but does not keep its parent alive', NEEDS_PROC, async (t) => {
+  const { program, pids, readPage } = await startEmbeddingProgram(t);
+  // A terminal signals the process group, and a service manager every process.
+  process.kill(-(program.pid as number), 'SIGINT');
+  for (const pid of pids) process.kill(pid, 'SIGTERM');
+  await readPage();
+  for (const pid of pids) assert.deepEqual(procFile(pid, 'cmdline').split('\0').length, 4, 'only a script and a role');
+  program.stdin?.end();
+  assert.deepEqual(await once(program, 'exit'), [0, null]);
+  await eventually('the gateway and its worker exit', () => !pids.some(isRunning), { timeoutMs: 10_000 });
+});
+
+test('the gateway and even an unresponsive worker end when the parent is killed', NEEDS_PROC, async (t) => {
+  const { program, pids } = await startEmbeddingProgram(t);
+  process.kill(pids[1], 'SIGSTOP');
+  program.kill('SIGKILL');
+  await eventually('the gateway and its worker exit', () => !pids.some(isRunning), { timeoutMs: 10_000 });
+});
 
 test('with a keystore both servers use HTTPS, and a port in use fails startup', async (t) => {
   const directory = temporaryDirectory('gateway');

@@ -49,6 +49,7 @@ const LOADS: Readonly<Record<string, Load>> = {
     run: () => times(3, () => produce('sink', recordsWithHeaders(10_000, { name: 'h100', value: 1 }))),
   },
   'large-produce': { statuses: [200, 429], run: () => times(3, () => produce('sink', wordRecords(10_000, 3_300))) },
+  'many-produces': { statuses: [200, 429], run: () => times(48, () => produce('sink', wordRecords(10_000, 80))) },
   'json-bomb': {
     statuses: [413],
     run: () => times(1, () => produce('sink', { records: Array<object>(10_000_000).fill({}) })),

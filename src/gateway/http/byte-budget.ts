@@ -110,6 +110,10 @@ export class ByteBudget {
       this.#timer ??= this.#clock.schedule(this.#clock.monotonicMs() + SWEEP_INTERVAL_MS, () =>
         this.#sweep(),
       );
+    else if (this.#timer !== null) {
+      this.#clock.cancel(this.#timer);
+      this.#timer = null;
+    }
   }
 
   #sweep(): void {

@@ -12,6 +12,9 @@ import { type RouteCall, type RouteRequest, SLICE_BYTES } from './messages.ts';
 import { serveRegistryCall } from './remote-registry.ts';
 
 const NEWLINE = 0x0a;
+/** Many small records take far more heap than their JSON, so fewer large bodies share a worker. */
+const BODY_BYTES_PER_WEIGHT = 8 * 1024;
+const MAX_WEIGHT = 16;
 
 export interface Offload {
   readonly route: Route;
@@ -32,7 +35,8 @@ export class OffloadedRequest {
 
   constructor(lane: Lane, offload: Offload) {
     this.#offload = offload;
-    this.#lane = offload.body.length > MAX_BODY_BYTES ? LANES.isolated : lane;
+    const isolated = 'open' in offload.route ? LANES.isolatedStream : LANES.isolated;
+    this.#lane = offload.body.length > MAX_BODY_BYTES ? isolated : lane;
   }
 
   /** A read whose worker failed, perhaps because of another request, is repeated in a worker of its own. */
@@ -100,6 +104,7 @@ export class OffloadedRequest {
     try {
       const result = await workers.run('runRoute', request, {
         lane,
+        weight: 'open' in route ? 1 : Math.min(1 + body.length / BODY_BYTES_PER_WEIGHT, MAX_WEIGHT),
         user: exchange.user,
         signal: context.signal,
         onCall,

@@ -19,4 +19,6 @@ export const LANES = {
   write: { concurrency: 64, maxCpuMs: 10_000 },
   /** Requests that may need all the memory of a worker. */
   isolated: { concurrency: 1, maxCpuMs: 10_000 },
+  /** The same for streams, which may run for hours. */
+  isolatedStream: { concurrency: 1, maxCpuMs: 10_000 },
 } as const satisfies Record<string, Lane>;

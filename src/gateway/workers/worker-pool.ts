@@ -22,8 +22,8 @@ export interface PoolLimits extends Pick<WorkerOptions, 'maxHeapBytes' | 'maxWor
 
 export const POOL_LIMITS: PoolLimits = {
   maxHeapBytes: 192 * MIB,
-  maxWorkerBytes: 288 * MIB,
-  maxTotalBytes: 320 * MIB,
+  maxWorkerBytes: 256 * MIB,
+  maxTotalBytes: 288 * MIB,
   maxIdleBytes: 128 * MIB,
   maxIdleMs: 60_000,
   maxQueuedTasks: 1024,
@@ -90,7 +90,7 @@ export class WorkerPool<Tasks extends TaskTable> {
     for (const worker of this.#live) if (this.#isSpent(worker)) worker.stop();
     for (const [lane, queue] of this.#queues) {
       let worker = this.#live.find((candidate) => candidate.lane === lane && !candidate.isIdle);
-      while ((worker?.jobs.size ?? 0) < lane.concurrency) {
+      while ((worker?.load ?? 0) < lane.concurrency) {
         const job = queue.take();
         if (job === undefined) break;
         try {

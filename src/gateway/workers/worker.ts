@@ -15,6 +15,8 @@ const FOREGROUND_CPU_MS = 2_000;
 
 export interface RunOptions {
   readonly lane: Lane;
+  /** How many tasks this one counts as in the lane's concurrency. Defaults to 1. */
+  readonly weight?: number;
   /** Users take turns in a lane's queue. */
   readonly user?: string | null;
   /** Aborts the task's own signal. A task that keeps computing is killed, unless it shares its worker. */
@@ -79,6 +81,10 @@ export class Worker {
 
   get isIdle(): boolean {
     return this.jobs.size === 0;
+  }
+
+  get load(): number {
+    return [...this.jobs.values()].reduce((sum, { weight = 1 }) => sum + weight, 0);
   }
 
   start(job: Job): void {
