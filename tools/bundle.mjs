@@ -45,6 +45,8 @@ const external = [
  */
 const lazyImports = {
   re2js: ['RE2JS'],
+  'ajv/dist/2019.js': ['default'],
+  'ajv-formats': ['default'],
   'node-forge': ['default'],
   'protobufjs/light.js': ['default'],
   'node:child_process': ['default'],

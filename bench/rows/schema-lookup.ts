@@ -28,13 +28,19 @@ export async function schemaLookupRows(_baseline?: string, flags: readonly strin
   const [consolePort, registryPort] = [await freePort(), await freePort()];
   const api = jsonClient(`http://127.0.0.1:${consolePort}/api/v1`);
   const registry = jsonClient(`http://127.0.0.1:${registryPort}`);
-  const measure = (loads: readonly Load[]): Promise<number> => p99Ms(`http://127.0.0.1:${registryPort}/schemas/ids/1`, lookups, loads);
+  const measure = (loads: readonly Load[]): Promise<number> =>
+    p99Ms(`http://127.0.0.1:${registryPort}/schemas/ids/1`, lookups, loads);
   let version = VERSIONS;
   const search = repeat(() => api('GET', `/topics/words/records/search?${SLOW_SEARCH}`));
-  const check = repeat(() => registry('POST', '/compatibility/subjects/large/versions', protobufSchema(MESSAGES, version++)));
+  const check = repeat(() =>
+    registry('POST', '/compatibility/subjects/large/versions', protobufSchema(MESSAGES, version++)),
+  );
   const cases = { 'regex searches': [search], 'transitive checks': [check], both: [search, check] };
   return await withDirectory(async (directory) => {
-    const broker = await startBroker(directory, [`--console-port=${consolePort}`, `--schema-registry-port=${registryPort}`]);
+    const broker = await startBroker(directory, [
+      `--console-port=${consolePort}`,
+      `--schema-registry-port=${registryPort}`,
+    ]);
     try {
       await fill(api, registry);
       await measure(cases.both);
@@ -89,13 +95,17 @@ function repeat(request: () => Promise<ApiResponse>): Load {
 }
 
 async function busyProcess(signal: AbortSignal): Promise<void> {
-  const child = spawn(process.execPath, ['-e', `while (process.ppid === ${process.pid});`], { stdio: 'ignore' });
+  const child = spawn(process.execPath, ['-e', `while (process.ppid === ${process.pid});`], {
+    stdio: 'ignore',
+  });
   signal.addEventListener('abort', () => child.kill());
   await once(child, 'exit');
 }
 
 async function fill(api: ApiCall, registry: ApiCall): Promise<void> {
-  await eventually('the gateway responds', () => api('GET', '/session').then(Boolean, () => false), { timeoutMs: 30_000 });
+  await eventually('the gateway responds', () => api('GET', '/session').then(Boolean, () => false), {
+    timeoutMs: 30_000,
+  });
   await succeed(api('POST', '/topics', { name: 'words' }));
   await succeed(api('POST', '/topics/words/records', wordRecords(10_000, 2_000)));
   await succeed(registry('POST', '/subjects/small/versions', { schema: '"string"' }));

@@ -43,18 +43,25 @@ export interface Gateway {
 
 /**
  * Starts the configured servers. It does not wait for the cluster.
+ * @param workerScript replaces the entry point of the workers
  * @throws BrokerError if a port is in use or a setting is invalid
  */
 export async function startGateway(
   config: GatewayConfig,
   ports: GatewayPorts,
   baseLogger: Logger,
+  workerScript?: string,
 ): Promise<Gateway> {
   const { logger } = limitRepeats(baseLogger, { ...LOG_LIMIT, monotonicMs: () => ports.clock.monotonicMs() });
   const report: TlsReport = (level, message, fields) => logger[level](message, fields);
   const access = new AccessControl(new Authenticator(config.access, ports, report), ports, logger);
   const lifetime = new Lifetime(ports.clock);
-  const workers: Workers = new WorkerPool({ ...POOL_LIMITS, clock: ports.clock, logger });
+  const workers: Workers = new WorkerPool({
+    ...POOL_LIMITS,
+    script: workerScript,
+    clock: ports.clock,
+    logger,
+  });
   const resources: { close(): unknown }[] = [access, lifetime, workers];
   const close = async (): Promise<void> => {
     for (const resource of resources.splice(0).reverse()) await resource.close();

@@ -181,8 +181,8 @@ async function createTopic(name: string, records: object): Promise<string> {
 
 test('a large request is denied before its body is sent', async () => {
   const readable = await createTopic('readable', wordRecords(1, 1));
-  for (const path of [readable, '/topics/hidden/records', '/group/offsets?groupId=hidden']) {
-    const headers = { ...ALICE, 'content-type': 'application/json', 'content-length': 5_000_000 };
+  for (const path of [readable, '/topics/hidden/records', '/group/offsets?groupId=hidden', '/acls']) {
+    const headers = { ...ALICE, 'content-type': 'application/json', 'content-length': 1_000_000 };
     const request = httpRequest(`${broker.consoleUrl}api/v1${path}`, { method: 'POST', headers });
     request.flushHeaders();
     const [response] = (await once(request, 'response')) as [IncomingMessage];
@@ -192,18 +192,24 @@ test('a large request is denied before its body is sent', async () => {
 });
 
 test('a malformed body is rejected at its first error, and one with too many values unparsed', async () => {
-  const { status, body } = await api('POST', '/topics/any/records', recordsWithHeaders(500, { name: 'h', value: 1 }), NODE);
+  const { status, body } = await api(
+    'POST',
+    '/topics/any/records',
+    recordsWithHeaders(500, { name: 'h', value: 1 }),
+    NODE,
+  );
   assert.equal(status, 400);
   assert.match(body.error.message, /^Invalid body: records\[0\]\.headers\[0\]\.key: [^;]*$/);
   const values = Array<object>(300_000).fill({});
-  assert.equal((await api('POST', '/acls', { acls: values }, ALICE)).status, 413);
+  assert.equal((await api('POST', '/acls', { acls: values }, NODE)).status, 413);
   const registry = jsonClient(broker.schemaRegistryUrl);
   assert.equal((await registry('POST', '/subjects/a/versions', { references: values }, NODE)).status, 413);
 });
 
 test("unread responses hold their user's share of the byte budget, but not that of others", async () => {
   const path = await createTopic('large', wordRecords(1, 16_000_000));
-  const open = (user: typeof NODE): Promise<IncomingMessage> => getUnread(`${broker.consoleUrl}api/v1${path}/0/0`, user);
+  const open = (user: typeof NODE): Promise<IncomingMessage> =>
+    getUnread(`${broker.consoleUrl}api/v1${path}/0/0`, user);
   const unread = [await open(ALICE), await open(ALICE)];
   const waiting = open(ALICE);
   assert.equal((await api('GET', path, undefined, NODE)).status, 200);
@@ -213,21 +219,33 @@ test("unread responses hold their user's share of the byte budget, but not that 
   assert.equal(outcomes[0]?.status, 'rejected');
 });
 
-test('lookups do not wait for a stuck worker, and its end is reported or made up for', NEEDS_PROC, async () => {
-  const path = await createTopic('exported', wordRecords(40, 500_000));
-  const exported = await getUnread(`${broker.consoleUrl}api/v1${path}/export`, NODE);
-  const tail = await getUnread(`${broker.consoleUrl}api/v1${path}/tail`, NODE);
-  const workers = subprocessesOf(onlySubprocessOf(process.pid, 'gateway'), 'worker');
-  for (const pid of workers) process.kill(pid, 'SIGSTOP');
-  const page = api('GET', `${path}?limit=1`, undefined, NODE);
-  assert.equal((await jsonClient(broker.schemaRegistryUrl)('GET', '/subjects', undefined, NODE)).status, 200);
-  for (const pid of workers) process.kill(pid, 'SIGKILL');
-  assert.equal((await page).body.records.length, 1);
-  await assert.rejects(text(tail));
-  let end = '';
-  await assert.rejects(once(exported.on('data', (data) => (end = (end + String(data)).slice(-200))), 'end'));
-  assert.match(end, /\n\{"error":\{"code":"WORKER_FAILED",.*\n$/);
-});
+test(
+  'lookups do not wait for a stuck worker, whose death fails its streams but not a page',
+  NEEDS_PROC,
+  async () => {
+    const path = await createTopic('exported', wordRecords(40, 500_000));
+    const exported = await getUnread(`${broker.consoleUrl}api/v1${path}/export`, NODE);
+    const tail = await getUnread(`${broker.consoleUrl}api/v1${path}/tail`, NODE);
+    const workers = subprocessesOf(onlySubprocessOf(process.pid, 'gateway'), 'worker');
+    for (const pid of workers) process.kill(pid, 'SIGSTOP');
+    const page = api('GET', `${path}?limit=1`, undefined, NODE);
+    assert.equal(
+      (await jsonClient(broker.schemaRegistryUrl)('GET', '/subjects', undefined, NODE)).status,
+      200,
+    );
+    for (const pid of workers) process.kill(pid, 'SIGKILL');
+    assert.equal((await page).body.records.length, 1);
+    await assert.rejects(text(tail));
+    let end = '';
+    await assert.rejects(
+      once(
+        exported.on('data', (data) => (end = (end + String(data)).slice(-200))),
+        'end',
+      ),
+    );
+    assert.match(end, /\n\{"error":\{"code":"WORKER_FAILED",.*\n$/);
+  },
+);
 
 test("an external registry's shared credentials do not exceed a user's ACLs", async (t) => {
   const gateway = await startTestGateway({

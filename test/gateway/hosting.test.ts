@@ -8,7 +8,13 @@ import { test, type TestContext } from 'node:test';
 import { Broker } from '../../src/index.ts';
 import { sendHttpRequest } from '../../src/io/node/http-client.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
-import { isRunning, NEEDS_PROC, onlySubprocessOf, procFile, subprocessesOf } from '../harness/gateway/processes.ts';
+import {
+  isRunning,
+  NEEDS_PROC,
+  onlySubprocessOf,
+  procFile,
+  subprocessesOf,
+} from '../harness/gateway/processes.ts';
 import { certificateFor, testCa } from '../harness/security/tls.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -53,7 +59,9 @@ test(
 );
 
 /** Runs a program that embeds a broker until its stdin ends, and makes its gateway start a worker. */
-async function startEmbeddingProgram(t: TestContext): Promise<{ program: ChildProcess; pids: [number, number]; readPage: () => Promise<void> }> {
+async function startEmbeddingProgram(
+  t: TestContext,
+): Promise<{ program: ChildProcess; pids: [number, number]; readPage: () => Promise<void> }> {
   const directory = temporaryDirectory('embedding');
   const source = `
     import { Broker } from '${new URL('../../dist/index.mjs', import.meta.url).href}';
@@ -70,7 +78,8 @@ async function startEmbeddingProgram(t: TestContext): Promise<{ program: ChildPr
   });
   await once(program.stdout, 'readable');
   const api = jsonClient(`${String(program.stdout.read()).trim()}api/v1`);
-  const readPage = async (): Promise<void> => assert.equal((await api('GET', '/topics/t/records')).status, 200);
+  const readPage = async (): Promise<void> =>
+    assert.equal((await api('GET', '/topics/t/records')).status, 200);
   const gatewayPid = onlySubprocessOf(program.pid as number, 'gateway');
   assert.deepEqual(subprocessesOf(gatewayPid, 'worker'), []);
   await readPage();
@@ -83,7 +92,8 @@ test('the gateway survives shutdown signals, but does not keep its parent alive'
   process.kill(-(program.pid as number), 'SIGINT');
   for (const pid of pids) process.kill(pid, 'SIGTERM');
   await readPage();
-  for (const pid of pids) assert.deepEqual(procFile(pid, 'cmdline').split('\0').length, 4, 'only a script and a role');
+  for (const pid of pids)
+    assert.deepEqual(procFile(pid, 'cmdline').split('\0').length, 4, 'only a script and a role');
   program.stdin?.end();
   assert.deepEqual(await once(program, 'exit'), [0, null]);
   await eventually('the gateway and its worker exit', () => !pids.some(isRunning), { timeoutMs: 10_000 });

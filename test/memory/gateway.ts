@@ -8,7 +8,13 @@ import { formatBytes } from '../../src/base/units.ts';
 import { freePorts } from '../../src/io/node/free-ports.ts';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { type ApiResponse, jsonClient } from '../harness/gateway/in-process.ts';
-import { getUnread, protobufSchema, recordsWithHeaders, SLOW_SEARCH, wordRecords } from '../harness/gateway/loads.ts';
+import {
+  getUnread,
+  protobufSchema,
+  recordsWithHeaders,
+  SLOW_SEARCH,
+  wordRecords,
+} from '../harness/gateway/loads.ts';
 import { isRunning, onlySubprocessOf, processTree, residentBytesOf } from '../harness/gateway/processes.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
@@ -34,22 +40,37 @@ const node = new BrokerProcess({
   port,
   startTimeoutMs: 30_000,
   command: process.execPath,
-  args: [join(import.meta.dirname, '../../dist/odradek.mjs'), 'start', '--data-dir', directory.path, ...flags.split(' ')],
+  args: [
+    join(import.meta.dirname, '../../dist/odradek.mjs'),
+    'start',
+    '--data-dir',
+    directory.path,
+    ...flags.split(' '),
+  ],
 });
 
 const statusOf = async (response: Promise<ApiResponse>): Promise<number> => (await response).status;
-const times = <T>(count: number, run: () => Promise<T>): Promise<T[]> => Promise.all(Array.from({ length: count }, run));
-const produce = (topic: string, body: object): Promise<number> => statusOf(api('POST', `/topics/${topic}/records`, body));
+const times = <T>(count: number, run: () => Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from({ length: count }, run));
+const produce = (topic: string, body: object): Promise<number> =>
+  statusOf(api('POST', `/topics/${topic}/records`, body));
 const read = (path: string): Promise<number> => statusOf(api('GET', `/topics/${path}`)).catch(() => 503);
-const register = (subject: string, schema: object): Promise<number> => statusOf(registry('POST', `/subjects/${subject}/versions`, schema));
+const register = (subject: string, schema: object): Promise<number> =>
+  statusOf(registry('POST', `/subjects/${subject}/versions`, schema));
 
 const LOADS: Readonly<Record<string, Load>> = {
   'malformed-produce': {
     statuses: [400, 429],
     run: () => times(3, () => produce('sink', recordsWithHeaders(10_000, { name: 'h100', value: 1 }))),
   },
-  'large-produce': { statuses: [200, 429], run: () => times(3, () => produce('sink', wordRecords(10_000, 3_300))) },
-  'many-produces': { statuses: [200, 429], run: () => times(48, () => produce('sink', wordRecords(10_000, 80))) },
+  'large-produce': {
+    statuses: [200, 429],
+    run: () => times(3, () => produce('sink', wordRecords(10_000, 3_300))),
+  },
+  'many-produces': {
+    statuses: [200, 429],
+    run: () => times(48, () => produce('sink', wordRecords(10_000, 80))),
+  },
   'json-bomb': {
     statuses: [413],
     run: () => times(1, () => produce('sink', { records: Array<object>(10_000_000).fill({}) })),
@@ -59,7 +80,10 @@ const LOADS: Readonly<Record<string, Load>> = {
   'large-records': { statuses: [200, 429], run: () => times(24, () => read('large/records/0/0')) },
   'cjk-pages': { statuses: [200, 429], run: () => times(32, () => read('cjk/records?offset=0&limit=500')) },
   tails: { statuses: [200], run: () => leaveUnread(64, 'words/records/tail?offset=0') },
-  'regex-searches': { statuses: [200], run: () => times(8, () => read(`words/records/search?${SLOW_SEARCH}`)) },
+  'regex-searches': {
+    statuses: [200],
+    run: () => times(8, () => read(`words/records/search?${SLOW_SEARCH}`)),
+  },
   'json-patterns': { statuses: [200, 409, 422], run: changePatternSchema },
   'protobuf-versions': { statuses: [200], run: registerProtobufVersions },
 };
@@ -76,10 +100,17 @@ async function leaveUnread(count: number, path: string): Promise<number[]> {
 
 async function changePatternSchema(): Promise<number[]> {
   const subject = crypto.randomUUID();
-  const patternProperties = Object.fromEntries(Array.from({ length: 3_000 }, (_, i) => [`^p${i}[a-z]{900}`, {}]));
+  const patternProperties = Object.fromEntries(
+    Array.from({ length: 3_000 }, (_, i) => [`^p${i}[a-z]{900}`, {}]),
+  );
   const statuses: number[] = [];
   for (const properties of [{}, { added: {} }]) {
-    const schema = JSON.stringify({ type: 'object', additionalProperties: false, patternProperties, properties });
+    const schema = JSON.stringify({
+      type: 'object',
+      additionalProperties: false,
+      patternProperties,
+      properties,
+    });
     statuses.push(await register(subject, { schemaType: 'JSON', schema }));
   }
   return statuses;
@@ -88,15 +119,23 @@ async function changePatternSchema(): Promise<number[]> {
 async function registerProtobufVersions(): Promise<number[]> {
   const subject = crypto.randomUUID();
   const statuses: number[] = [];
-  for (let version = 0; version < 8; version++) statuses.push(await register(subject, protobufSchema(12_500, version)));
+  for (let version = 0; version < 8; version++)
+    statuses.push(await register(subject, protobufSchema(12_500, version)));
   return statuses;
 }
 
 async function prepare(): Promise<void> {
   await node.start();
-  await eventually('the gateway responds', () => api('GET', '/session').then(Boolean, () => false), { timeoutMs: 30_000 });
+  await eventually('the gateway responds', () => api('GET', '/session').then(Boolean, () => false), {
+    timeoutMs: 30_000,
+  });
   const cjk = { records: Array.from({ length: 500 }, () => ({ value: '語'.repeat(5_000) })) };
-  const topics = { sink: wordRecords(1, 1), large: wordRecords(1, 10_000_000), words: wordRecords(8_000, 1_000), cjk };
+  const topics = {
+    sink: wordRecords(1, 1),
+    large: wordRecords(1, 10_000_000),
+    words: wordRecords(8_000, 1_000),
+    cjk,
+  };
   for (const [name, records] of Object.entries(topics)) {
     assert.equal(await statusOf(api('POST', '/topics', { name })), 200);
     assert.equal(await produce(name, records), 200);
@@ -140,7 +179,8 @@ try {
   await prepare();
   const gatewayPid = onlySubprocessOf(node.pid as number, 'gateway');
   for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(loads)) {
-    const load = loads[name] ?? assert.fail(`Unknown load ${name}; choose from ${Object.keys(loads).join(', ')}`);
+    const load =
+      loads[name] ?? assert.fail(`Unknown load ${name}; choose from ${Object.keys(loads).join(', ')}`);
     if (!(await measure(name, load, gatewayPid))) process.exitCode = 1;
   }
 } catch (error) {

@@ -1,12 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../test/broker/helpers/manual-clock.ts';
-import { ByteBudget, CONTENDED_STALL_TIMEOUT_MS, type Holder, MAX_HELD_BYTES, MAX_WAIT_MS, STALL_TIMEOUT_MS } from './byte-budget.ts';
+import {
+  ByteBudget,
+  CONTENDED_STALL_TIMEOUT_MS,
+  type Holder,
+  MAX_HELD_BYTES,
+  MAX_WAIT_MS,
+  STALL_TIMEOUT_MS,
+} from './byte-budget.ts';
 
 const MIB = 1 << 20;
 const { signal } = new AbortController();
 
-const reader = (user: string): Holder => ({ user, stalledMs: () => 0, disconnect: () => assert.fail('disconnected a client that reads') });
+const reader = (user: string): Holder => ({
+  user,
+  stalledMs: () => 0,
+  disconnect: () => assert.fail('disconnected a client that reads'),
+});
 
 test('one user cannot take the whole budget, and small responses always fit', () => {
   const budget = new ByteBudget(new ManualClock());
@@ -27,11 +38,18 @@ test('a request waits until there is room, it is canceled or its time is up', as
   controller.abort();
   budget.resize(first, 0);
   clock.advance(MAX_WAIT_MS);
-  await Promise.all([assert.rejects(canceled, { name: 'AbortError' }), admitted, assert.rejects(expired, { status: 429 })]);
+  await Promise.all([
+    assert.rejects(canceled, { name: 'AbortError' }),
+    admitted,
+    assert.rejects(expired, { status: 429 }),
+  ]);
 });
 
 test('a client that does not read is disconnected, and sooner if others wait', async () => {
-  for (const [wantedBytes, timeoutMs] of [[MIB, STALL_TIMEOUT_MS], [32 * MIB, CONTENDED_STALL_TIMEOUT_MS]] as const) {
+  for (const [wantedBytes, timeoutMs] of [
+    [MIB, STALL_TIMEOUT_MS],
+    [32 * MIB, CONTENDED_STALL_TIMEOUT_MS],
+  ] as const) {
     const clock = new ManualClock();
     const budget = new ByteBudget(clock);
     const startMs = clock.nowMs;

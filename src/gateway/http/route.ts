@@ -47,8 +47,13 @@ interface RouteDescription<Params, Query, Body> {
   readonly worker?: 'read' | 'scan' | 'write';
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
   readonly reservedBytes?: number;
-  /** Rejects a caller before the body is read. Set it if the path names the resource of a large body. */
-  authorize?(context: Pick<RouteContext<Params, Query>, 'caller' | 'params' | 'query'>): Promise<void>;
+  /**
+   * Rejects a caller before a large body is read. Set it unless only the body names the resource. It merely
+   * saves work: the cluster authorizes the operation itself.
+   */
+  authorize?(
+    context: Pick<RouteContext<NoInfer<Params>, NoInfer<Query>>, 'caller' | 'params' | 'query'>,
+  ): Promise<void>;
 }
 
 export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription<Params, Query, Body> {

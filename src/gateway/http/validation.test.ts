@@ -10,7 +10,10 @@ test('validation stops at the first invalid element, whatever is wrong with it',
   for (const invalid of [1, { name: 1 }, { name: '' }, { name: 'a', unknown: 1 }]) {
     const row = [{ name: 'a' }, invalid, invalid];
     const { error } = safeParseBounded(schema, { rows: [row, row] });
-    assert.deepEqual(error?.issues.map(({ path }) => path.slice(0, 3)), [['rows', 0, 1]]);
+    assert.deepEqual(
+      error?.issues.map(({ path }) => path.slice(0, 3)),
+      [['rows', 0, 1]],
+    );
   }
   assert.deepEqual(safeParseBounded(schema, { rows: [[{ name: 'a' }], []] }).data, { rows: [1, 0] });
 });

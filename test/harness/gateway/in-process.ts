@@ -3,6 +3,7 @@ import { LineLogger } from '../../../src/base/logger.ts';
 import type { GatewayConfig } from '../../../src/gateway/config.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { accessFromProperties } from '../../../src/gateway/host/cluster-access.ts';
+import { findPackageFile } from '../../../src/io/node/package-files.ts';
 import { createWorkerPorts } from '../../../src/io/node/ports.ts';
 
 export interface TestGatewayOptions {
@@ -62,7 +63,8 @@ export async function startTestGateway(options: TestGatewayOptions): Promise<Tes
     if (level === 'error') errors.push(new Error(message, { cause: fields?.['error'] }));
   });
   const ports = createWorkerPorts();
-  const gateway = await startGateway(config, ports, logger);
+  // Workers start in less than half the time from the bundle.
+  const gateway = await startGateway(config, ports, logger, findPackageFile('gateway.cjs'));
   const url = gateway.urls.console ?? '';
   return {
     url,

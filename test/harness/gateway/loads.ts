@@ -25,7 +25,10 @@ export function protobufSchema(messageCount: number, version: number): object {
 }
 
 /** Resolves when the headers arrive, and leaves the body unread. */
-export function getUnread(url: string, headers: Readonly<Record<string, string>> = {}): Promise<IncomingMessage> {
+export function getUnread(
+  url: string,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     get(url, { agent: false, headers }, resolve).on('error', reject);
   });

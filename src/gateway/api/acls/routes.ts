@@ -16,6 +16,7 @@ import {
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onCluster } from '../authorize.ts';
 import { Empty } from '../common.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { buildClientConfigs } from './client-configs.ts';
@@ -74,6 +75,7 @@ export const ACL_ROUTES: readonly Route[] = [
       'An ACL that already exists is left as it is. If the cluster rejects some of the ACLs, the request ' +
       'fails and its message says how many of the others were created.',
     body: CreateAclsRequest,
+    authorize: onCluster('ALTER'),
     response: Empty,
     handle: ({ caller, body }) => create(caller, body.acls.map(toBinding)),
   }),

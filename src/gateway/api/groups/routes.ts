@@ -1,4 +1,5 @@
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onGroup } from '../authorize.ts';
 import { Empty } from '../common.ts';
 import { createLagHistory, viewGroup } from './group-detail.ts';
 import { commitOffsets, deleteOffsets, previewReset } from './group-offsets.ts';
@@ -67,6 +68,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     isReadOnly: true,
     query: GroupQuery,
     body: ResetRequest,
+    authorize: onGroup('DESCRIBE'),
     response: ResetPreview,
     handle: ({ caller, query, body }) => previewReset(caller, query.groupId, body),
   }),
@@ -79,6 +81,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     description: 'Commits exactly these offsets. A group with members is rejected with NON_EMPTY_GROUP.',
     query: GroupQuery,
     body: NewOffsets,
+    authorize: onGroup('READ'),
     maxBodyBytes: MAX_OFFSETS_BODY_BYTES,
     response: OffsetResults,
     handle: ({ caller, query, body }) => commitOffsets(caller, query.groupId, body),
@@ -91,6 +94,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     summary: 'Delete the offsets of topics to which the group is not subscribed',
     query: GroupQuery,
     body: OffsetDeletion,
+    authorize: onGroup('DELETE'),
     response: OffsetResults,
     handle: ({ caller, query, body }) => deleteOffsets(caller, query.groupId, body.topics),
   }),

@@ -5,6 +5,7 @@ import {
 } from '../../../client/admin/client-quotas.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onCluster } from '../authorize.ts';
 import { Empty } from '../common.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { AlterQuotasRequest, type EntityQuotas, type QuotaEntity, QuotaList } from './model.ts';
@@ -38,6 +39,7 @@ export const QUOTA_ROUTES: readonly Route[] = [
     tag,
     summary: 'Set or remove the quotas of one entity',
     body: AlterQuotasRequest,
+    authorize: onCluster('ALTER_CONFIGS'),
     response: Empty,
     async handle({ caller, body: { entity: requested, quotas } }) {
       const entity = toKafkaEntity(requested);

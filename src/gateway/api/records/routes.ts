@@ -5,6 +5,7 @@ import { fieldsOf } from '../../../topic-data/scan/log-record.ts';
 import { MAX_TAIL_PARTITIONS } from '../../../topic-data/scan/topic-follower.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
+import { onTopic } from '../authorize.ts';
 import { PAGE_RETRY_MS } from './clients.ts';
 import { codecOf } from './codec.ts';
 import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
@@ -138,6 +139,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     description: PAGING,
     isReadOnly: true,
     body: PageQuery,
+    authorize: onTopic('READ'),
     response: RecordPage,
     handle: (context) => readPage({ ...context, query: context.body }),
   }),
@@ -175,6 +177,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Search keys, values and headers, with a cursor that is too long for a URL',
     isReadOnly: true,
     body: SearchQuery,
+    authorize: onTopic('READ'),
     open: (context) => openSearch({ ...context, query: context.body }),
   }),
   streamRoute({

@@ -9,6 +9,7 @@ import { planPlacement } from '../../../client/placement/placement-plan.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onCluster, onTopic } from '../authorize.ts';
 import {
   NewReassignment,
   PartitionResults,
@@ -34,6 +35,7 @@ export const REPLICA_ROUTES: readonly Route[] = [
     description: 'The results omit partitions that their preferred replica already leads.',
     params: TopicParams,
     body: PartitionSelection,
+    authorize: onCluster('ALTER'),
     response: PartitionResults,
     handle: ({ caller, params, body }) => electPreferredLeaders(caller, params.topic, body.partitions),
   }),
@@ -47,6 +49,7 @@ export const REPLICA_ROUTES: readonly Route[] = [
     isReadOnly: true,
     params: TopicParams,
     body: ReassignmentGoal,
+    authorize: onTopic('DESCRIBE'),
     response: ReassignmentPlan,
     handle: ({ caller, params, body }) => planReassignment(caller, params.topic, body),
   }),
@@ -59,6 +62,7 @@ export const REPLICA_ROUTES: readonly Route[] = [
     description: 'The description of the topic shows the progress.',
     params: TopicParams,
     body: NewReassignment,
+    authorize: onCluster('ALTER'),
     response: PartitionResults,
     async handle({ caller, params: { topic }, body }) {
       const moves = body.partitions.map(({ partition, replicas }) => ({ topic, partition, replicas }));
@@ -84,6 +88,7 @@ export const REPLICA_ROUTES: readonly Route[] = [
     summary: 'Cancel reassignments and restore the original replicas',
     params: TopicParams,
     body: PartitionSelection,
+    authorize: onCluster('ALTER'),
     response: PartitionResults,
     handle: ({ caller, params, body }) => cancelReassignment(caller, params.topic, body.partitions),
   }),

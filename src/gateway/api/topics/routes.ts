@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onTopic } from '../authorize.ts';
 import { Empty } from '../common.ts';
 import {
   ConfigChanges,
@@ -82,6 +83,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
     summary: 'Increase the partition count',
     params: TopicParams,
     body: PartitionCount,
+    authorize: onTopic('ALTER'),
     response: Empty,
     async handle({ caller, params: { topic }, body: { partitionCount } }) {
       checkAnySucceeded(await caller.admin.createPartitions([topic], partitionCount));
@@ -97,6 +99,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
     summary: 'Delete the records before an offset in each partition',
     params: TopicParams,
     body: RecordDeletions,
+    authorize: onTopic('DELETE'),
     response: PartitionResults,
     async handle({ caller, params: { topic }, body }) {
       const deletions = body.partitions.map(({ partition, beforeOffset }) => ({
@@ -131,6 +134,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
     summary: 'Set and unset configs atomically',
     params: TopicParams,
     body: ConfigChanges,
+    authorize: onTopic('ALTER_CONFIGS'),
     response: Empty,
     async handle({ caller, params, body }) {
       await alterTopicConfigs(caller, params.topic, body);

@@ -10,6 +10,7 @@ import { MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '../../../
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import { onCluster } from '../authorize.ts';
 import { Empty } from '../common.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { ChangePasswordRequest, CreateUserRequest, DeleteUserQuery, User, UserList } from './model.ts';
@@ -41,6 +42,7 @@ export const USER_ROUTES: readonly Route[] = [
     tag,
     summary: 'Create a SCRAM user',
     body: CreateUserRequest,
+    authorize: onCluster('ALTER'),
     response: User,
     async handle({ caller, body }) {
       if ((await credentialsOf(caller, body.name)).length > 0)
@@ -56,6 +58,7 @@ export const USER_ROUTES: readonly Route[] = [
     summary: "Change a SCRAM user's password",
     description: 'The old password stops working for every mechanism. Existing connections stay open.',
     body: ChangePasswordRequest,
+    authorize: onCluster('ALTER'),
     response: User,
     async handle({ caller, body }) {
       const current = await credentialsOf(caller, body.name);

@@ -1,5 +1,5 @@
-import { requireTopicOperation } from '../../../auth/topic-access.ts';
 import { jsonRoute, type Route } from '../../../http/route.ts';
+import { onTopic } from '../../authorize.ts';
 import { TopicParams } from '../model.ts';
 import { mebibytes } from '../route-text.ts';
 import { MAX_PRODUCE_HEADERS, MAX_PRODUCE_RECORDS, ProduceRequest, ProduceResponse } from './model.ts';
@@ -27,7 +27,7 @@ export const PRODUCE_ROUTES: readonly Route[] = [
     maxBodyBytes: MAX_PRODUCE_BODY_BYTES,
     response: ProduceResponse,
     worker: 'write',
-    authorize: ({ caller, params }) => requireTopicOperation(caller, params.topic, 'WRITE'),
+    authorize: onTopic('WRITE'),
     handle: produce,
   }),
 ];
