@@ -1,6 +1,7 @@
 /** How the registry matches schemas that it did not store itself, and how it uses its workers. */
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
+import { MAX_CACHED_BYTES } from '../../src/gateway/registry/analysis/analyzer.ts';
 import type { RegistryOptions } from '../../src/gateway/registry/service.ts';
 import { type Lane, LANES } from '../../src/gateway/workers/lanes.ts';
 import { Broker } from '../../src/index.ts';
@@ -133,7 +134,7 @@ test('a stored schema is found in any spelling, although a new one like it is re
   assert.deepEqual([await evolve('Missing'), await evolve('string'), await evolve('int64')], [42201, 409, 0]);
 });
 
-test('lookups by ID, by version and of a stored or previously sent text need no worker', async (t) => {
+test('lookups by ID, by version and of a stored or previously sent text need no worker until it is evicted', async (t) => {
   const schema = avroRecord('Known');
   const { id } = await open(t).register('known', schema);
   let taskCount = 0;
@@ -150,6 +151,14 @@ test('lookups by ID, by version and of a stored or previously sent text need no 
   const respell = async (): Promise<number> => (await api.register('known', ` ${schema}`)).id;
   assert.deepEqual([...(await Promise.all([respell(), respell()])), await respell()], [id, id, id]);
   assert.equal(taskCount, 1);
+
+  const padding = 'x'.repeat(990_000);
+  for (let sizeBytes = 0; sizeBytes <= MAX_CACHED_BYTES; sizeBytes += 2 * padding.length) {
+    const large = { ...JSON_SCHEMA, schema: JSON.stringify({ padding, sizeBytes }) };
+    assert.equal(await api.code('POST /subjects/known', large), 40403);
+  }
+  taskCount = 0;
+  assert.deepEqual([await respell(), taskCount], [id, 1]);
 });
 
 test('a slow check delays no lookup or other subject, and its verdict is not applied to a later state', async (t) => {

@@ -85,7 +85,7 @@ class Comparison {
       // Map entries are compared through their fields, which may be renamed or removed.
       if (written.isMapEntry) continue;
       const path = `${parentPath}/${written.node.name}`;
-      const read = reader.scope.children.get(written.node.name)?.definition;
+      const read = reader.scope.children?.get(written.node.name)?.definition;
       const isDeclaredHere = read?.kind === 'message' && (read.file === reader || 'fields' in reader);
       if (isDeclaredHere) this.#message(read, written, path);
       else this.#report('MESSAGE_REMOVED', path);

@@ -139,6 +139,9 @@ test('invalid schemas are rejected with the reason', () => {
   assert.throws(() => parse(extension, dependencies), /not an extension number of B/);
   assert.throws(() => parse(' '), /the schema is empty/);
   assert.throws(() => parse('hello'), /neither .proto text nor a valid base64/);
+  const field = [{ name: 'other', number: 1, type: 10, typeName: '.M.G' }];
+  const misnamed = descriptorText({ messageType: [{ name: 'M', field, nestedType: [{ name: 'G' }] }] });
+  assert.throws(() => parse(misnamed), /not named after its group/);
   const smuggled = descriptorText({ messageType: [{ name: 'A {} message B' }] });
   assert.throws(() => parse(smuggled), /not a valid name/);
 });
@@ -168,4 +171,11 @@ test("a code generator's features can be imported without a reference", () => {
     message M { string s = 1 [features.(pb.cpp).string_type = VIEW]; }`);
   assert.match(schema.canonicalText, /features\.\(pb\.cpp\)\.string_type = VIEW/);
   assert.doesNotMatch(parse(serialized(schema)).canonicalText, /cpp/);
+});
+
+test('a file that defines features may name a future edition', () => {
+  const schema = parse(
+    'message F { optional bool f = 1 [feature_support.edition_introduced = EDITION_2099]; }',
+  );
+  assert.match(schema.canonicalText, /EDITION_2099/);
 });

@@ -4,7 +4,7 @@ import { MAX_NAME_LENGTH } from './syntax/tokens.ts';
 import type { EnumType, Field, LinkedFile, MessageType, Scope } from './types.ts';
 
 export function rootScope(): Scope {
-  return { fullName: '', parent: null, children: new Map(), file: null, definition: null };
+  return { fullName: '', parent: null, children: null, file: null, definition: null };
 }
 
 /**
@@ -13,7 +13,7 @@ export function rootScope(): Scope {
  */
 export function declare(parent: Scope, name: string, file: LinkedFile | null): Scope {
   const fullName = parent.fullName === '' ? name : `${parent.fullName}.${name}`;
-  const existing = parent.children.get(name);
+  const existing = parent.children?.get(name);
   if (existing !== undefined && file?.node.isLenient !== true) {
     if (file === null && existing.file === null) return existing;
     const where = existing.file === null || existing.file === file ? '' : ` in "${existing.file.path}"`;
@@ -22,24 +22,25 @@ export function declare(parent: Scope, name: string, file: LinkedFile | null): S
   if (fullName.length > MAX_NAME_LENGTH) {
     throw invalidSchema(`The full name of ${name} is longer than ${MAX_NAME_LENGTH} characters`);
   }
-  const scope: Scope = { fullName, parent, children: new Map(), file, definition: null };
+  const scope: Scope = { fullName, parent, children: null, file, definition: null };
+  parent.children ??= new Map();
   if (existing === undefined) parent.children.set(name, scope);
   return scope;
 }
 
 /** In a lenient file, a type hides an imported type or another kind of element with the same name. */
 export function declareType(parent: Scope, name: string, file: LinkedFile): Scope {
-  const existing = parent.children.get(name);
+  const existing = parent.children?.get(name);
   if (existing?.file === null || (existing?.file === file && existing.definition !== null))
     throw invalidSchema(`${existing.fullName} is already defined`);
   const scope = declare(parent, name, file);
-  parent.children.set(name, scope);
+  parent.children?.set(name, scope);
   return scope;
 }
 
 export function descend(scope: Scope, parts: readonly string[]): Scope | undefined {
   let current: Scope | undefined = scope;
-  for (const part of parts) current = current?.children.get(part);
+  for (const part of parts) current = current?.children?.get(part);
   return current;
 }
 
@@ -73,7 +74,7 @@ function* candidates(name: string, scope: Scope): Generator<Scope> {
   const isQualified = name.startsWith('.');
   const parts = name.slice(isQualified ? 1 : 0).split('.');
   for (let outer: Scope | null = scope; outer !== null; outer = outer.parent) {
-    if ((isQualified && outer.parent !== null) || !outer.children.has(parts[0] ?? '')) continue;
+    if ((isQualified && outer.parent !== null) || outer.children?.has(parts[0] ?? '') !== true) continue;
     const found = descend(outer, parts);
     if (found !== undefined) yield found;
   }

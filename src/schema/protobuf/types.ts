@@ -30,7 +30,8 @@ export type FieldType = { readonly kind: ScalarName } | MessageType | EnumType;
 export interface Scope {
   readonly fullName: string;
   readonly parent: Scope | null;
-  readonly children: Map<string, Scope>;
+  /** Null until the first child is declared, because most scopes have none and an empty map is large. */
+  children: Map<string, Scope> | null;
   /** Null for a package, which files share. */
   readonly file: LinkedFile | null;
   /** Null for elements that cannot be referenced, such as ordinary fields. */

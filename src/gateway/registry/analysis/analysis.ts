@@ -1,7 +1,7 @@
 /**
  * Gives the registry's synchronous decisions the results of asynchronous workers. A decision that lacks a
  * result is abandoned, and `settle` starts it again on the current state once the result is known. Every
- * decision therefore sees one state from its first check to its records (ADR 47).
+ * decision therefore sees one state from its first check to its records.
  */
 import { isRegistryError, registryError } from '../errors.ts';
 import { invalidSchema, resolveReferences, type SubjectSchema } from '../state/references.ts';
@@ -88,7 +88,7 @@ export class Analysis {
     return this.#analyzer.digestOf(entry) === value;
   }
 
-  /** Returns the spellings of each version. One that another registry wrote may be malformed and have none. */
+  /** Returns the spellings of each version. A malformed one has none. */
   spell(
     state: RegistryState,
     versions: readonly StoredVersion[],

@@ -7,7 +7,7 @@ import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
 import type { SchemaTask, TaskResult } from './tasks.ts';
 
-const MAX_CACHED_BYTES = 32 * 1024 * 1024;
+export const MAX_CACHED_BYTES = 32 * 1024 * 1024;
 /** The objects around a result's strings. */
 const ENTRY_BYTES = 1024;
 /** A longer source can take a second to parse, so it waits with the compatibility checks. */
@@ -63,7 +63,10 @@ export class Analyzer {
         const spellings = result.spellings.map(({ form, value }) => ({ form, value: this.digest(value) }));
         result = { ...result, spellings };
       }
-      this.#results.set(key, result);
+      // A pattern may have timed out merely because the machine was busy.
+      const isTransient =
+        'reasons' in result && result.reasons.some((text) => text.includes('PATTERN_UNSUPPORTED'));
+      if (!isTransient) this.#results.set(key, result);
       return result;
     } catch (error) {
       throw error instanceof WorkerError ? fromWorkerError(error, task) : error;

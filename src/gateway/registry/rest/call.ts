@@ -154,7 +154,7 @@ export class Call {
     return this.analysis.settle(async (isRepeat) => query(isRepeat ? await this.reader.catchUp() : state));
   }
 
-  /** Like `write`, for a decision that uses `analysis`. Other subjects' writes do not wait for its workers. */
+  /** Like `write`, for a decision that uses `analysis`. It does not delay other subjects. */
   writeAnalyzed<T>(subject: string, decide: (state: RegistryState) => Decision<T>): Promise<T> {
     return this.#parts.registrations.run(subject, () => this.analysis.settle(() => this.write(decide)));
   }

@@ -102,7 +102,9 @@ class Members {
       defaultValue: field.has('default_value') && this.#syntax !== 'proto3' ? defaultOf(field, type) : null,
       jsonName: field.string('json_name') === '' ? null : field.string('json_name'),
       group:
-        field.number('type') === TYPE_NUMBERS.group && isProto2(this.#syntax) ? this.#takeGroup(type) : null,
+        field.number('type') === TYPE_NUMBERS.group && isProto2(this.#syntax)
+          ? this.#takeGroup(type, nameOf(field))
+          : null,
     };
   }
 
@@ -113,10 +115,12 @@ class Members {
     return isProto2(this.#syntax) || field.get('proto3_optional') === true ? 'optional' : null;
   }
 
-  #takeGroup(type: string): MessageNode {
+  #takeGroup(type: string, fieldName: string): MessageNode {
     const name = type.slice(type.lastIndexOf('.') + 1);
     const message = this.#messages.get(name);
     if (message === undefined) throw invalidSchema(`the message of group ${type} is missing`);
+    if (fieldName !== name.toLowerCase())
+      throw invalidSchema(`field ${fieldName} is not named after its group`);
     this.#messages.delete(name);
     return toMessage(message, this.#syntax);
   }

@@ -164,11 +164,18 @@ interface Constant {
 
 function assign(pool: Pool, message: Message, field: Field, { value, scope }: Constant): void {
   for (const item of itemsOf(value)) {
+    if (isFutureEdition(field.type, item)) continue;
     if (field.type.kind === 'message') fill(pool, childOf(message, field), { value: item, scope });
     else if (!field.isRepeated && message.values.has(field)) {
       throw invalidSchema(`Option ${field.fullName} is set twice`);
     } else message.add(field, scalarValue(field, item));
   }
+}
+
+/** Files that define features name editions that are newer than the built-in descriptor.proto. */
+function isFutureEdition(type: FieldType, value: OptionValue): boolean {
+  if (type.kind !== 'enum' || type.fullName !== 'google.protobuf.Edition') return false;
+  return value.kind === 'literal' && value.text.startsWith('EDITION_') && !type.numbers.has(value.text);
 }
 
 /** Members that the type lacks are skipped: the schema may come from a newer version of the option. */

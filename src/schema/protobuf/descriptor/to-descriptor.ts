@@ -126,7 +126,7 @@ class DescriptorBuilder {
     for (const field of fields.values()) {
       if (!this.#isProto3Optional(field)) continue;
       let name = field.node.name.replace(/^_?/, '_');
-      while (scope.children.has(name) || synthetic.has(name)) name = `X${name}`;
+      while (scope.children?.has(name) === true || synthetic.has(name)) name = `X${name}`;
       synthetic.add(name);
       oneofs.set(field, create('OneofDescriptorProto', { name }));
     }
