@@ -17,8 +17,8 @@ export function subjectLink(subject: string, version?: number): string {
   return withQuery('schemas/subject', { subject, version });
 }
 
-export function schemaLink(id: number): string {
-  return `schemas/ids/${id}`;
+export function schemaLink(id: number, context?: string): string {
+  return withQuery(`schemas/ids/${id}`, { context });
 }
 
 export function transactionLink(transactionalId: string): string {

@@ -14,7 +14,7 @@ import { recordsPath } from './links.ts';
 import { ReadNotices } from './notices.tsx';
 import { labelled } from './query/controls.ts';
 import { describeBounds, timeZoneName } from './query/time-range.ts';
-import { columnParams, hasConditions, type RecordView, selectionParams } from './view-state.ts';
+import { hasConditions, type RecordView, selectionParams } from './view-state.ts';
 
 type ExportFormat = ExportQuery['format'];
 
@@ -42,6 +42,7 @@ const FORMAT_HINTS: Readonly<Record<ExportFormat, string>> = {
   csv: 'Decoded, for spreadsheets. Text that looks like a formula stays text.',
   raw: 'Keeps the original bytes, so an import reproduces the records exactly.',
 };
+const FIXED_COLUMNS = ['timestamp', 'partition', 'offset', 'key'];
 const VALID_LIMIT = /^([1-9]\d{0,14})?$/;
 
 interface ExportDialogProps {
@@ -66,7 +67,12 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
   const footer = (
     <>
       {isPending && <span class="grow muted">{formatBytes(receivedBytes)} received</span>}
-      {error && <Notice tone="danger">The export failed, and no file was saved. {error.message}</Notice>}
+      {error && (
+        <Notice tone="danger">
+          The export failed, and no file was saved.{' '}
+          {error.message.replace('Set onError=skip', 'Select “Skip records”')}
+        </Notice>
+      )}
       {data && (
         <>
           <Notice tone="success">
@@ -100,8 +106,9 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
 }
 
 function exportParams(view: RecordView, { limit, onlyColumns, ...options }: ExportOptions): QueryParams {
-  const columns = onlyColumns && options.format !== 'raw' ? columnParams(view) : {};
-  return { ...selectionParams(view), ...columns, ...options, limit: limit || undefined, events: true };
+  const hasColumns = onlyColumns && options.format !== 'raw' && view.column.length > 0;
+  const field = hasColumns ? [...new Set([...FIXED_COLUMNS, ...view.column])] : undefined;
+  return { ...selectionParams(view), ...options, field, limit: limit || undefined, events: true };
 }
 
 function SelectionSummary({ view }: { readonly view: RecordView }): VNode {
@@ -117,7 +124,7 @@ function SelectionSummary({ view }: { readonly view: RecordView }): VNode {
       {view.filter && <code>{view.filter}</code>}
       {view.key && (
         <div>
-          Key <code>{view.key}</code>
+          Every record with the key <code>{view.key}</code>
         </div>
       )}
       {view.q && (

@@ -23,6 +23,7 @@ import {
 export function Latest({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
   const params = { key: view.key, ...sourceParams(view), ...formatParams(view), ...columnParams(view) };
   const query = useQuery<LatestRecord>(withQuery(`${recordsPath(topic)}/latest`, params));
+  const scope = view.partition === '' ? '' : ` in partition ${view.partition}`;
   const found = query.data?.record;
   useEffect(() => setQueryParams({ record: found ? recordId(found) : null }), [found]);
   return (
@@ -32,7 +33,9 @@ export function Latest({ topic, view }: { readonly topic: string; readonly view:
           <div class="records-status">
             <span class="grow" role="status">
               {record && (
-                <strong>{isComplete ? 'Latest record for this key.' : 'Latest record found.'}</strong>
+                <strong>
+                  {isComplete ? `Latest record for this key${scope}.` : `Latest record found${scope}.`}
+                </strong>
               )}{' '}
               <span class="muted">{formatCount(scannedRecords, 'record')} scanned</span>
             </span>
@@ -44,6 +47,7 @@ export function Latest({ topic, view }: { readonly topic: string; readonly view:
           {!isComplete && (
             <Notice tone="warning">
               The lookup did not cover the entire topic, so {record ? 'a later record' : 'the key'} may exist.
+              “All records with this key” runs a longer search.
             </Notice>
           )}
           <ReadNotices topic={topic} errors={errors} omitted={omitted} />
@@ -53,7 +57,10 @@ export function Latest({ topic, view }: { readonly topic: string; readonly view:
           {record ? (
             <RecordTable records={[record]} />
           ) : (
-            <EmptyState icon="search" title={isComplete ? 'No record has this key' : 'Not found so far'}>
+            <EmptyState
+              icon="search"
+              title={isComplete ? `No record${scope} has this key` : 'Not found so far'}
+            >
               Enter the entire key as it is displayed. To match part of it, find by “Text in keys”.
             </EmptyState>
           )}

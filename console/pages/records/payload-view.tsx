@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useCallback, useMemo, useState } from 'preact/hooks';
 import type { Payload } from '../../../src/gateway/api/records/payload-model.ts';
+import { schemaLink } from '../../shell/links.ts';
 import { useQueryChoice } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { CopyButton, IconButton } from '../../ui/button.tsx';
@@ -68,7 +69,7 @@ export function PayloadView({ title, param, payload, rawPath }: PayloadViewProps
         <h3>{title}</h3>
         <span class="muted">{formatBytes(payload.sizeBytes)}</span>
         <span class="grow">
-          {schemaId !== null && <a href={`schemas/ids/${schemaId}`}>Schema {schemaId}</a>}
+          {schemaId !== null && <a href={schemaLink(schemaId, payload.schemaContext)}>Schema {schemaId}</a>}
         </span>
         <Segmented
           label={`${title} view`}

@@ -73,7 +73,7 @@ export function RecordTable({ records }: { readonly records: readonly TopicRecor
 function fieldColumns(expressions: readonly string[], maxFlexible: number): Column<TopicRecord>[] {
   return expressions.map((expression, index) => ({
     id: `field-${index}`,
-    header: expression.replace(/^value\./, ''),
+    header: expression.replace(/^value\./, '').replace(/\.map\(item, item([\w.]+)\)$/, '[]$1'),
     width: expressions.length > maxFlexible ? '160px' : 'auto',
     mono: true,
     cell: ({ fields }) => <FieldPreview field={fields?.[index]} />,

@@ -81,9 +81,9 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
           Produce
         </Button>
       </SearchBar>
+      <SourceBar view={view} partitionCount={partitionCount} />
       <div class="records-layout" onKeyDown={onKeyDown}>
         <div class="card records-list">
-          <SourceBar view={view} partitionCount={partitionCount} />
           {mode === 'latest' && <Latest key={streamKey} topic={topic} view={view} />}
           {mode === 'tail' && <Tail key={streamKey} topic={topic} view={view} />}
           {mode === 'search' && <Search key={streamKey} topic={topic} view={view} />}

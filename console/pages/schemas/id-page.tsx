@@ -2,6 +2,8 @@ import type { VNode } from 'preact';
 import type { SchemaById } from '../../../src/gateway/api/schemas/model.ts';
 import { subjectLink } from '../../shell/links.ts';
 import type { PageProps } from '../../shell/page-definition.ts';
+import { withQuery } from '../../shell/paths.ts';
+import { useQueryParam } from '../../shell/router.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { CopyButton } from '../../ui/button.tsx';
 import { Card, Properties } from '../../ui/card.tsx';
@@ -12,7 +14,8 @@ import { SCHEMAS_CRUMB, TYPE_LABELS } from './links.ts';
 import { formatSchema, References, SchemaText } from './schema-text.tsx';
 
 export function IdPage({ params: { id = '' } }: PageProps): VNode {
-  const query = useQuery<SchemaById>(`schemas/ids/${encodeURIComponent(id)}`);
+  const context = useQueryParam('context')[0] || null;
+  const query = useQuery<SchemaById>(withQuery(`schemas/ids/${encodeURIComponent(id)}`, { context }));
   return (
     <Page title={`Schema ${id}`} breadcrumbs={[SCHEMAS_CRUMB]}>
       <QueryView query={query}>

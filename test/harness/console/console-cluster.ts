@@ -69,7 +69,8 @@ export class ConsoleCluster {
     const security = secured
       ? ['--secure', '--set', `odradek.console.path.prefix=${SECURED_PATH_PREFIX}`]
       : [];
-    const parent = launch(scope, ['start', ...nodes, ...gateway, ...security]);
+    const settings = ['--set', 'group.initial.rebalance.delay.ms=0'];
+    const parent = launch(scope, ['start', ...nodes, ...settings, ...gateway, ...security]);
     scope.after(temporary.remove);
     const ready = await loggedEvent(parent, 'cluster.ready');
     const cluster = new ConsoleCluster(secured, directory, ready, await loggedEvent(parent, 'gateway.ready'));

@@ -37,7 +37,7 @@ export function ColumnsDialog({ view, sample, onClose }: ColumnsDialogProps): VN
       footer={footer}
       onSubmit={() => apply([...chosen, custom.trim()])}
     >
-      <p class="muted">The chosen fields replace the Value column, in the order in which you select them.</p>
+      <p class="muted">The chosen fields replace the Value column, in the order selected.</p>
       <div class="records-columns" role="group" aria-label="Fields">
         {offered.length === 0 && sample.emptyText}
         {offered.map((column) => (

@@ -87,6 +87,9 @@ export const SchemaVersion = z.object({
 export type SchemaVersion = z.infer<typeof SchemaVersion>;
 
 export const IdParams = z.object({ id: z.coerce.number().int().min(0).max(MAX_INT32) });
+export const IdQuery = z.object({
+  context: z.string().min(1).max(255).default('.').describe('The schema context, such as `.staging`'),
+});
 
 export const SchemaById = z.object({
   id: z.int(),

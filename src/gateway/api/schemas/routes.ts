@@ -10,6 +10,7 @@ import {
   DeleteSubjectQuery,
   DeleteVersionQuery,
   IdParams,
+  IdQuery,
   LevelsRequest,
   Registration,
   RegistryStatus,
@@ -112,8 +113,9 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     tag,
     summary: 'Get a schema by its ID',
     params: IdParams,
+    query: IdQuery,
     response: SchemaById,
-    handle: ({ registry, params }) => describeId(required(registry), params.id),
+    handle: ({ registry, params, query }) => describeId(required(registry), params.id, query.context),
   }),
   jsonRoute({
     id: 'registerSchema',

@@ -75,11 +75,11 @@ export async function describeVersion(
   return { subject, version, id, ...schemaFields(found), referencedBy, referencedByCount: ids.length };
 }
 
-export async function describeId(registry: RegistryClient, id: number): Promise<SchemaById> {
-  const schema = await registry.schemaById(id);
-  const all = (await unlessHidden(registry.versionsOfId(id, { deleted: true }))) ?? [];
+export async function describeId(registry: RegistryClient, id: number, context: string): Promise<SchemaById> {
+  const schema = await registry.schemaInContext(id, context);
+  const all = (await unlessHidden(registry.versionsOfId(id, { deleted: true, context }))) ?? [];
   const keyOf = ({ subject, version }: SubjectVersion): string => `${version} ${subject}`;
-  const live = new Set((await unlessHidden(registry.versionsOfId(id)))?.map(keyOf));
+  const live = new Set((await unlessHidden(registry.versionsOfId(id, { context })))?.map(keyOf));
   const versions = all.map((each) => ({
     subject: each.subject,
     version: each.version,

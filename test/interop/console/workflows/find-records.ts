@@ -1,5 +1,6 @@
 /** Finding records by key, field and time, and what the console says about those it left out. */
 import assert from 'node:assert/strict';
+import { parse } from 'csv-parse/sync';
 import type { Page } from 'playwright-core';
 import { type Actions, dailyJob } from '../../../harness/console/daily-job.ts';
 import { ORDER_FORMATS, type OrderFormat } from '../../../harness/console/order-formats.ts';
@@ -18,7 +19,7 @@ const TIME_OF_DAY_MS: Readonly<Record<OrderFormat, number>> = {
 };
 
 export const FIND_RECORD_WORKFLOWS: readonly Workflow[] = [
-  ...ORDER_FORMATS.map(
+  ...ORDER_FORMATS.filter((format) => IS_FULL || format === 'avro').map(
     (format): Workflow => ({
       name: `find: the latest record for a key and yesterday's failed orders, in ${format}`,
       only: 'plain',
@@ -75,7 +76,7 @@ async function dailyJobs(fixture: ConsoleFixture, format: OrderFormat): Promise<
     yesterday.filter(({ order }) => order.status === 'FAILED'),
   );
   assert.equal(await page.locator('.records-list .notice').count(), 0);
-  if (IS_FULL || format === 'avro') await checkPage(`find-failed-${format}`);
+  await checkPage(`find-failed-${format}`);
 }
 
 async function addCondition(page: Page, field: string, operator: string, operand: string): Promise<void> {
@@ -124,10 +125,10 @@ async function refine(fixture: ConsoleFixture): Promise<void> {
   if (IS_FULL) await checkPage('find-columns');
   await button(page, 'Export').click();
   await page.getByLabel('Format').selectOption('CSV');
-  const [, ...lines] = (await download(button(page, 'Download'))).toString().trimEnd().split('\n');
+  const exported: string[][] = parse(await download(button(page, 'Download')), { bom: true, from: 2 });
   assert.deepEqual(
-    lines.map((line) => line.split(',').slice(-3, -1)),
-    cells,
+    exported.map((row) => row.slice(3, 6)),
+    matches.map(({ order }, index) => [order.orderId, ...(cells[index] ?? [])]),
   );
   await page.getByText(`Exported ${matches.length} records to shop-orders.csv`).waitFor();
   await checkPage('find-export');
@@ -165,7 +166,9 @@ async function omissions(fixture: ConsoleFixture): Promise<void> {
   page.on('download', () => downloadCount++);
   await button(page, 'Export').click();
   await button(page, 'Download').click();
-  await page.getByText(/The export failed, and no file was saved\..*offset \d+/).waitFor();
+  await page
+    .getByText(/The export failed, and no file was saved\..*offset \d+.*Select “Skip records”/)
+    .waitFor();
   if (IS_FULL) await checkPage('find-export-failed');
   await page.getByLabel('Skip records').check();
   const lines = (await download(button(page, 'Download'))).toString().trimEnd().split('\n');
@@ -192,7 +195,9 @@ async function decoding(fixture: ConsoleFixture): Promise<void> {
   await api('POST', `topics/${topic}/records`, {
     records: [{ key, value: { encoding: 'schema', subject, data: '{"due":20000}' } }],
   });
-  await goto(`topics/${topic}?record=0-0&dialog=decoding`);
+  await goto(`topics/${topic}?record=0-0&schemaContext=.`);
+  await rows(page).locator('td:nth-child(5)').getByText('Not decoded').waitFor();
+  await button(page, 'Decoding (custom)').click();
   await page.getByLabel('Keys as').selectOption('Int64');
   await page.getByLabel('Schema context').selectOption('.staging');
   if (IS_FULL) await checkPage('find-decoding');
@@ -205,4 +210,6 @@ async function decoding(fixture: ConsoleFixture): Promise<void> {
   await page.getByRole('link', { name: 'Browse from here' }).waitFor();
   await page.getByRole('group', { name: 'Key contents' }).getByText('9007199254740993').waitFor();
   await page.getByRole('group', { name: 'Value contents' }).getByText('20000').waitFor();
+  await page.getByRole('link', { name: /^Schema \d+$/ }).click();
+  await page.getByText('"Delivery"').waitFor();
 }
