@@ -18,6 +18,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./consume/command.ts')).consumeCommand(),
   },
   {
+    name: 'replay',
+    summary: 'Resend, copy or import records, or replay dead letters',
+    load: async () => (await import('./replay/command.ts')).replayCommand(),
+  },
+  {
     name: 'groups',
     summary: 'List, describe and delete groups, and reset offsets',
     load: async () => (await import('./groups/command.ts')).groupsCommand(),

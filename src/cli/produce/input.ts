@@ -1,10 +1,20 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { isOperationalError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/process/streams.ts';
+import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import { showProgress } from '../output/progress.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
-import { type InputFormat, type InputRecord, RecordReader } from '../../topic-data/write/file/record-reader.ts';
-import { minBatchBytes, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
+import {
+  type InputFormat,
+  type InputRecord,
+  RecordReader,
+} from '../../topic-data/write/file/record-reader.ts';
+import {
+  type FileRecord,
+  minBatchBytes,
+  PARTS,
+  type RecordTemplate,
+} from '../../topic-data/write/file/record-template.ts';
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {
@@ -21,6 +31,8 @@ export class InputError extends Error {
 interface InputOptions {
   readonly format: InputFormat;
   readonly template: RecordTemplate;
+  /** Null unless an option selects a schema or a format. */
+  readonly encoder: RecordEncoder | null;
   readonly abortSignal: AbortSignal;
 }
 
@@ -71,9 +83,10 @@ export class Input {
     if (chunks === undefined) return;
     let lineCount = 0;
     let hasCrLineEndings = false;
-    await this.#scan(chunks, true, (records) => {
+    await this.#scan(chunks, true, async (records) => {
       showProgress(`Validating input${this.progressSuffix}`);
-      for (const { record, hasValidEncoding } of records) {
+      for (const { record: parsed, hasValidEncoding } of records) {
+        const record = parsed.encodings === undefined ? parsed : await this.encode(parsed);
         if (!hasValidEncoding)
           throw new InvalidLineError(
             'is not valid UTF-8; specify its encoding (for example --encoding windows-1252), or use ' +
@@ -87,7 +100,7 @@ export class Input {
       }
     });
     const { kind, raw } = this.#options.format;
-    const hasBinaryValues = this.#options.template.encoder?.encodesValues === true;
+    const hasBinaryValues = this.#options.template.encodings?.value !== undefined;
     if (hasCrLineEndings && kind === 'lines' && !raw && !hasBinaryValues)
       throw new InputError(
         "the input uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw " +
@@ -102,6 +115,21 @@ export class Input {
    */
   async read(onRecords: RecordHandler): Promise<void> {
     this.#complete = await this.#scan(this.#source.read(this.#options.abortSignal), false, onRecords);
+  }
+
+  /**
+   * Encodes a record that has `encodings`. The schema IDs of a line are never used, because they may come
+   * from another registry.
+   * @throws InvalidLineError
+   */
+  encode(record: FileRecord): Promise<FileRecord> {
+    const { encoder } = this.#options;
+    const part = PARTS.find((each) => record.encodings?.[each] && !encoder?.encodings[each]);
+    if (encoder !== null && part === undefined) return encoder.encode(record);
+    const option = part === 'key' ? '--key-schema' : '--schema';
+    throw new InvalidLineError(
+      `has a decoded ${part}; encode it with ${option}, or use "odradek replay import"`,
+    );
   }
 
   /** @returns false if reading was aborted */

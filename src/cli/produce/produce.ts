@@ -11,10 +11,15 @@ import {
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { withSession, type Session } from '../session.ts';
+import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from '../../topic-data/write/file/record-reader.ts';
-import { type LineParser, minBatchBytes, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
+import {
+  type LineParser,
+  minBatchBytes,
+  type RecordTemplate,
+} from '../../topic-data/write/file/record-template.ts';
 import { DeliveryTracker, type TargetTopic } from './delivery-tracker.ts';
 import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
 import { parseEncoding } from '../encoding-option.ts';
@@ -42,7 +47,13 @@ export interface ProduceFlags extends SchemaFlags {
 /** Values of the Produce request's `acks` field by option value. */
 const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, '-1': -1, '1': 1, '0': 0 };
 /** Compression codec IDs, as stored in the batch attributes. */
-const CODECS: Readonly<Record<string, 0 | 1 | 2 | 3 | 4>> = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
+export const CODECS: Readonly<Record<string, 0 | 1 | 2 | 3 | 4>> = {
+  none: 0,
+  gzip: 1,
+  snappy: 2,
+  lz4: 3,
+  zstd: 4,
+};
 
 /** Free producer buffer space required before another record is added. */
 const MIN_FREE_BUFFER_BYTES = 16 * 1024 * 1024;
@@ -65,7 +76,8 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   };
   const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
-    const template = await withEncoder(plainTemplate, flags, schemas);
+    const encoder = schemas && (await loadEncoder(flags, schemas));
+    const template = encoder === null ? plainTemplate : { ...plainTemplate, encodings: encoder.encodings };
     const target = await describeTarget(session, topic);
     const { maxBatchBytes } = target;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
@@ -88,7 +100,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
       transactions === null
         ? shutdown.abortSignal
         : AbortSignal.any([shutdown.abortSignal, transactions.failureSignal]);
-    const input = new Input(flags.file ?? null, { format, template, abortSignal });
+    const input = new Input(flags.file ?? null, { format, template, encoder, abortSignal });
     let inputError: InputError | null = null;
     let transactionError: Error | null = null;
     try {
@@ -115,14 +127,9 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   });
 }
 
-async function withEncoder(
-  template: RecordTemplate,
-  flags: ProduceFlags,
-  schemas: SchemaChoices | null,
-): Promise<RecordTemplate> {
-  if (schemas === null) return template;
+async function loadEncoder(flags: ProduceFlags, schemas: SchemaChoices): Promise<RecordEncoder> {
   const { createRecordEncoder } = await import('../schemas/record-encoder.ts');
-  return { ...template, encoder: await createRecordEncoder(flags, schemas) };
+  return await createRecordEncoder(flags, schemas);
 }
 
 /** Sends the input records to the producer, applying backpressure when its buffer is full. */
@@ -134,7 +141,8 @@ async function sendRecords(
 ): Promise<void> {
   await input.read(async (records) => {
     showProgress(`${tracker.written} records written${input.progressSuffix}`);
-    for (const { record, lineNumber, hasValidEncoding } of records) {
+    for (const { record: parsed, lineNumber, hasValidEncoding } of records) {
+      const record = parsed.encodings === undefined ? parsed : await input.encode(parsed);
       // Await only when the buffer is full, not once per record.
       if (minBatchBytes(record) + MIN_FREE_BUFFER_BYTES > producer.availableBytes) await producer.flushed();
       if (transactions?.isOpen === false && !(await transactions.open())) return;

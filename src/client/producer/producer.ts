@@ -51,12 +51,12 @@ export interface ProducerOptions extends ClientOptions {
 export interface ProducerRecord {
   readonly topic: string;
   /** If omitted, the partition is chosen by key hash, or by the sticky partitioner if there is no key. */
-  readonly partition?: number;
+  readonly partition?: number | undefined;
   readonly key?: Buffer | string | null;
   readonly value: Buffer | string | null;
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
   /** Defaults to the current time. */
-  readonly timestampMs?: number;
+  readonly timestampMs?: number | undefined;
 }
 
 export interface RecordMetadata {
@@ -290,6 +290,7 @@ export class Producer {
     const error = new ClientError('CLOSED', 'the producer was closed');
     this.#failAllBatches(error);
     for (const topic of this.#awaitingMetadata.keys()) this.#failAwaitingMetadata(topic, error);
+    for (const done of this.#flushWaiters.splice(0)) done();
   }
 
   #createTransactionManager(options: ProducerOptions): TransactionManager | null {

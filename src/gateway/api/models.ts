@@ -7,6 +7,7 @@ import * as quotas from './quotas/model.ts';
 import * as records from './records/model.ts';
 import * as payload from './records/payload-model.ts';
 import * as produce from './records/produce/model.ts';
+import * as replay from './replay/model.ts';
 import * as schemas from './schemas/model.ts';
 import * as session from './session-model.ts';
 import * as topics from './topics/model.ts';
@@ -23,6 +24,7 @@ export const MODEL_MODULES: readonly object[] = [
   records,
   payload,
   produce,
+  replay,
   schemas,
   session,
   topics,

@@ -6,6 +6,7 @@ import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
 import { QUOTA_ROUTES } from './quotas/routes.ts';
 import { RECORD_ROUTES } from './records/routes.ts';
+import { REPLAY_ROUTES } from './replay/routes.ts';
 import { TOPIC_ROUTES } from './topics/routes.ts';
 import { TRAFFIC_ROUTES } from './traffic/routes.ts';
 import { TRANSACTION_ROUTES } from './transactions/routes.ts';
@@ -17,6 +18,7 @@ export const ROUTES: readonly Route[] = [
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
   STOP_STREAM_ROUTE,
+  ...REPLAY_ROUTES,
   ...GROUP_ROUTES,
   ...SCHEMA_ROUTES,
   ...TRANSACTION_ROUTES,

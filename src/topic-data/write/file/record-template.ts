@@ -1,6 +1,18 @@
 import type { ProducerRecord } from '../../../client/producer/producer.ts';
+import type { Part } from '../../codec/formats.ts';
+import type { EncoderSpec } from '../../codec/schema-encoder.ts';
+import type { OutgoingRecord } from '../replay/source.ts';
 
-/** Command-line options that apply to every produced record. */
+export const PARTS: readonly Part[] = ['key', 'value'];
+
+export type PartEncodings = { readonly [P in Part]?: EncoderSpec | undefined };
+
+export interface FileRecord extends OutgoingRecord {
+  /** If present, these parts are still text, and `encodeRecord` must convert them. */
+  readonly encodings?: PartEncodings;
+}
+
+/** Options that apply to every record of a file. */
 export interface RecordTemplate {
   readonly topic: string;
   readonly partition: number | null;
@@ -10,38 +22,30 @@ export interface RecordTemplate {
   readonly keySeparator: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
   readonly emptyIsNull: boolean;
-  /** Present if keys or values have a schema. */
-  readonly encoder?: RecordEncoder;
+  /** Overrides the schemas that the lines name. */
+  readonly encodings?: PartEncodings;
   /** Replaces the options for keys, headers and null values. */
   readonly parseLine?: LineParser | undefined;
 }
 
 /** @throws InvalidLineError */
-export type LineParser = (line: Buffer) => Pick<ProducerRecord, 'key' | 'value' | 'headers'>;
-
-/** Encodes keys and values, which are given as JSON, with their schemas. Methods throw `InvalidLineError`. */
-export interface RecordEncoder {
-  readonly encodesValues: boolean;
-  encode(record: ProducerRecord): ProducerRecord;
-  /** Parses a `--json` line whose key and value are nested JSON. */
-  parseJsonRecord(line: Buffer, template: RecordTemplate): ProducerRecord;
-}
+export type LineParser = (line: Buffer) => Pick<FileRecord, 'key' | 'value' | 'headers'>;
 
 /** Converts a text line to a record. A line without the key separator gets the template's key. */
-export function parseTextRecord(line: Buffer, template: RecordTemplate): ProducerRecord {
-  const { topic, keySeparator, headers, partition, emptyIsNull } = template;
+export function parseTextRecord(line: Buffer, template: RecordTemplate): FileRecord {
+  const { topic, keySeparator, headers, partition, emptyIsNull, encodings } = template;
   if (template.parseLine !== undefined) return { topic, ...template.parseLine(line) };
   const separatorIndex = keySeparator === null ? -1 : line.indexOf(keySeparator);
   const key = separatorIndex < 0 ? template.key : line.subarray(0, separatorIndex);
   const value = separatorIndex < 0 ? line : line.subarray(separatorIndex + (keySeparator?.length ?? 0));
-  const record = {
+  return {
     topic,
     key,
     value: emptyIsNull && value.length === 0 ? null : value,
     headers,
     ...(partition === null ? {} : { partition }),
+    ...(encodings === undefined ? {} : { encodings }),
   };
-  return template.encoder?.encode(record) ?? record;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Streaming conversion of the input to UTF-8. */
+import { isUtf8 } from 'node:buffer';
 import { InvalidLineError } from './invalid-line-error.ts';
 
 const BYTE_ORDER_MARKS: readonly (readonly [string, Buffer])[] = [
@@ -30,6 +31,12 @@ export function findEncoding(name: string): string | null {
   } catch {
     return null;
   }
+}
+
+/** @throws InvalidLineError */
+export function decodeUtf8(line: Buffer): string {
+  if (isUtf8(line)) return line.toString();
+  throw new InvalidLineError('is not valid UTF-8; specify its encoding, for example --encoding windows-1252');
 }
 
 /**

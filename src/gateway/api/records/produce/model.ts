@@ -7,7 +7,7 @@ import { MAX_INT32, NonNegativeInt64, Problem } from '../model.ts';
 export const MAX_PRODUCE_RECORDS = 10_000;
 export const MAX_PRODUCE_HEADERS = 1000;
 
-const PlainInput = z.strictObject({
+export const PlainInput = z.strictObject({
   encoding: z.enum(PLAIN_FORMATS).describe('`json` is validated and sent unchanged'),
   data: z.string(),
 });

@@ -1,3 +1,4 @@
+/** Finds object keys in JSON text. */
 const QUOTE = '"';
 const BACKSLASH = 0x5c;
 const WHITESPACE: ReadonlySet<string> = new Set([' ', '\t', '\r', '\n']);
@@ -23,6 +24,24 @@ export function findDuplicateKey(json: string): string | null {
     names?.add(name);
   }
   return null;
+}
+
+/**
+ * Returns the index of a key of the outermost object, or -1.
+ * @param json must be valid JSON
+ */
+export function indexOfKey(json: string, name: string): number {
+  let depth = 0;
+  for (let i = 0; i < json.length; i++) {
+    if (json[i] === '{') depth++;
+    else if (json[i] === '}') depth--;
+    if (json[i] !== QUOTE) continue;
+    const start = i;
+    i = findStringEnd(json, start);
+    if (depth === 1 && isFollowedByColon(json, i + 1) && JSON.parse(json.slice(start, i + 1)) === name)
+      return start;
+  }
+  return -1;
 }
 
 /** Returns the index of the closing quote of the string that opens at `start`. */

@@ -1,0 +1,95 @@
+/** Previews a replay, asks for confirmation, runs it and prints the report. */
+import { BrokerError } from '../../base/broker-error.ts';
+import { pluralize } from '../../base/units.ts';
+import { exitAfterOutput } from '../../io/process/output.ts';
+import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
+import { TopicDataError } from '../../topic-data/topic-data-error.ts';
+import { openReplay, type ReplayJob } from '../../topic-data/write/replay.ts';
+import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
+import type { ReplayReport } from '../../topic-data/write/replay/run.ts';
+import type { SourceOptions } from '../../topic-data/write/sources/context.ts';
+import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
+import { showProgress } from '../output/progress.ts';
+import { CODECS } from '../produce/produce.ts';
+import type { DecodingFlags } from '../schemas/codec-options.ts';
+import { onDemandCodec } from '../schemas/on-demand-codec.ts';
+import { confirm, type Session, withSession } from '../session.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
+import { formatPreview, formatReport, toSample } from './output.ts';
+
+export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<SourceOptions, 'cursor'> {
+  readonly to?: string;
+  readonly compression: string;
+  readonly rate?: string;
+  readonly resume?: string;
+  readonly dryRun?: boolean;
+}
+
+export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise<void> {
+  const options = {
+    partitioning: flags.partitioning,
+    timestamps: flags.timestamps,
+    cursor: flags.resume,
+    compression: parseChoice('--compression', flags.compression, CODECS),
+    recordsPerSecond: flags.rate === undefined ? undefined : parseInteger('--rate', flags.rate, 1),
+  };
+  const isFile = job.kind === 'file';
+  await withSession(flags, async (session) => {
+    const codecOf = (topic: string): TopicCodec => onDemandCodec(topic, flags, session.ports.clock);
+    const stop = new AbortController();
+    const replay = await openReplay(job, options, { ...session, codecOf, stopSignal: stop.signal }).catch(
+      throwAsUsageError,
+    );
+    try {
+      const previewing = replay.preview((record) =>
+        toSample(record, codecOf(job.kind === 'range' ? job.topic : record.topic)),
+      );
+      for await (const preview of withProgress(previewing, 'found')) {
+        const text = formatPreview(preview, isFile).join('\n');
+        if (flags.dryRun === true) return session.out(session.json ? JSON.stringify(preview) : text);
+        session.note(`${text}\n`);
+        if (!(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`))) return;
+      }
+      const shutdown = new ShutdownSignal(() =>
+        session.note('odradek: exited without a report; check the destination'),
+      );
+      shutdown.abortSignal.addEventListener('abort', () => stop.abort());
+      for await (const report of withProgress(replay.run(), 'written')) {
+        printReport(session, report, isFile);
+        if (report.outcome === 'canceled') await exitAfterOutput(shutdown.exitCode);
+      }
+    } finally {
+      replay.close();
+    }
+  });
+}
+
+/** Shows the progress events and yields the result. */
+async function* withProgress<Result extends { readonly type: 'preview' | 'report' }>(
+  events: AsyncIterable<ReplayProgress | Result>,
+  verb: string,
+): AsyncGenerator<Result, void, void> {
+  for await (const event of events) {
+    if (event.type === 'progress')
+      showProgress(`${event.records} records ${verb} (${Math.floor(100 * event.fractionRead)} %)`);
+    else yield event;
+  }
+}
+
+function printReport(session: Session, report: ReplayReport, isFile: boolean): void {
+  const { error, failed, skipped, omitted } = report;
+  session.out(session.json ? JSON.stringify(report) : formatReport(report, isFile).join('\n'));
+  // A record without the filter's field simply does not match, and an open transaction is outside the range.
+  const isIncomplete = omitted.some(
+    ({ reason }) => reason !== 'missing-field' && reason !== 'open-transaction',
+  );
+  if (error !== null) session.fail(new BrokerError(error.code, error.message));
+  else if (failed + skipped > 0 || isIncomplete)
+    session.fail(new BrokerError('REPLAY_INCOMPLETE', 'some records were not written'));
+}
+
+function throwAsUsageError(error: unknown): never {
+  if (error instanceof TopicDataError && error.kind === 'invalid')
+    throw new UsageError(`${error.message}; nothing was written`);
+  throw error;
+}

@@ -1,0 +1,99 @@
+/** Formats the preview and the report of a replay. */
+import { printable } from '../../base/printable.ts';
+import { formatBytes, pluralize } from '../../base/units.ts';
+import type { Part } from '../../topic-data/codec/formats.ts';
+import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
+import { describeOmission } from '../../topic-data/scan/omissions.ts';
+import type { ReplayPreview } from '../../topic-data/write/replay/preview.ts';
+import type { ReplayReport } from '../../topic-data/write/replay/run.ts';
+import type { OutgoingRecord, SourceRange } from '../../topic-data/write/replay/source.ts';
+import { formatTable } from '../output/table.ts';
+
+const MAX_SAMPLE_LENGTH = 60;
+const MAX_PREVIEW_PROBLEMS = 10;
+const MAX_MESSAGE_LENGTH = 500;
+
+export interface Sample {
+  readonly topic: string;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly headerNames: readonly string[];
+}
+
+export async function toSample(record: OutgoingRecord, codec: TopicCodec): Promise<Sample> {
+  const textOf = async (part: Part): Promise<string | null> =>
+    (await codec.decode(record, part))?.text ?? null;
+  const headerNames = record.headers.map(({ key }) => key);
+  return { topic: record.topic, key: await textOf('key'), value: await textOf('value'), headerNames };
+}
+
+export function formatPreview(preview: ReplayPreview<Sample>, isFile: boolean): string[] {
+  const { records, sizeBytes, failed, skipped, destinations, samples, warnings, problems, omitted } = preview;
+  const shorten = (text: string | null): string | null => text && printable(text, MAX_SAMPLE_LENGTH);
+  return joinSections([
+    table(
+      ['DESTINATION', 'RECORDS'],
+      destinations.map((each) => [each.topic, each.records]),
+    ),
+    table(
+      ['SAMPLE KEY', 'VALUE', 'HEADERS'],
+      samples.map(({ key, value, headerNames }) => [key, value, headerNames.join(',') || null].map(shorten)),
+    ),
+    formatUnwritten({ problems: problems.slice(0, MAX_PREVIEW_PROBLEMS), omitted }, isFile),
+    [
+      ...warnings.map((warning) => `Warning: ${warning.message} (${pluralize(warning.records, 'record')}).`),
+      `${pluralize(records, 'record')} (${formatBytes(sizeBytes)}) to write${formatCounts({ rejected: failed, skipped })}.`,
+    ],
+  ]);
+}
+
+export function formatReport(report: ReplayReport, isFile: boolean): string[] {
+  const { outcome, written, failed, unknown, skipped, ranges, cursor } = report;
+  const summary = [
+    `${outcome === 'canceled' ? 'Canceled after writing' : 'Wrote'} ${pluralize(written, 'record')}${formatCounts({ failed, unknown, skipped })}.`,
+  ];
+  if (unknown > 0)
+    summary.push('Unknown records may have been written and are not retried; check the destination.');
+  if (cursor !== null)
+    summary.push(`To write the remaining records, repeat the command with --resume ${cursor}`);
+  return joinSections([
+    table(
+      ['TOPIC', 'PARTITION', 'OFFSETS', 'RECORDS'],
+      ranges.map((range) => [range.topic, range.partition, formatOffsets(range), range.records]),
+    ),
+    formatUnwritten(report, isFile),
+    summary,
+  ]);
+}
+
+function formatUnwritten(
+  { problems, omitted }: Pick<ReplayReport, 'problems' | 'omitted'>,
+  isFile: boolean,
+): string[] {
+  return [
+    ...problems.map((problem) => {
+      const unit = isFile ? 'line' : `partition ${problem.partition}, offset`;
+      return `${problem.kind}: ${unit} ${formatOffsets(problem)}: ${problem.message}`;
+    }),
+    ...omitted.map((omission) => `omitted: ${describeOmission(omission)}`),
+  ].map((line) => printable(line, MAX_MESSAGE_LENGTH));
+}
+
+/** Includes both ends. */
+function formatOffsets({ startOffset, endOffset }: SourceRange): string {
+  return endOffset === startOffset + 1 ? String(startOffset) : `${startOffset}-${endOffset - 1}`;
+}
+
+function formatCounts(counts: Readonly<Record<string, number>>): string {
+  return Object.entries(counts)
+    .map(([name, count]) => (count === 0 ? '' : `, ${count} ${name}`))
+    .join('');
+}
+
+function table(...[header, rows]: Parameters<typeof formatTable>): string[] {
+  return rows.length === 0 ? [] : formatTable(header, rows);
+}
+
+function joinSections(sections: readonly (readonly string[])[]): string[] {
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
+}

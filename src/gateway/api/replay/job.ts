@@ -1,0 +1,79 @@
+/** Converts a request to a replay job. */
+import { EXPECTED_ENCODING, findEncoding } from '../../../topic-data/write/file/text-encoding.ts';
+import type { ReplayJob } from '../../../topic-data/write/replay.ts';
+import type { Header } from '../../../topic-data/write/replay/source.ts';
+import type { FileImport } from '../../../topic-data/write/sources/file-source.ts';
+import type { PayloadEdit, Resend } from '../../../topic-data/write/sources/resend-source.ts';
+import { toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
+import { ApiError } from '../../http/api-error.ts';
+import type { PayloadInput } from '../records/produce/model.ts';
+import { encodePlain, invalidRecord } from '../records/produce/payload-encoder.ts';
+import type { FileSource, ReplayRequest, ResendHeader, ResendSource } from './model.ts';
+
+const CHUNK_BYTES = 64 * 1024;
+
+/** @throws ApiError */
+export function jobOf({ record, range, deadLetters, file, to }: ReplayRequest): ReplayJob {
+  if ([record, range, deadLetters, file].filter(Boolean).length !== 1)
+    throw invalidBody('specify exactly one of record, range, deadLetters and file');
+  if (record) return resendOf(record, to);
+  if (deadLetters) return { kind: 'dead-letters', topic: deadLetters.topic, selection: deadLetters, to };
+  if (to === undefined) throw invalidBody('to: a range or a file needs a destination topic');
+  return range
+    ? { kind: 'range', topic: range.topic, selection: range, to }
+    : importOf(file as FileSource, to);
+}
+
+function resendOf(
+  { topic, partition, offset, key, value, headers }: ResendSource,
+  to: string | undefined,
+): Resend {
+  return {
+    kind: 'record',
+    topic,
+    partition,
+    offset: toSafeInteger(offset),
+    to,
+    key: editOf(key),
+    value: editOf(value),
+    editHeaders: (originals) =>
+      headers?.map((header, i) => headerOf(header, originals, `record.headers[${i}]`)) ?? originals,
+  };
+}
+
+function editOf(input: PayloadInput | undefined): PayloadEdit | null | undefined {
+  if (typeof input === 'string') return { text: input, encoding: { encoding: 'text' } };
+  return input && { text: input.data, encoding: input };
+}
+
+function headerOf(header: ResendHeader, originals: readonly Header[], path: string): Header {
+  const original = originals[header.index ?? -1];
+  if (header.index !== undefined && original === undefined)
+    throw invalidRecord(`${path}.index`, `the record has no header ${header.index}`);
+  const key = header.key ?? original?.key;
+  const value = header.value === undefined ? original?.value : encodePlain(header.value, `${path}.value`);
+  if (key === undefined || value === undefined)
+    throw invalidRecord(path, 'specify an index, or a key and a value');
+  return { key: String(encodePlain(key, `${path}.key`)), value };
+}
+
+function importOf({ base64, encoding, useLatestSchema = [] }: FileSource, to: string): FileImport {
+  const bytes = encodePlain({ encoding: 'base64', data: base64 }, 'file.base64') as Buffer;
+  const textEncoding = encoding === undefined ? null : findEncoding(encoding);
+  if (encoding !== undefined && textEncoding === null)
+    throw invalidBody(`file.encoding: ${EXPECTED_ENCODING}`);
+  return {
+    kind: 'file',
+    to,
+    textEncoding,
+    encodings: Object.fromEntries(useLatestSchema.map((part) => [part, { encoding: 'schema' }])),
+    *read() {
+      for (let start = 0; start < bytes.length; start += CHUNK_BYTES)
+        yield bytes.subarray(start, start + CHUNK_BYTES);
+    },
+  };
+}
+
+function invalidBody(problem: string): ApiError {
+  return new ApiError(400, 'INVALID_REQUEST', `Invalid body: ${problem}`);
+}

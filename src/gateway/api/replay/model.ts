@@ -1,0 +1,167 @@
+/** The replay API. A preview and a run take the same request. */
+import { z } from 'zod';
+import { MAX_LISTED_PROBLEMS, MAX_WRITTEN_RANGES } from '../../../topic-data/write/replay/limits.ts';
+import { Int64 } from '../common.ts';
+import { Omission, Problem, RecordParams, selection, TopicParams, TopicRecord } from '../records/model.ts';
+import { MAX_PRODUCE_HEADERS, PayloadInput, PlainInput, ProduceRequest } from '../records/produce/model.ts';
+
+export const MAX_IMPORT_BYTES = 16_777_216;
+const MAX_CURSOR_LENGTH = 512 * 1024;
+
+const { topic } = TopicParams.shape;
+
+export const ResendHeader = z.strictObject({
+  index: z.int().min(0).optional().describe('An original header, which supplies the fields that are omitted'),
+  key: z.string().optional(),
+  value: PlainInput.nullable().optional(),
+});
+export type ResendHeader = z.infer<typeof ResendHeader>;
+
+export const ResendSource = z
+  .strictObject({
+    ...RecordParams.shape,
+    key: PayloadInput.optional(),
+    value: PayloadInput.optional(),
+    headers: z.array(ResendHeader).max(MAX_PRODUCE_HEADERS).optional(),
+  })
+  .describe('One record. An omitted `key`, `value` or `headers` keeps the original bytes.');
+export type ResendSource = z.infer<typeof ResendSource>;
+
+export const RangeSource = z
+  .strictObject({ topic, ...selection })
+  .omit({ cursor: true, isolation: true })
+  .describe('The committed records that an export with these parameters contains');
+
+export const FileSource = z.strictObject({
+  base64: z
+    .string()
+    .max(4 * Math.ceil(MAX_IMPORT_BYTES / 3))
+    .describe('The bytes of a JSON Lines or CSV file'),
+  encoding: z
+    .string()
+    .max(100)
+    .optional()
+    .describe('Such as `windows-1252`. Defaults to the byte order mark, or UTF-8.'),
+  useLatestSchema: z
+    .array(z.enum(['key', 'value']))
+    .max(2)
+    .optional()
+    .describe("Encodes these parts with the destination's subject instead of the file's schema IDs"),
+  logicalTypes: z.boolean().optional().describe('The view of the lines that do not state theirs'),
+});
+export type FileSource = z.infer<typeof FileSource>;
+
+export const ReplayRequest = z
+  .strictObject({
+    record: ResendSource.optional(),
+    range: RangeSource.optional(),
+    deadLetters: RangeSource.optional(),
+    file: FileSource.optional(),
+    to: topic
+      .optional()
+      .describe('Required for a range or a file. Defaults to the source topic of each record.'),
+    partitioning: z
+      .enum(['keep', 'key'])
+      .optional()
+      .describe('Defaults to `keep`, unless the key is edited or the partition counts differ'),
+    timestamps: z
+      .enum(['keep', 'now'])
+      .optional()
+      .describe('Defaults to `keep` for a range or a file, and otherwise to `now`'),
+    compression: ProduceRequest.shape.compression,
+    recordsPerSecond: z.int().min(1).optional().describe('Defaults to no limit'),
+    cursor: z
+      .string()
+      .max(MAX_CURSOR_LENGTH)
+      .optional()
+      .describe('From a preview or a report. Send the other fields again, unchanged.'),
+  })
+  .describe('Has exactly one of `record`, `range`, `deadLetters` and `file`');
+export type ReplayRequest = z.infer<typeof ReplayRequest>;
+export type ReplayRequestInput = z.input<typeof ReplayRequest>;
+
+const range = { partition: z.int(), startOffset: Int64, endOffset: Int64.describe('Exclusive') };
+
+export const ReplayProblem = z
+  .object({ kind: z.enum(['failed', 'unknown', 'skipped']), ...range, message: z.string() })
+  .describe('Consecutive source records. The offsets of a file are its line numbers.');
+export type ReplayProblem = z.infer<typeof ReplayProblem>;
+
+const unwritten = {
+  failed: z.int().describe('Records that the destination rejects'),
+  skipped: z.int().describe('Records that cannot be replayed, such as dead letters without a source'),
+  problems: z
+    .array(ReplayProblem)
+    .describe(`Up to ${MAX_LISTED_PROBLEMS} of each kind. A report lists every failed and unknown record.`),
+  omitted: z.array(Omission).describe('What the scan of the source left out'),
+};
+
+export const ReplayProgress = z.object({
+  type: z.literal('progress'),
+  records: z.int().describe('Found by a preview, or written by a run'),
+  fractionRead: z.number(),
+});
+export type ReplayProgress = z.infer<typeof ReplayProgress>;
+
+export const ReplaySample = TopicRecord.pick({
+  key: true,
+  value: true,
+  headers: true,
+  areHeadersTruncated: true,
+}).extend({
+  topic: z.string(),
+  partition: z.int().nullable().describe('Null if the partitioner chooses'),
+  sourcePartition: z.int(),
+  sourceOffset: Int64,
+});
+export type ReplaySample = z.infer<typeof ReplaySample>;
+
+export const ReplayPreview = z.object({
+  type: z.literal('preview'),
+  records: z.int().describe('The number of records that a run would write'),
+  sizeBytes: z.int().describe('Of their keys and values'),
+  destinations: z.array(z.object({ topic: z.string(), records: z.int() })),
+  samples: z.array(ReplaySample).describe('The first records, as they would be written'),
+  warnings: z.array(z.object({ message: z.string(), records: z.int() })),
+  ...unwritten,
+  cursor: z.string().describe('Limits a run to the previewed offsets'),
+});
+export type ReplayPreview = z.infer<typeof ReplayPreview>;
+
+export const WrittenRange = z.object({
+  topic: z.string(),
+  ...range,
+  records: z.int().describe(`After ${MAX_WRITTEN_RANGES} ranges, a range may span other producers' records`),
+});
+export type WrittenRange = z.infer<typeof WrittenRange>;
+
+export const ReplayReport = z.object({
+  type: z.literal('report'),
+  outcome: z.enum(['complete', 'canceled', 'failed']),
+  error: Problem.nullable().describe('The error that stopped the run'),
+  written: z.int(),
+  unknown: z.int().describe('Records that were sent but not acknowledged. `cursor` excludes them.'),
+  ranges: z.array(WrittenRange),
+  ...unwritten,
+  cursor: z
+    .string()
+    .nullable()
+    .describe('Resumes with the failed and unread records. Null if there are none.'),
+});
+export type ReplayReport = z.infer<typeof ReplayReport>;
+
+export const ReplayStarted = z.object({
+  type: z.literal('started'),
+  streamId: z.string().describe('`POST /streams/{id}/stop` cancels the run'),
+});
+export const ReplayPreviewError = z.object({ type: z.literal('error'), error: Problem });
+
+export const ReplayPreviewEvent = z.discriminatedUnion('type', [
+  ReplayProgress,
+  ReplayPreview,
+  ReplayPreviewError,
+]);
+export type ReplayPreviewEvent = z.infer<typeof ReplayPreviewEvent>;
+
+export const ReplayEvent = z.discriminatedUnion('type', [ReplayStarted, ReplayProgress, ReplayReport]);
+export type ReplayEvent = z.infer<typeof ReplayEvent>;

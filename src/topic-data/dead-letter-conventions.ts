@@ -1,0 +1,12 @@
+/** The headers that name a dead letter's source. Each prefix is followed by `topic`, `partition` and `offset`. */
+export const DEAD_LETTER_CONVENTIONS = {
+  '__dlq.errors.': 'share-group',
+  '__connect.errors.': 'connect',
+  '__streams.errors.': 'streams',
+  'kafka_dlt-original-': 'spring',
+  // Spring's retry topics.
+  'kafka_original-': 'spring',
+} as const;
+export type DeadLetterPrefix = keyof typeof DEAD_LETTER_CONVENTIONS;
+
+export const DEAD_LETTER_PREFIXES = Object.keys(DEAD_LETTER_CONVENTIONS) as readonly DeadLetterPrefix[];

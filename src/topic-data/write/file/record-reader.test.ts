@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { InvalidLineError } from './invalid-line-error.ts';
+import { RecordReader } from './record-reader.ts';
+
+/** Reads one byte at a time, and returns the records, or the error with its position. */
+function read(file: string | Buffer): unknown {
+  const reader = new RecordReader(
+    { kind: 'json-or-csv', raw: false, splitsAtCarriageReturns: false, encoding: null },
+    {
+      topic: 't',
+      partition: null,
+      repartition: false,
+      key: null,
+      keySeparator: null,
+      headers: [],
+      emptyIsNull: false,
+    },
+  );
+  try {
+    const records = [...Buffer.from(file)].flatMap((byte) => [...reader.push(Buffer.of(byte))]);
+    return [...records, ...reader.end()].map(({ record }) => [
+      record.key?.toString(),
+      record.value?.toString(),
+      record.timestampMs,
+    ]);
+  } catch (error) {
+    if (!(error instanceof InvalidLineError)) throw error;
+    const { line, column } = reader.positionOf(error);
+    return `${line}:${column} ${error.message}`;
+  }
+}
+
+test('reads files as editors and spreadsheets save them', () => {
+  for (const file of [
+    'key,value,timestamp\nk,"é,1",1970-01-01T00:00:01Z',
+    '\uFEFFKey; Value ;Timestamp ms;;\r\n;;;;\r\nk;é,1;1000;;\r\n\r\n',
+    'sep=|\n\nvalue|key|timestamp\né,1|k|1970-01-01 01:00:01+01:00\n',
+    '"key","value","valueBase64","timestamp"\n"k","","w6ksMQ==","1000"\n"","","",""',
+    Buffer.from('\uFEFFkey\tvalue\ttimestamp\r\nk\té,1\t1000\r\n', 'utf16le'),
+    '\uFEFF\r\n{"key":"k","value":"é,1","timestampMs":1000}\r\n',
+  ])
+    assert.deepEqual(read(file), [['k', 'é,1', 1000]], String(file));
+});
+
+test('reports the line and column of an error', () => {
+  for (const [file, expected] of [
+    ['Orders of May\nkey,value', /^1:1 is neither a JSON record nor a CSV header/],
+    ['value,kye', /^1:2 .*did you mean "key"/],
+    ['value,Value', /^1:1 has two value columns/],
+    ['key,value\rk,v\r', /^1:1 .*carriage return/],
+    ['key,value\r\nk,"a\r\nb"\r\nk', /^4:2 ends before the value column/],
+    ['key,value\nk,a,b', /^2:3 .*without a name/],
+    ['key,value\nk,"a\nk,b\n', /^2:2 .*never closed/],
+    ['key,value\nk,{"a":1}', /^2:2 .*misplaced quotation mark/],
+    ['value,timestampMs\nv,1.7E+12', /^2:2 .*plain digits/],
+    ['value,timestamp\nv,01/02/2026', /^2:2 .*with a zone/],
+    ['value,timestamp\nv,2026-02-30T00:00Z', /^2:2 .*with a zone/],
+    ['value,headers\nv,"[{""kye"":1}]"', /^2:2 .*in a header/],
+    [Buffer.from('value\né', 'latin1'), /^2:1 is not valid UTF-8/],
+    ['{"value":{"key":1},"key":1}', /^1:20 has a key that is a number/],
+    ['{"value":"v"}\n{"error":{"code":"X"}}', /^2:1 .*the file is incomplete/],
+  ] as const)
+    assert.match(String(read(file)), expected);
+});

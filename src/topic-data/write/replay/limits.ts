@@ -1,0 +1,6 @@
+/** This file has no imports, because the API's models and the console depend on it. */
+
+export const MAX_DESTINATIONS = 100;
+export const MAX_LISTED_PROBLEMS = 1000;
+/** Other producers split a replay's offsets into ranges. Past this many, the ranges span their records. */
+export const MAX_WRITTEN_RANGES = 10_000;

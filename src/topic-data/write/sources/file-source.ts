@@ -1,0 +1,145 @@
+/** Imports JSON Lines or CSV. */
+import { ClientError } from '../../../client/client-error.ts';
+import { partitionForKey } from '../../../client/producer/partitioner.ts';
+import type { TopicCodec } from '../../codec/topic-codec.ts';
+import { Pacer } from '../../pacer.ts';
+import { TopicDataError } from '../../topic-data-error.ts';
+import { encodeRecord } from '../file/encode-record.ts';
+import { InvalidLineError } from '../file/invalid-line-error.ts';
+import { type InputRecord, RecordReader } from '../file/record-reader.ts';
+import type { PartEncodings } from '../file/record-template.ts';
+import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
+import type { Destination } from '../replay/destinations.ts';
+import type { OutgoingRecord, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
+import type { SourceContext } from './context.ts';
+
+export interface FileImport {
+  readonly kind: 'file';
+  readonly to: string;
+  /** Called once for each pass over the file. */
+  readonly read: () => AsyncIterable<Buffer> | Iterable<Buffer>;
+  /** Assumed if there is no byte order mark. Null means UTF-8. */
+  readonly textEncoding: string | null;
+  readonly encodings: PartEncodings;
+}
+
+/**
+ * Validates the entire file.
+ * @throws TopicDataError `INVALID_FILE` with the line and column
+ */
+export async function openFile(file: FileImport, context: SourceContext): Promise<ReplaySource> {
+  const destination = await context.destinations.require(file.to);
+  const codec = context.codecOf(file.to);
+  const newPass = (): FilePass => new FilePass(file, context, destination, codec);
+  const validation = newPass();
+  let lastLine = 0;
+  for await (const item of validation.items(null)) lastLine = item?.offset ?? lastLine;
+  if (lastLine === 0) throw new TopicDataError('invalid', 'INVALID_FILE', 'The file contains no records');
+  const id = `file-${validation.checksum.toString(16)}`;
+  const { cursor } = context.options;
+  const ranges =
+    cursor === undefined
+      ? [{ partition: 0, startOffset: 1, endOffset: lastLine + 1 }]
+      : decodeReplayCursor(id, cursor);
+  async function* readUnmodified(pass: FilePass): AsyncGenerator<SourceItem | null, void, void> {
+    yield* pass.items(ranges);
+    if (pass.checksum !== validation.checksum)
+      throw new TopicDataError('conflict', 'SOURCE_CHANGED', 'The file was modified during the import');
+  }
+  return {
+    id,
+    ranges,
+    read() {
+      const pass = newPass();
+      return {
+        items: readUnmodified(pass),
+        fractionRead: () => Math.min(1, pass.line / lastLine),
+        omitted: () => [],
+      };
+    },
+  };
+}
+
+class FilePass {
+  /** Of the bytes read so far. */
+  checksum = 0;
+  line = 0;
+  readonly #file: FileImport;
+  readonly #context: SourceContext;
+  readonly #destination: Destination;
+  readonly #codec: TopicCodec;
+  readonly #reader: RecordReader;
+
+  constructor(file: FileImport, context: SourceContext, destination: Destination, codec: TopicCodec) {
+    this.#file = file;
+    this.#context = context;
+    this.#destination = destination;
+    this.#codec = codec;
+    this.#reader = new RecordReader(
+      { kind: 'json-or-csv', raw: false, splitsAtCarriageReturns: false, encoding: file.textEncoding },
+      {
+        topic: file.to,
+        partition: null,
+        repartition: context.options.partitioning === 'key',
+        key: null,
+        keySeparator: null,
+        headers: [],
+        emptyIsNull: false,
+        encodings: file.encodings,
+      },
+    );
+  }
+
+  /** @param ranges null for every line */
+  async *items(ranges: readonly SourceRange[] | null): AsyncGenerator<SourceItem | null, void, void> {
+    const { ports, signal } = this.#context;
+    const isSelected = ranges && rangeMatcher(ranges);
+    const pacer = new Pacer(ports.clock);
+    try {
+      for await (const records of this.#parseChunks()) {
+        for (const { record, lineNumber } of records) {
+          this.line = lineNumber as number;
+          if (pacer.isDue) await pacer.pause();
+          if (signal.aborted) throw new ClientError('CLOSED', 'The import was canceled');
+          if (isSelected?.({ partition: 0, offset: this.line }) === false) yield null;
+          else yield await this.#toItem(record.encodings ? await encodeRecord(record, this.#codec) : record);
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof InvalidLineError)) throw error;
+      const { line, column } = this.#reader.positionOf(error);
+      throw new TopicDataError(
+        'invalid',
+        'INVALID_FILE',
+        `Line ${line}, column ${column}: the line ${error.message}`,
+      );
+    }
+  }
+
+  async *#parseChunks(): AsyncGenerator<Iterable<InputRecord>, void, void> {
+    for await (const chunk of this.#file.read()) {
+      this.checksum = this.#context.ports.compute.crc32c(chunk, 0, chunk.length, this.checksum);
+      yield this.#reader.push(chunk);
+    }
+    yield this.#reader.end();
+  }
+
+  async #toItem(record: OutgoingRecord): Promise<SourceItem> {
+    const { destinations, options } = this.#context;
+    const rejection = await destinations.rejectionOf(record);
+    if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
+    const { key, partition } = record;
+    const isMisplaced =
+      key !== null &&
+      partition !== undefined &&
+      partition !== partitionForKey(key, this.#destination.partitionCount);
+    return {
+      partition: 0,
+      offset: this.line,
+      record: options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record,
+      warnings: isMisplaced
+        ? ["The file's partition differs from the default partitioner's for the key"]
+        : [],
+    };
+  }
+}

@@ -1,0 +1,96 @@
+/** Resends one record. The parts that are not edited keep their bytes. */
+import { SchemaError } from '../../../schema/format.ts';
+import { PLAIN_FORMATS } from '../../codec/format-names.ts';
+import type { Part } from '../../codec/formats.ts';
+import type { EncoderSpec } from '../../codec/schema-encoder.ts';
+import type { TopicCodec } from '../../codec/topic-codec.ts';
+import { readRecordAt } from '../../scan/single-record.ts';
+import { TopicDataError } from '../../topic-data-error.ts';
+import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
+import type { Header, ReplaySource, SourceItem, SourcePosition } from '../replay/source.ts';
+import type { SourceContext } from './context.ts';
+import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
+
+export interface PayloadEdit {
+  readonly text: string;
+  /** Defaults to the schema of the original, or else to the codec's format. */
+  readonly encoding?: EncoderSpec | undefined;
+}
+
+export interface Resend extends SourcePosition {
+  readonly kind: 'record';
+  readonly topic: string;
+  /** Defaults to `topic`. */
+  readonly to?: string | undefined;
+  readonly key?: PayloadEdit | null | undefined;
+  readonly value?: PayloadEdit | null | undefined;
+  readonly editHeaders: (headers: readonly Header[]) => readonly Header[];
+}
+
+export async function openResend(resend: Resend, context: SourceContext): Promise<ReplaySource> {
+  const { topic, partition, offset, to = topic } = resend;
+  const reader = await context.openReader(topic);
+  const destination = await context.destinations.require(to);
+  const original = toStoredRecord(await readRecordAt(reader, partition, offset));
+  if (typeof original === 'string') throw new TopicDataError('unprocessable', 'INVALID_RECORD', original);
+  const edited = await applyEdits(original, resend, context);
+  const keepsPartition = resend.key === undefined && destination.partitionCount === reader.partitionCount;
+  const { partitioning = keepsPartition ? 'keep' : 'key', timestamps = 'now', cursor } = context.options;
+  const item = {
+    partition,
+    offset,
+    record: toOutgoingRecord(edited, destination, { partitioning, timestamps }),
+  };
+  const id = `topic-${reader.topicId}`;
+  const ranges =
+    cursor === undefined
+      ? [{ partition, startOffset: offset, endOffset: offset + 1 }]
+      : decodeReplayCursor(id, cursor);
+  async function* items(): AsyncGenerator<SourceItem, void, void> {
+    if (rangeMatcher(ranges)(item)) yield item;
+  }
+  return { id, ranges, read: () => ({ items: items(), fractionRead: () => 1, omitted: () => [] }) };
+}
+
+async function applyEdits(
+  original: StoredRecord,
+  resend: Resend,
+  context: SourceContext,
+): Promise<StoredRecord> {
+  const headers = resend.editHeaders(original.headers);
+  const apply = async (part: Part): Promise<Buffer | null> => {
+    const edit = resend[part];
+    if (edit === undefined) return original[part];
+    if (edit === null) return null;
+    const codec = context.codecOf(resend.topic);
+    try {
+      const spec = edit.encoding ?? (await encodingOf(original, part, codec));
+      return (await codec.encoder(part, spec, headers)).encode(edit.text, headers);
+    } catch (error) {
+      if (!(error instanceof SchemaError)) throw error;
+      throw new TopicDataError('unprocessable', error.code, `Cannot encode the ${part}: ${error.message}`);
+    }
+  };
+  return { ...original, key: await apply('key'), value: await apply('value'), headers };
+}
+
+async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec): Promise<EncoderSpec> {
+  const format = codec.formatOf(part);
+  const plain = PLAIN_FORMATS.find((candidate) => candidate === format);
+  if (plain !== undefined) return { encoding: plain };
+  const decoded = await codec.decode(original, part);
+  if (decoded?.failure?.kind === 'registry') throw decoded.failure.cause;
+  if (decoded?.schema) {
+    const { id, context, messageName } = decoded.schema;
+    return {
+      encoding: 'schema',
+      schemaId: id ?? undefined,
+      schemaContext: context ?? '.',
+      messageName: messageName ?? undefined,
+    };
+  }
+  if (format === 'schema') return { encoding: 'schema' };
+  if (decoded?.encoding !== 'base64') return { encoding: 'text' };
+  const message = `The original ${part} is binary; specify the format of the new one`;
+  throw new TopicDataError('invalid', 'INVALID_REQUEST', message);
+}

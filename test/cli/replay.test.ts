@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { Broker } from '../../src/index.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { springHeaders } from '../harness/dead-letters.ts';
+import { jsonClient } from '../harness/gateway/in-process.ts';
+import { RecordsFixture, WAIT } from '../harness/gateway/records.ts';
+import { run, type RunResult } from '../harness/run.ts';
+import { temporaryDirectory } from '../harness/temporary.ts';
+import { eventually } from '../harness/wait.ts';
+
+const broker = await Broker.start({ topics: ['imported', 'avro', 'orders', 'orders-dlt'] });
+const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
+const directory = temporaryDirectory('replay');
+const env = {
+  XDG_CONFIG_HOME: directory.path,
+  ODRADEK_BOOTSTRAP_SERVERS: broker.bootstrapServers,
+  ODRADEK_SCHEMA_REGISTRY_URL: fixture.gateway.registryUrl,
+};
+after(async () => {
+  await fixture.close();
+  await broker.close();
+  directory.remove();
+});
+
+const argumentsOf = (line: string): string[] => [ODRADEK_PROGRAM, 'replay', ...line.split(' ')];
+
+function replay(line: string, code = 0): Promise<RunResult> {
+  return run(process.execPath, argumentsOf(line), { timeoutMs: 60_000, expectCodes: [code], env });
+}
+
+async function valuesIn(topic: string): Promise<string[]> {
+  return (await broker.records(topic)).map(({ value }) => String(value));
+}
+
+test('an import validates its file first, and resumes after an interruption', async (t) => {
+  const path = join(directory.path, 'records.csv');
+  const values = Array.from({ length: 500 }, (_, i) => `v${i}`);
+  const command = `import ${path} --to imported --yes`;
+  writeFileSync(path, ['value', ...values, 'a,b'].join('\n'));
+  assert.match((await replay(command, 2)).stderr, /Line 502, column 2: .*nothing was written/);
+
+  writeFileSync(path, ['value', ...values].join('\n'));
+  const child = spawn(process.execPath, argumentsOf(`${command} --rate 5`), { env, signal: t.signal });
+  await eventually('a record is written', async () => (await valuesIn('imported')).length > 0, WAIT);
+  child.kill('SIGINT');
+  const [report, [exitCode]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
+  assert.equal(exitCode, 130);
+  assert.match(report, new RegExp(`Canceled after writing ${(await valuesIn('imported')).length} record`));
+  await replay(`${command} ${/--resume \S+/.exec(report)?.[0]}`);
+  assert.deepEqual(await valuesIn('imported'), values);
+});
+
+test("an edited value is encoded with the original's schema instead of the latest", async () => {
+  for (const schema of ['"int"', '"double"'])
+    await jsonClient(fixture.gateway.registryUrl)('POST', '/subjects/avro-value/versions', { schema });
+  await fixture.write('avro', [{ value: '\0\0\0\0\x01\x02' }]);
+  assert.match((await replay('record avro -p 0 -o 0 --set-value 3 --yes')).stdout, /avro +0 +1 +1\n/);
+  assert.equal((await valuesIn('avro'))[1], '\0\0\0\0\x01\x06');
+});
+
+test('a dry run writes nothing, and a skipped dead letter makes the exit code 1', async () => {
+  await fixture.write('orders-dlt', [
+    { value: 'a', headers: springHeaders('kafka_dlt-', 'orders', 0, 0) },
+    { value: 'b' },
+  ]);
+  assert.match(
+    (await replay('copy orders-dlt --to orders --filter offset>0 --dry-run')).stdout,
+    /^1 record .* to write/m,
+  );
+  const { stdout } = await replay('dead-letters orders-dlt --yes --json', 1);
+  assert.partialDeepStrictEqual(JSON.parse(stdout), { outcome: 'complete', written: 1, skipped: 1 });
+  assert.deepEqual(await valuesIn('orders'), ['a']);
+});
