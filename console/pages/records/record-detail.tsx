@@ -13,6 +13,7 @@ import { Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { type RecordAddress, recordInContextPath, recordPath } from './links.ts';
+import { ResendButton } from '../replay/buttons.tsx';
 import { PayloadPreview } from './payload-preview.tsx';
 import { AbsentPayload, PayloadView } from './payload-view.tsx';
 import { selectRecord } from './record-table.tsx';
@@ -37,6 +38,7 @@ export function RecordPanel(address: RecordAddress): VNode {
   const link = withQuery(recordPath(address), recordLinkParams(useRecordView()));
   const actions = (
     <>
+      <ResendButton small {...address} />
       <LinkButton small variant="ghost" icon="external" href={link}>
         Full page
       </LinkButton>
@@ -73,7 +75,12 @@ export function RecordPage({ params: { topic = '', partition = '', offset = '' }
         { label: 'Topics', href: 'topics' },
         { label: topic, href: topicPath },
       ]}
-      actions={<LinkButton href={inContext}>Browse from here</LinkButton>}
+      actions={
+        <>
+          <ResendButton topic={topic} partition={partition} offset={offset} />
+          <LinkButton href={inContext}>Browse from here</LinkButton>
+        </>
+      }
     >
       <Card>
         <RecordDetail topic={topic} partition={partition} offset={offset} />

@@ -6,6 +6,7 @@ import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { Page } from '../../ui/page.tsx';
+import { DeadLetterNotice, ReplayButtons } from '../replay/buttons.tsx';
 import { Browse } from './browse.tsx';
 import { ExportDialog } from './export-dialog.tsx';
 import { ProduceDialog } from './produce-dialog.tsx';
@@ -61,6 +62,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   const streamKey = JSON.stringify([view, generation]);
   return (
     <>
+      <DeadLetterNotice topic={topic} view={view} records={sample.records} />
       <SearchBar view={view} sample={sample} onRepeat={reload}>
         <Button
           icon={view.live ? 'stop' : 'play'}
@@ -71,6 +73,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
         <Button icon="download" onClick={() => setDialog('export')}>
           Export
         </Button>
+        <ReplayButtons topic={topic} view={view} onWritten={reload} />
         <Button
           icon="send"
           variant="primary"

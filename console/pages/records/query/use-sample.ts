@@ -9,6 +9,7 @@ import { type SampledField, sampleFields } from './fields.ts';
 const SAMPLE_RECORDS = 100;
 
 export interface Sample {
+  readonly records: RecordPage['records'];
   readonly fields: readonly SampledField[];
   readonly keys: readonly string[];
   /** Explains an empty `fields`. */
@@ -32,6 +33,6 @@ export function useSample(topic: string, view: RecordView): Sample {
     const keys = new Set(records.flatMap(({ key }) => (key === null || key.isTruncated ? [] : key.data)));
     const pendingText = error ? 'The fields could not be loaded' : 'Loading…';
     const emptyText = data ? 'No fields in the newest records' : pendingText;
-    return { fields: sampleFields(records), keys: [...keys], emptyText, refresh };
+    return { records, fields: sampleFields(records), keys: [...keys], emptyText, refresh };
   }, [data, error]);
 }

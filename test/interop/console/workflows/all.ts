@@ -7,6 +7,7 @@ import { GUIDANCE_WORKFLOWS } from './guidance.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { QUOTA_WORKFLOWS } from './quotas.ts';
 import { RECORD_WORKFLOWS } from './records.ts';
+import { REPLAY_WORKFLOWS } from './replay.ts';
 import { SCHEMA_WORKFLOWS } from './schemas.ts';
 import { SHELL_WORKFLOWS } from './shell.ts';
 import { SIGN_IN_WORKFLOWS } from './sign-in.ts';
@@ -30,6 +31,7 @@ export const WORKFLOWS: readonly Workflow[] = [
   ...FIND_RECORD_WORKFLOWS,
   ...STALLED_GROUP_WORKFLOWS,
   ...RECORD_WORKFLOWS,
+  ...REPLAY_WORKFLOWS,
   ...SCHEMA_WORKFLOWS,
   ...GUIDANCE_WORKFLOWS,
 ];

@@ -1,0 +1,104 @@
+/** The controls that open the replay dialogs from the records tab. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type { DeadLetterPrefix } from '../../../src/topic-data/dead-letter-conventions.ts';
+import { withQuery } from '../../shell/paths.ts';
+import { useReadOnly } from '../../shell/session.ts';
+import { Button } from '../../ui/button.tsx';
+import { onTopic } from '../../ui/data/permissions.ts';
+import { useQuery } from '../../ui/data/query.ts';
+import { Dialog } from '../../ui/dialog.tsx';
+import { ErrorState, Notice } from '../../ui/states.tsx';
+import { type RecordAddress, recordPath } from '../records/links.ts';
+import { formatParams, useRecordView } from '../records/view-state.ts';
+import { ImportDialog } from './import-dialog.tsx';
+import { RangeDialog, type RangeProps } from './range-dialog.tsx';
+import { ResendDialog } from './resend-dialog.tsx';
+
+const DEAD_LETTER_WRITERS: Readonly<Record<DeadLetterPrefix, string>> = {
+  '__dlq.errors.': 'a share group',
+  '__connect.errors.': 'Kafka Connect',
+  '__streams.errors.': 'Kafka Streams',
+  'kafka_dlt-original-': 'Spring Kafka',
+  'kafka_original-': 'Spring Kafka',
+};
+
+export function ReplayButtons({
+  onWritten,
+  ...range
+}: RangeProps & { readonly onWritten: () => void }): VNode {
+  const [dialog, setDialog] = useState<'copy' | 'import' | null>(null);
+  const close = (hasWritten: boolean): void => {
+    setDialog(null);
+    if (hasWritten) onWritten();
+  };
+  return (
+    <>
+      <Button mutating requires={onTopic('WRITE', range.topic)} onClick={() => setDialog('import')}>
+        Import
+      </Button>
+      <Button mutating requires={onTopic('READ', range.topic)} onClick={() => setDialog('copy')}>
+        Copy to…
+      </Button>
+      {dialog === 'import' && <ImportDialog topic={range.topic} onClose={close} />}
+      {dialog === 'copy' && <RangeDialog kind="range" {...range} onClose={close} />}
+    </>
+  );
+}
+
+/** Appears if one of the records has dead-letter headers. */
+export function DeadLetterNotice({
+  records,
+  ...range
+}: RangeProps & { readonly records: readonly TopicRecord[] }): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const isReadOnly = useReadOnly();
+  const names = new Set(records.flatMap(({ headers }) => headers.map(({ key }) => key)));
+  const [, writer] =
+    Object.entries(DEAD_LETTER_WRITERS).find(([prefix]) => names.has(`${prefix}topic`)) ?? [];
+  const button = (
+    <Button small icon="refresh" onClick={() => setOpen(true)}>
+      Replay dead letters
+    </Button>
+  );
+  return (
+    <>
+      {writer && !isReadOnly && (
+        <Notice action={button}>This topic contains dead letters from {writer}.</Notice>
+      )}
+      {isOpen && <RangeDialog kind="deadLetters" {...range} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+export function ResendButton({
+  small = false,
+  ...address
+}: RecordAddress & { readonly small?: boolean }): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const path = withQuery(recordPath(address), { ...formatParams(useRecordView()), logicalTypes: true });
+  const { data, error, isLoading } = useQuery<TopicRecord>(isOpen ? path : null);
+  const close = (): void => setOpen(false);
+  return (
+    // Escape in the dialog must not close the record's panel too.
+    <div onKeyDown={(event) => isOpen && event.stopPropagation()}>
+      <Button
+        mutating
+        small={small}
+        variant={small ? 'ghost' : 'default'}
+        icon="send"
+        busy={isLoading}
+        onClick={() => setOpen(true)}
+      >
+        Resend
+      </Button>
+      {data && <ResendDialog topic={address.topic} record={data} onClose={close} />}
+      {error && !data && (
+        <Dialog title="Resend" onClose={close}>
+          <ErrorState error={error} />
+        </Dialog>
+      )}
+    </div>
+  );
+}
