@@ -89,7 +89,7 @@ async function resendAndProduce(fixture: ConsoleFixture): Promise<void> {
   if (IS_FULL) await checkPage('replay-produce');
   await button(dialog, 'Produce record').click();
   await dialog.waitFor({ state: 'hidden' });
-  const [original, resent, produced] = await readAll(fixture, 'resent-orders');
+  const [original, resent, produced] = await readAll(fixture, 'resent-orders', 'logicalTypes=true');
   assert.equal(resent?.value?.data, original?.value?.data.replace('CREATED', 'PAID'));
   assert.deepEqual([resent?.key, resent?.headers], [original?.key, original?.headers]);
   assert.equal(produced?.value?.schemaId, schemaId);
