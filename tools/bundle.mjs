@@ -26,9 +26,12 @@ const nativePackages = ['snappy', 'lz4-napi'];
 const external = [
   ...nativePackages,
   '@hono/node-server',
+  '@marcbachmann/cel-js',
   'ajv',
   'ajv-formats',
   'avsc',
+  'big.js',
+  'csv-parse',
   'hono',
   'jose',
   'lru-cache',
