@@ -14,6 +14,8 @@ const ITERATING_MACROS = new Set(['all', 'exists', 'exists_one', 'map', 'filter'
 export class Rewrite {
   text = '';
   readonly identifiers = new Set<string>();
+  /** The members of `value` that are selected with a dot, or null if it is also used in another way. */
+  valueMembers: Set<string> | null = new Set();
   readonly patterns: Pattern[] = [];
   /** Calls whose arguments are all literals, such as `timestamp("…")`. */
   readonly constantCalls: ASTNode[] = [];
@@ -38,10 +40,11 @@ export class Rewrite {
         return [literalOf(node)];
       case 'id':
         this.identifiers.add(node.args);
+        if (node.args === 'value') this.valueMembers = null;
         return [node.args];
       case '.':
       case '.?':
-        return [node.args[0], node.op + node.args[1]];
+        return this.#select(...node.args);
       case '[]':
       case '[?]':
         return call('_index', node.args);
@@ -81,6 +84,13 @@ export class Rewrite {
       case 'rcall':
         return this.#method(node, ...node.args);
     }
+  }
+
+  #select(target: ASTNode, name: string): Template {
+    if (target.op !== 'id' || target.args !== 'value') return [target, `.${name}`];
+    this.identifiers.add('value');
+    this.valueMembers?.add(name);
+    return [`value.${name}`];
   }
 
   #function(node: ASTNode, name: string, args: readonly ASTNode[]): Template {

@@ -11,6 +11,7 @@ import { decodePlain } from '../codec/plain.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { createEnvironment, Evaluation, NO_SUCH_KEY } from './cel-environment.ts';
 import { Rewrite, sourceOf } from './cel-rewrite.ts';
+import { pickMembers } from './member-picker.ts';
 import { valueOf } from './values.ts';
 
 export interface FilterRecord extends CodecRecord {
@@ -43,6 +44,7 @@ export class Expression {
   readonly source: string;
   /** The parts that must be decoded. */
   readonly parts: readonly Part[];
+  readonly #quotedMembers: readonly string[] | null;
   readonly #rewrite: Rewrite;
   readonly #program: ParseResult;
 
@@ -74,7 +76,15 @@ export class Expression {
         () => node.start,
       );
     this.#rewrite = rewrite;
+    this.#quotedMembers = rewrite.valueMembers && Array.from(rewrite.valueMembers, (name) => `"${name}"`);
     this.parts = (['key', 'value'] as const).filter((part) => rewrite.identifiers.has(part));
+  }
+
+  /** Removes the members of the value that cannot affect the result. */
+  narrow(decoded: DecodedParts): DecodedParts {
+    const { key, value } = decoded;
+    if (value === null || this.#quotedMembers === null) return decoded;
+    return { key, value: { ...value, text: pickMembers(value.text, this.#quotedMembers) } };
   }
 
   /** Returns a value or an `Undecided`. */

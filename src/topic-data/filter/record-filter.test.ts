@@ -61,7 +61,7 @@ test('expressions give the same results with either JSON parser', async () => {
     'value.note == null && (value.absent > 1 || true) && (value.count > 1 ? 1 : 0.5) == 1',
     String.raw`value.status.matches(r'(?i)^f\w+$') && matches(key, "2") && value.status.startsWith('FA')`,
   ];
-  for (const value of [`{${ORDER}}`, `{${ORDER},"constructor":"x"}`]) {
+  for (const value of [`{${ORDER}}`, `{${ORDER},"constructor":"x","\\u0061":0}`]) {
     for (const filter of truths) {
       assert.equal(await evaluate(filter, value), true, filter);
       assert.equal(await evaluate(`!(${filter})`, value), false, filter);

@@ -94,7 +94,7 @@ export class RecordFilter {
       // Bytes cannot tell a record that does not match from one that lacks the field.
       isCandidate: () => true,
       test: (record, decoded) => {
-        const result = expression.evaluate(new Variables(record, decoded, false));
+        const result = expression.evaluate(new Variables(record, expression.narrow(decoded), false));
         if (result instanceof Undecided) return result;
         if (typeof result !== 'boolean')
           return new Undecided(
