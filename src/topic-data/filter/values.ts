@@ -64,7 +64,7 @@ export function compare(a: unknown, b: unknown): number | null {
   return a instanceof Uint8Array && b instanceof Uint8Array ? Buffer.compare(a, b) : null;
 }
 
-/** Converts a timestamp or an ISO 8601 string, in UTC by default, to milliseconds. Other values are unchanged. */
+/** Converts only timestamps and ISO 8601 strings, which are in UTC by default. */
 function timeMsOf(value: unknown): unknown {
   if (value instanceof Date) return value.getTime();
   const [text, time, zone] = (typeof value === 'string' && ISO_TIME.exec(value)) || [];

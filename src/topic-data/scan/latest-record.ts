@@ -1,5 +1,5 @@
 /**
- * Finds the latest record for a key: the highest offset within a partition, as for compaction, and the highest
+ * Finds the latest record for a key: the highest offset within a partition, and the highest
  * timestamp among partitions. A key can be in any partition, because clients hash differently and partitions
  * are added. Once one record is found, the time index excludes most of the other partitions' records.
  */

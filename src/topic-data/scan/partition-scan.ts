@@ -208,7 +208,7 @@ export class PartitionScan {
     });
   }
 
-  /** A partition's first hit may exceed its share, so the total stays below twice the limit plus one record. */
+  /** A first hit may exceed the share. The total stays below twice the limit plus one record. */
   #offer(hit: Hit): boolean {
     const { width, maxQueuedRecords, queuedBytes } = this.#state;
     const isWithinShare = this.#queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES / width;

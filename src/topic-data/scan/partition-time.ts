@@ -1,11 +1,11 @@
 /**
- * Partition time is the highest timestamp up to an offset, as in Kafka Streams. Unlike a record's timestamp it
+ * Partition time is the highest timestamp up to an offset, as in Kafka Streams. Unlike a timestamp it
  * never decreases, so partitions can be merged by it: a late record is placed where it was appended.
  */
 import { ClientError } from '../../client/client-error.ts';
 import type { TimedOffset, TopicReader } from './topic-reader.ts';
 
-/** A jump to further than this into the future is ignored, because it would delay the rest of the partition. */
+/** A larger jump into the future is ignored, because it would delay the rest of the partition. */
 const MAX_CLOCK_SKEW_MS = 60_000;
 const SEARCH_RESOLUTION_MS = 1000;
 const SEARCH_GROWTH_FACTOR = 16;

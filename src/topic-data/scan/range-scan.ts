@@ -2,7 +2,7 @@
  * Reads a range of offsets from each partition, in either direction, and merges them by partition time. Each
  * partition stays in offset order, so one position per partition is enough to resume the scan.
  *
- * It holds two rounds of fetches, one decompressed batch and the queued hits, however many partitions it reads.
+ * It holds two rounds of fetches, one decompressed batch and the queued hits.
  */
 import { ClientError } from '../../client/client-error.ts';
 import type { RecordFilter } from '../filter/record-filter.ts';
@@ -128,7 +128,7 @@ export class RangeScan {
     this.#partitions.get(partition)?.raiseStart(offset);
   }
 
-  /** Yields the matching records, and null whenever the scan has waited, to let the caller report progress. */
+  /** Yields the matching records, and null whenever the scan has waited, for progress reports. */
   async *records(): AsyncGenerator<LogRecord | null, void, void> {
     const pacer = new Pacer(this.#reader.ports.clock);
     const pending = this.#pending.sort((a, b) => this.#compare(b, a));
