@@ -312,10 +312,16 @@ test('lookups by ID outlive the cluster, and closing ends the requests that wait
   const doomed = await Broker.start();
   t.after(() => doomed.close());
   const registry = startTestRegistry(t, doomed.bootstrapServers);
-  await registry.api.register('a', A);
+  const { guid } = await registry.api.register('a', A);
   await doomed.close();
   const waiting = [registry.api.code('GET /subjects'), registry.api.code('PUT /config', { normalize: true })];
   assert.equal((await registry.api.ok('GET /schemas/ids/1')).schema, A);
+  const paths = ['/contexts', '/schemas/ids/1/versions', `/schemas/guids/${guid}/ids`];
+  assert.deepEqual(await Promise.all(paths.map((path) => registry.api.ok(`GET ${path}`))), [
+    ['.'],
+    [{ subject: 'a', version: 1 }],
+    [{ context: '.', id: 1 }],
+  ]);
   await registry.close();
   assert.deepEqual(await Promise.all(waiting), [50001, 50001]);
 });

@@ -54,6 +54,9 @@ export const MEDIA_TYPES = [
 
 const REQUEST_TYPES: ReadonlySet<string> = new Set([...MEDIA_TYPES, 'application/octet-stream', '']);
 
+/** How long a lookup tries to catch up before it is served from memory. */
+const LOOKUP_WAIT_MS = 2_000;
+
 export class Call {
   readonly caller: Caller;
   readonly reader: StoreReader;
@@ -128,6 +131,12 @@ export class Call {
     const result = safeParseBounded(type, parseBody(text));
     if (!result.success) throw registryError(invalid, `Invalid request: ${describeIssue(result.error)}`);
     return result.data;
+  }
+
+  /** Catches up. While the topic is unavailable, returns the state in memory if that has a match. */
+  async lookupState(hasMatch: (state: RegistryState) => boolean): Promise<RegistryState> {
+    const cached = await this.reader.bestEffort(LOOKUP_WAIT_MS);
+    return cached !== null && hasMatch(cached) ? cached : await this.reader.catchUp();
   }
 
   /** Catches up, follows the alias of the subject in the path, and authorizes the operation on the result. */

@@ -9,9 +9,6 @@ import { type Call, followAlias, parseInt32, RawBody, type RestRoute } from './c
 import { schemaJson, schemaText } from './schema-json.ts';
 import { matchingSubjects } from './subject-routes.ts';
 
-/** How long a lookup by ID tries to catch up before it is served from memory. */
-const LOOKUP_WAIT_MS = 2_000;
-
 export const SCHEMA_ROUTES: readonly RestRoute[] = [
   { method: 'GET', path: '/schemas', handle: listSchemas },
   { method: 'GET', path: '/schemas/types', handle: () => Promise.resolve(SCHEMA_TYPES) },
@@ -54,13 +51,13 @@ async function listSchemas(call: Call): Promise<object[]> {
 }
 
 async function getById(call: Call): Promise<object> {
-  const { state, entry } = await findById(call, true);
+  const { state, entry } = await findById(call);
   const maxId = call.flag('fetchMaxId') ? state.maxId(contextOf(entry.subject)) : undefined;
   return { ...(await schemaJson(call, state, entry)), id: undefined, maxId };
 }
 
 async function getTextById(call: Call): Promise<RawBody> {
-  const { state, entry } = await findById(call, true);
+  const { state, entry } = await findById(call);
   return new RawBody(await schemaText(call, state, entry));
 }
 
@@ -73,28 +70,29 @@ async function listVersionsById(call: Call): Promise<object[]> {
 }
 
 async function versionsById(call: Call): Promise<StoredVersion[]> {
-  const { entries } = await findById(call, false);
+  const { entries } = await findById(call);
   return entries.filter(({ deleted }) => !deleted || call.flag('deleted'));
 }
 
 async function getByGuid(call: Call): Promise<object> {
   const guid = formatGuid(call.param('guid') ?? '');
-  const { state, entry } = await find(call, guid, true, (current) => current.withGuid(guid));
+  const { state, entry } = await find(call, guid, (current) => current.withGuid(guid));
   return { ...(await schemaJson(call, state, entry)), id: undefined, subject: undefined, version: undefined };
 }
 
 async function listIdsByGuid(call: Call): Promise<object[]> {
-  const state = await call.reader.catchUp();
-  const entries = await call.readable(state.withGuid(formatGuid(call.param('guid') ?? '')));
+  const guid = formatGuid(call.param('guid') ?? '');
+  const state = await call.lookupState((cached) => cached.withGuid(guid).length > 0);
+  const entries = await call.readable(state.withGuid(guid));
   const ids = new Map(entries.map(({ subject, id }) => [contextOf(subject), id]));
   return [...ids].sort(([a], [b]) => (a < b ? -1 : 1)).map(([context, id]) => ({ context, id }));
 }
 
-function findById(call: Call, isImmutable: boolean): Promise<Found> {
+function findById(call: Call): Promise<Found> {
   const text = call.param('id') ?? '';
   const id = parseInt32(text);
   if (id === null) throw registryError('NOT_FOUND', 'HTTP 404 Not Found');
-  return find(call, text, isImmutable, (state) => {
+  return find(call, text, (state) => {
     const { context, name } = splitSubject(subjectHint(call, state));
     // An unqualified subject selects the first context in which it has this ID.
     const owner = (context === DEFAULT_CONTEXT && name !== '' ? state.contexts() : []).find((other) =>
@@ -104,15 +102,12 @@ function findById(call: Call, isImmutable: boolean): Promise<Found> {
   });
 }
 
-/** @param isImmutable whether a match in memory will do while the topic is unavailable */
 async function find(
   call: Call,
   name: string,
-  isImmutable: boolean,
   select: (state: RegistryState) => StoredVersion[],
 ): Promise<Found> {
-  const cached = isImmutable ? await call.reader.bestEffort(LOOKUP_WAIT_MS) : null;
-  const state = cached !== null && select(cached).length > 0 ? cached : await call.reader.catchUp();
+  const state = await call.lookupState((cached) => select(cached).length > 0);
   const all = select(state);
   if (all.length === 0) throw registryError('SCHEMA_NOT_FOUND', `Schema ${name} not found`);
   const entries = await call.readable(all);

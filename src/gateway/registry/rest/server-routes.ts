@@ -22,7 +22,7 @@ export const SERVER_ROUTES: readonly RestRoute[] = [
 ];
 
 async function listContexts(call: Call): Promise<string[]> {
-  const state = await call.reader.catchUp();
+  const state = await call.lookupState(() => true);
   return call.page(
     state.contexts().filter((context) => context.startsWith(call.query('contextPrefix') ?? '')),
   );
