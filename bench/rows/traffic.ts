@@ -23,21 +23,25 @@ import { createTopic, fillTopic } from '../topics.ts';
 
 export const TRAFFIC_OPTIONS = {
   '--pairs=N': /^--pairs=([6-9]|[1-9]\d+)$/,
+  '--only=versions|produce|topics|fetch': /^--only=(versions|produce|topics|fetch)$/,
   '--control': /^--control$/,
 };
 
-const DEFAULT_PAIRS = 24;
-const WARM_UP_SECONDS = 1;
-const SLICES = 5;
-const SLICE_SECONDS = 0.3;
+const DEFAULT_PAIRS = 20;
+const WARM_UP_SLICES = 6;
+const SLICES = 9;
+const MAX_SLICE_SECONDS = 60;
 const MAX_OVERHEAD = 0.02;
 const SMALL_BYTES = 200;
 const LARGE_BYTES = 16 << 10;
-const TOPICS = Array.from({ length: 50 }, (_, i) => `topic-${i}`);
+const TOPICS = Array.from({ length: 20 }, (_, i) => `topic-${i}`);
 const DISABLED = ['--set', 'odradek.traffic.accounting.max.bytes=0'];
 
 interface Workload {
+  readonly name: string;
   readonly label: string;
+  /** Requests in a slice. A fixed duration would leave the code cold on a busy machine. */
+  readonly responses: number;
   load(filledTopicId: Uuid): Omit<LoadOptions, 'seconds'>;
 }
 
@@ -52,18 +56,26 @@ const smallProduce = (topic: string): Buffer =>
 
 const WORKLOADS: readonly Workload[] = [
   {
+    name: 'versions',
+    responses: 50_000,
     label: 'ApiVersions, 64 connections, depth 5',
     load: () => ({ frames: [framed(apiVersionsFrame())], connections: 64, depth: 5 }),
   },
   {
+    name: 'produce',
+    responses: 20_000,
     label: 'produce one record, 64 connections, depth 5',
     load: () => ({ frames: [smallProduce('topic-0')], connections: 64, depth: 5 }),
   },
   {
+    name: 'topics',
+    responses: 10_000,
     label: `produce one record to ${TOPICS.length} topics in turn, 64 connections`,
     load: () => ({ frames: TOPICS.map(smallProduce), connections: 64 }),
   },
   {
+    name: 'fetch',
+    responses: 10_000,
     label: 'fetch 16 KiB, 64 connections',
     load: (topicId) => ({
       frames: [fetchFrame({ topicId, partition: 0, offset: 0, maxBytes: LARGE_BYTES })],
@@ -75,7 +87,10 @@ const WORKLOADS: readonly Workload[] = [
 
 /** With `--control`, accounting is off in both brokers, so the intervals should include 0. */
 export async function trafficRows(_baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
-  const pairCount = Number(flags.find((flag) => flag.startsWith('--pairs='))?.split('=')[1] ?? DEFAULT_PAIRS);
+  const option = (name: string): string | undefined =>
+    flags.find((flag) => flag.startsWith(`--${name}=`))?.split('=')[1];
+  const pairCount = Number(option('pairs') ?? DEFAULT_PAIRS);
+  const workloads = WORKLOADS.filter(({ name }) => name === (option('only') ?? name));
   const allowedCpus =
     /Cpus_allowed_list:\s*(\S+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   const cpus = allowedCpus.split(/[,-]/);
@@ -84,12 +99,17 @@ export async function trafficRows(_baseline?: string, flags: readonly string[] =
   try {
     for (let i = 0; i < pairCount; i++)
       pairs.push(
-        await measurePair(flags.includes('--control') ? DISABLED : [], cpus.at(-1) as string, i % 2),
+        await measurePair(
+          workloads,
+          flags.includes('--control') ? DISABLED : [],
+          cpus.at(-1) as string,
+          i % 2,
+        ),
       );
   } finally {
     pin(process.pid, allowedCpus);
   }
-  return WORKLOADS.map(({ label }, i) =>
+  return workloads.map(({ label }, i) =>
     toRow(
       label,
       pairs.map((costs) => costs[i] as Costs),
@@ -98,7 +118,12 @@ export async function trafficRows(_baseline?: string, flags: readonly string[] =
 }
 
 /** @param onIndex which broker has accounting; it alternates to cancel any effect of order */
-function measurePair(settings: readonly string[], cpu: string, onIndex: number): Promise<Costs[]> {
+function measurePair(
+  workloads: readonly Workload[],
+  settings: readonly string[],
+  cpu: string,
+  onIndex: number,
+): Promise<Costs[]> {
   return withDirectory(async (directory) => {
     const brokers: Server[] = [];
     try {
@@ -107,19 +132,23 @@ function measurePair(settings: readonly string[], cpu: string, onIndex: number):
       const topicIds = await Promise.all(brokers.map(prepareTopics));
       for (const { pid } of brokers) pin(pid, cpu);
       const results: Costs[] = [];
-      for (const workload of WORKLOADS) {
-        const run = async (seconds: number): Promise<Costs> => {
+      for (const workload of workloads) {
+        const run = async (): Promise<Costs> => {
           const costs = await Promise.all(
             brokers.map(async (broker, i) => {
-              const report = await measureLoad(broker, { ...workload.load(topicIds[i] as Uuid), seconds });
+              const report = await measureLoad(broker, {
+                ...workload.load(topicIds[i] as Uuid),
+                responses: workload.responses,
+                seconds: MAX_SLICE_SECONDS,
+              });
               return (1e6 * report.cpuSeconds) / report.responses;
             }),
           );
           return { on: costs[onIndex] as number, off: costs[1 - onIndex] as number };
         };
-        await run(WARM_UP_SECONDS);
+        for (let i = 0; i < WARM_UP_SLICES; i++) await run();
         const slices: Costs[] = [];
-        for (let i = 0; i < SLICES; i++) slices.push(await run(SLICE_SECONDS));
+        for (let i = 0; i < SLICES; i++) slices.push(await run());
         results.push(slices.sort((a, b) => a.on / a.off - b.on / b.off)[SLICES >> 1] as Costs);
       }
       return results;

@@ -86,13 +86,29 @@ export function ClientsPage(): VNode {
       <QueryView query={query}>
         {(traffic) => (
           <>
-            <Warnings warnings={traffic.warnings} />
+            <Caveats traffic={traffic} />
             <Totals traffic={traffic} />
             <TrafficTable traffic={traffic} grouping={grouping} onChange={query.refresh} />
           </>
         )}
       </QueryView>
     </Page>
+  );
+}
+
+function Caveats({ traffic: { warnings } }: { readonly traffic: ClientTraffic }): VNode {
+  const restarts = warnings.filter(({ code }) => code === 'BROKER_RESTARTED');
+  const nodeIds = restarts.map(({ nodeId }) => nodeId).join(', ');
+  return (
+    <>
+      <Warnings warnings={warnings.filter((warning) => !restarts.includes(warning))} />
+      {restarts.length === 1 && <Notice>{restarts[0]?.message}</Notice>}
+      {restarts.length > 1 && (
+        <Notice>
+          Brokers {nodeIds} started during this period; their rates cover only the time since then.
+        </Notice>
+      )}
+    </>
   );
 }
 

@@ -117,7 +117,9 @@ export class TopicActivityTracker {
     if (current === null) return { growthBytesPerSecond: null, growthWindowMs: 0 };
     const first = sizeAt('before') ?? current;
     let [baseline, next] = this.#baselines.get(key) ?? [first, first];
-    if (current.timeMs - next.timeMs >= BASELINE_PERIOD_MS) [baseline, next] = [next, current];
+    const ageMs = current.timeMs - next.timeMs;
+    if (ageMs >= 2 * BASELINE_PERIOD_MS) [baseline, next] = [first, first];
+    else if (ageMs >= BASELINE_PERIOD_MS) [baseline, next] = [next, current];
     this.#baselines.set(key, [baseline, next]);
     const growthWindowMs = Math.round(current.timeMs - baseline.timeMs);
     const growthBytes = current.sizeBytes - baseline.sizeBytes;

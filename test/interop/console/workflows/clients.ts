@@ -7,7 +7,7 @@ import { dailyJob } from '../../../harness/console/daily-job.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 
 export const CLIENT_WORKFLOWS: readonly Workflow[] = [
-  { name: 'clients: find the busiest client, limit it and open its topic', run: findBusiest },
+  { name: 'clients: find the busiest client, limit it and open its topic', only: 'plain', run: findBusiest },
 ];
 
 async function findBusiest(fixture: ConsoleFixture): Promise<void> {
