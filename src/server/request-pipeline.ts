@@ -145,7 +145,7 @@ export class RequestPipeline implements ResponseSink {
     connection.queuedFrames = null;
     this.#sender.discard(connection);
     const { traffic, monotonicMs } = this.#options;
-    connection.cancelRequests((context) => traffic?.recordRequest(context, monotonicMs()));
+    connection.cancelRequests((context) => traffic?.recordRequest(context, 0, monotonicMs()));
     this.scheduler.resumeDirty();
   }
 

@@ -45,12 +45,15 @@ export class ResponseSender {
       if (context === null) return true;
       const counters = this.#counters.api(context.apiKey);
       counters.recordResponse(nowMs - context.receivedMs);
-      this.#traffic?.recordRequest(context, nowMs);
+      let responseBytes = 0;
       if (context.parts !== null) {
+        for (const part of context.parts) responseBytes += isBytes(part) ? part.length : part.lengthBytes;
         if (connection.outbox === null) connection.outbox = context.parts;
         else for (const part of context.parts) connection.outbox.push(part);
         context.parts = null;
       }
+      this.#counters.bytesSent += responseBytes;
+      this.#traffic?.recordRequest(context, responseBytes, nowMs);
       if (context.throttleMs > 0) {
         counters.recordThrottle(context.throttleMs);
         this.#mute(connection, nowMs + context.throttleMs);
@@ -75,7 +78,6 @@ export class ResponseSender {
     // Raise the limits before the response is sent: the client's next request may be large.
     if (connection.awaitsAuthentication && connection.isAuthenticated)
       this.#liftAuthenticationLimits(connection);
-    for (const part of parts) this.#counters.bytesSent += isBytes(part) ? part.length : part.lengthBytes;
     const unsentBytes = this.#network.send(connection.id, parts);
     if (unsentBytes > MAX_UNSENT_BYTES) connection.isBackpressured = true;
     if (unsentBytes > 0) this.memory.retain(connection, parts, unsentBytes);

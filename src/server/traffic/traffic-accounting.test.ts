@@ -24,7 +24,7 @@ function produce(
     deadlineMs: nowMs,
   });
   traffic.recordTopic(context, topic, bytes, 0);
-  traffic.recordRequest(context, nowMs);
+  traffic.recordRequest(context, 0, nowMs);
 }
 
 function bytesIn(entries: readonly Pick<ClientTraffic, 'counts'>[]): number {

@@ -3,8 +3,6 @@
  * request, and the handlers that move records add the topics. A connection caches its account, so the usual
  * request needs no lookup, allocation or clock read.
  */
-import type { SendPart } from '../../io/network.ts';
-import { isBytes } from '../../io/send-queue.ts';
 import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
 import {
   addCounts,
@@ -46,14 +44,13 @@ export class TrafficAccounting {
     this.#bucketEndMs = nowMs + TRAFFIC_BUCKET_MS;
   }
 
-  /** Call once per request, when it has completed or was cancelled. `context.parts` counts as sent. */
-  recordRequest(context: RequestContext, nowMs: number): void {
+  /** Call once per request, when it has completed or was cancelled. */
+  recordRequest(context: RequestContext, responseBytes: number, nowMs: number): void {
     if (nowMs >= this.#bucketEndMs) this.#rotate(nowMs);
     const client = this.#client(context.connection, context.clientId);
-    const { parts } = context;
     client.requests++;
     client.bytesIn += context.requestBytes + SIZE_PREFIX_BYTES;
-    if (parts !== null) client.bytesOut += sizeOf(parts);
+    client.bytesOut += responseBytes;
     if (context.hasError) client.errors++;
     if (context.throttleMs > 0) client.throttleMs += context.throttleMs;
   }
@@ -165,15 +162,6 @@ function reportTopics(
 
 function isIdle({ bytesIn, bytesOut, requests, errors, throttleMs }: TrafficCounts): boolean {
   return bytesIn + bytesOut + requests + errors + throttleMs === 0;
-}
-
-function sizeOf(parts: readonly SendPart[]): number {
-  let sizeBytes = 0;
-  for (let i = 0; i < parts.length; i++) {
-    const part = parts[i] as SendPart;
-    sizeBytes += isBytes(part) ? part.length : part.lengthBytes;
-  }
-  return sizeBytes;
 }
 
 /** Copies the prefix, because a slice would keep the entire string in memory. */
