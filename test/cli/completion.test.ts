@@ -45,7 +45,7 @@ for (const { shell, command, setUp } of [
     const keystrokes = [
       setUp,
       'odradek topics alt\tcompl\t--config=retention.m\t7000',
-      'odradek top\talter oth\t-c segment.byt\t2000000 --part\t3',
+      'odradek topi\talter oth\t-c segment.byt\t2000000 --part\t3',
       'odradek produce compl\t--file lin\t',
       'odradek groups delete --y\trea\t',
       'exit',
@@ -78,7 +78,7 @@ test('fish completes commands, options, topics, groups, configs and files', asyn
       .split('\n')
       .map((candidate) => candidate.split('\t')[0]);
   };
-  assert.deepEqual(await complete('odradek top'), ['topics']);
+  assert.deepEqual(await complete('odradek top'), ['topics', 'top']);
   assert.deepEqual(await complete('odradek topics d'), ['delete', 'describe']);
   assert.deepEqual(await complete('odradek topics describe '), ['completed', 'other']);
   assert.deepEqual(await complete('odradek topics describe other --al'), ['--all-configs']);
