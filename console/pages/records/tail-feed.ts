@@ -1,12 +1,13 @@
 /**
  * Follows a topic with short requests, each resuming from the previous cursor. A browser shares six HTTP/1.1
- * connections per host among all its windows, so six tails that each held one would block every other request.
+ * connections per host among all its windows, so six tails that each held one would block the console.
  */
 import type { Omission, TailEvent, TopicRecord } from '../../../src/gateway/api/records/model.ts';
 import type { QueryParams } from '../../shell/paths.ts';
 import { ApiError, asApiError } from '../../ui/data/api.ts';
 import { streamEvents } from '../../ui/data/stream.ts';
 import { addOmissions } from './omissions.ts';
+import { recordId } from './view-state.ts';
 
 export const MAX_TAIL_RECORDS = 1_000;
 const POLL_INTERVAL_MS = 500;
@@ -72,7 +73,10 @@ export class TailFeed {
       this.#cursor = id ?? this.#cursor;
       if (event.type === 'end') throw new ApiError(0, event.error.code, event.error.message);
       if (event.type === 'records') {
-        this.records = [...event.records.reverse(), ...this.records].slice(0, MAX_TAIL_RECORDS);
+        // After a truncation, new records reuse the offsets of listed ones.
+        const ids = new Set(event.records.map(recordId));
+        const kept = this.records.filter((record) => !ids.has(recordId(record)));
+        this.records = [...event.records.reverse(), ...kept].slice(0, MAX_TAIL_RECORDS);
         this.receivedCount += event.records.length;
       } else {
         this.status = event;

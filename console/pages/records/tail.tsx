@@ -34,7 +34,7 @@ export function Tail({ topic, view }: { readonly topic: string; readonly view: R
   if (error !== null && status === null)
     return <ReadError error={error} filter={view.filter} onRetry={() => feed.start()} />;
   const state = error ? 'Disconnected' : paused ? 'Paused' : feed.isConnected ? 'Live' : 'Connecting…';
-  const droppedCount = receivedCount - records.length;
+  const droppedCount = records.length < MAX_TAIL_RECORDS ? 0 : receivedCount - records.length;
   const reconnect = (
     <Button small onClick={() => feed.start()}>
       Reconnect

@@ -109,7 +109,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   );
 }
 
-/** Resolves a relative time range once per search, so that its continuation and its export use the same bounds. */
+/** Resolves a relative time range once per search, so that its export uses the same bounds. */
 function useResolvedView(generation: number): RecordView {
   const view = useRecordView();
   return useMemo(

@@ -42,8 +42,8 @@ export interface OrdersTopic {
 }
 
 /**
- * The events of the 72 hours before `nowMs`, oldest first and with distinct timestamps. Each order is CREATED,
- * and then either PAID and SHIPPED or, for one in five, FAILED.
+ * The events of the 72 hours before `nowMs`, oldest first and with distinct timestamps. Each order is
+ * CREATED, and then either PAID and SHIPPED or, for one in five, FAILED.
  */
 export function sampleOrders(nowMs: number): Order[] {
   return Array.from({ length: ORDER_COUNT }, (_, index) =>
@@ -51,7 +51,7 @@ export function sampleOrders(nowMs: number): Order[] {
   ).flat();
 }
 
-/** Creates a topic, registers the subject `TOPIC-value` unless the format is JSON, and produces the orders. */
+/** Creates a topic, registers `TOPIC-value` unless the format is JSON, and produces the orders. */
 export async function createOrdersTopic(
   { api }: Pick<ConsoleFixture, 'api'>,
   topic: string,

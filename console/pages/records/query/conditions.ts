@@ -41,8 +41,8 @@ export function columnOf({ root, steps }: SampledField): string {
 }
 
 /**
- * Adds a condition to a filter. It replaces one that differs only in its operand, so that searching for another
- * value of a field does not require both. Exclusions accumulate.
+ * Adds a condition to a filter. It replaces one that differs only in its operand, so that searching for
+ * another value of a field does not require both. Exclusions accumulate.
  */
 export function withCondition(filter: string, condition: string): string {
   const shapeOf = (text: string): string => text.replace(LITERAL_OPERAND, '').replace(/^!/, '');
