@@ -128,6 +128,7 @@ test('a stopped copy reports what it wrote, and resumes without gaps or duplicat
   // A relative start time has moved on by now.
   await resume({ ...request, range: { topic: 'long', since: String(Date.now()) } }, report);
   assert.equal(await contentOf('long-copy'), await contentOf('long'));
+  await fixture.api.fails(/^409 .*truncated/, 'POST /replays', { ...request, cursor: `${report.cursor}0` });
   await fixture.api.fails(/^409 SOURCE_CHANGED/, 'POST /replays', {
     range: { topic: 'long-copy' },
     to: 'long',
@@ -213,6 +214,11 @@ test('every export format imports with the original bytes', async () => {
     assert.equal(report.written, 12);
     assert.equal(await contentOf(to), await contentOf('exported'), format);
   }
+  const { warnings } = await preview({
+    file: { base64: btoa('value,timestamp\n1,1767225600') },
+    to: 'exported',
+  });
+  assert.match(JSON.stringify(warnings), /in seconds.*has a value schema/);
 });
 
 test('an invalid file, filter or cursor writes nothing', async () => {

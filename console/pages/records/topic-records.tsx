@@ -6,7 +6,7 @@ import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { Page } from '../../ui/page.tsx';
-import { DeadLetterNotice, ReplayButtons } from '../replay/buttons.tsx';
+import { DeadLetterNotice, ReplayButtons, ReplayDialogs } from '../replay/buttons.tsx';
 import { Browse } from './browse.tsx';
 import { ExportDialog } from './export-dialog.tsx';
 import { ProduceDialog } from './produce-dialog.tsx';
@@ -73,7 +73,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
         <Button icon="download" onClick={() => setDialog('export')}>
           Export
         </Button>
-        <ReplayButtons topic={topic} view={view} onWritten={reload} />
+        <ReplayButtons topic={topic} />
         <Button
           icon="send"
           variant="primary"
@@ -94,6 +94,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
         </div>
         {partition && offset && <RecordPanel topic={topic} partition={partition} offset={offset} />}
       </div>
+      <ReplayDialogs topic={topic} view={view} onWritten={reload} />
       {dialog === 'columns' && <ColumnsDialog view={view} sample={sample} onClose={closeDialog} />}
       {dialog === 'decoding' && <DecodingDialog topic={topic} view={view} onClose={closeDialog} />}
       {dialog === 'export' && <ExportDialog topic={topic} view={view} onClose={closeDialog} />}

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { TopicRecord } from '../../../src/gateway/api/records/model.ts';
 import type { DeadLetterPrefix } from '../../../src/topic-data/dead-letter-conventions.ts';
 import { withQuery } from '../../shell/paths.ts';
+import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
 import { Button } from '../../ui/button.tsx';
 import { onTopic } from '../../ui/data/permissions.ts';
@@ -24,27 +25,34 @@ const DEAD_LETTER_WRITERS: Readonly<Record<DeadLetterPrefix, string>> = {
   'kafka_original-': 'Spring Kafka',
 };
 
-export function ReplayButtons({
-  onWritten,
-  ...range
-}: RangeProps & { readonly onWritten: () => void }): VNode {
-  const [dialog, setDialog] = useState<'copy' | 'import' | null>(null);
-  const close = (hasWritten: boolean): void => {
-    setDialog(null);
-    if (hasWritten) onWritten();
-  };
+export function ReplayButtons({ topic }: { readonly topic: string }): VNode {
+  const [, setDialog] = useQueryParam('dialog');
   return (
     <>
-      <Button mutating requires={onTopic('WRITE', range.topic)} onClick={() => setDialog('import')}>
+      <Button mutating requires={onTopic('WRITE', topic)} onClick={() => setDialog('import')}>
         Import
       </Button>
-      <Button mutating requires={onTopic('READ', range.topic)} onClick={() => setDialog('copy')}>
+      <Button mutating requires={onTopic('READ', topic)} onClick={() => setDialog('copy')}>
         Copy to…
       </Button>
-      {dialog === 'import' && <ImportDialog topic={range.topic} onClose={close} />}
-      {dialog === 'copy' && <RangeDialog kind="range" {...range} onClose={close} />}
     </>
   );
+}
+
+/** The dialogs of `ReplayButtons`. Inside the toolbar, they would inherit its styles. */
+export function ReplayDialogs({
+  onWritten,
+  ...range
+}: RangeProps & { readonly onWritten: () => void }): VNode | null {
+  const [dialog, setDialog] = useQueryParam('dialog');
+  const isReadOnly = useReadOnly();
+  const close = (hasWritten: boolean): void => {
+    setDialog('');
+    if (hasWritten) onWritten();
+  };
+  if (isReadOnly) return null;
+  if (dialog === 'import') return <ImportDialog topic={range.topic} onClose={close} />;
+  return dialog === 'copy' ? <RangeDialog kind="range" {...range} onClose={close} /> : null;
 }
 
 /** Appears if one of the records has dead-letter headers. */

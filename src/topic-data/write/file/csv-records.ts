@@ -15,7 +15,8 @@ type Cell = string | null;
 const COLUMNS: readonly string[] = [...RECORD_FIELDS, 'timestamp'];
 const IGNORED_COLUMNS: readonly string[] = ['topic', 'offset', 'deliveryCount'];
 const INTEGER_COLUMNS: readonly string[] = ['partition', 'timestampMs', 'keySchemaId', 'valueSchemaId'];
-const INTEGER = /^-?\d+$/;
+/** pandas writes an integer column that has empty cells as `1.0`. */
+const INTEGER = /^-?\d+(\.0+)?$/;
 const ISO_TIME = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/;
 const UNCLOSED_QUOTE = 'has a quotation mark that is never closed';
 
@@ -27,6 +28,8 @@ export class CsvRecords {
   #delimiter: string | undefined;
   /** Empty until the header row has been read. A column without a name has an empty one. */
   #columns: readonly string[] = [];
+  /** Whether the header has a space after every delimiter, which then is not part of any row's cells. */
+  #isPadded = false;
   #row = '';
   #isInQuotes = false;
 
@@ -71,6 +74,9 @@ export class CsvRecords {
     this.#delimiter ??= /[,;\t|]/.exec(row)?.[0];
     // Excel's declaration of the delimiter.
     if (/^"?sep=.?"?$/i.test(row)) return;
+    const [, ...laterCells] = row.split(this.#delimiter ?? ',');
+    this.#isPadded =
+      this.#delimiter !== '\t' && laterCells.length > 0 && laterCells.every((cell) => cell.startsWith(' '));
     const normalize = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '');
     const columns = this.#split(row).map(
       (cell) => COLUMNS.find((name) => normalize(name) === normalize(cell ?? '')) ?? cell?.trim() ?? '',
@@ -91,6 +97,7 @@ export class CsvRecords {
     try {
       const [cells = []] = parse(row, {
         delimiter: this.#delimiter ?? ',',
+        ltrim: this.#isPadded,
         record_delimiter: '\n',
         cast: (text, { quoting }) => (text === '' && !quoting ? null : unguardCell(text)),
       });

@@ -35,6 +35,7 @@ test('reads files as editors and spreadsheets save them', () => {
   for (const file of [
     'key,value,timestamp\nk,"é,1",1970-01-01T00:00:01Z',
     '\uFEFFKey; Value ;Timestamp ms;;\r\n;;;;\r\nk;é,1;1000;;\r\n\r\n',
+    'timestampMs, key, value\n1000.0, k, "é,1"',
     'sep=|\n\nvalue|key|timestamp\né,1|k|1970-01-01 01:00:01+01:00\n',
     '"key","value","valueBase64","timestamp"\n"k","","w6ksMQ==","1000"\n"","","",""',
     Buffer.from('\uFEFFkey\tvalue\ttimestamp\r\nk\té,1\t1000\r\n', 'utf16le'),

@@ -1,6 +1,9 @@
 /** Imports JSON Lines or CSV. */
 import { ClientError } from '../../../client/client-error.ts';
 import { partitionForKey } from '../../../client/producer/partitioner.ts';
+import { SchemaError } from '../../../schema/format.ts';
+import { RegistryError } from '../../../schema/registry-client.ts';
+import { frameOf } from '../../codec/framing.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { Pacer } from '../../pacer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
@@ -23,13 +26,22 @@ export interface FileImport {
   readonly encodings: PartEncodings;
 }
 
+interface ImportDestination extends Destination {
+  readonly hasValueSchema: boolean;
+}
+
+const END_OF_1970_MS = Date.UTC(1971, 0);
+
 /**
  * Validates the entire file.
  * @throws TopicDataError `INVALID_FILE` with the line and column
  */
 export async function openFile(file: FileImport, context: SourceContext): Promise<ReplaySource> {
-  const destination = await context.destinations.require(file.to);
   const codec = context.codecOf(file.to);
+  const destination = {
+    ...(await context.destinations.require(file.to)),
+    hasValueSchema: await hasValueSubject(codec),
+  };
   const newPass = (): FilePass => new FilePass(file, context, destination, codec);
   const validation = newPass();
   let lastLine = 0;
@@ -66,11 +78,11 @@ class FilePass {
   line = 0;
   readonly #file: FileImport;
   readonly #context: SourceContext;
-  readonly #destination: Destination;
+  readonly #destination: ImportDestination;
   readonly #codec: TopicCodec;
   readonly #reader: RecordReader;
 
-  constructor(file: FileImport, context: SourceContext, destination: Destination, codec: TopicCodec) {
+  constructor(file: FileImport, context: SourceContext, destination: ImportDestination, codec: TopicCodec) {
     this.#file = file;
     this.#context = context;
     this.#destination = destination;
@@ -128,18 +140,31 @@ class FilePass {
     const { destinations, options } = this.#context;
     const rejection = await destinations.rejectionOf(record);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
-    const { key, partition } = record;
-    const isMisplaced =
-      key !== null &&
-      partition !== undefined &&
-      partition !== partitionForKey(key, this.#destination.partitionCount);
-    return {
-      partition: 0,
-      offset: this.line,
-      record: options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record,
-      warnings: isMisplaced
-        ? ["The file's partition differs from the default partitioner's for the key"]
-        : [],
-    };
+    const outgoing = options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record;
+    return { partition: 0, offset: this.line, record: outgoing, warnings: this.#warningsFor(outgoing) };
+  }
+
+  #warningsFor(record: OutgoingRecord): string[] {
+    const { key, value, partition, timestampMs = 0 } = record;
+    const { topic, partitionCount, hasValueSchema } = this.#destination;
+    const warnings: string[] = [];
+    if (key !== null && partition !== undefined && partition !== partitionForKey(key, partitionCount))
+      warnings.push("The file's partition differs from the default partitioner's for the key");
+    if (timestampMs > 0 && timestampMs < END_OF_1970_MS)
+      warnings.push('The timestamp is in 1970, so it may be in seconds instead of milliseconds');
+    if (hasValueSchema && value !== null && frameOf(record, 'value') === null)
+      warnings.push(`${topic} has a value schema, but the value is not encoded with one`);
+    return warnings;
+  }
+}
+
+/** An import does not depend on the registry unless its file does, so any failure counts as no schema. */
+async function hasValueSubject(codec: TopicCodec): Promise<boolean> {
+  try {
+    await codec.encoder('value', { encoding: 'schema' });
+    return true;
+  } catch (error) {
+    if (error instanceof RegistryError || error instanceof SchemaError) return false;
+    throw error;
   }
 }

@@ -5,6 +5,7 @@ import { type FilterQuery, filterOf } from '../../filter/record-filter.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
 import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
 import type { TopicReader } from '../../scan/topic-reader.ts';
+import { TopicDataError } from '../../topic-data-error.ts';
 import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
 import type { Conversion, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
@@ -59,6 +60,11 @@ export async function openRange(
   const plan = await (resumed === null ? planScan(reader, selection) : planRanges(reader, spansOf(resumed)));
   throwIfFailed(plan.errors);
   const ranges = resumed ?? rangesOf(plan);
+  for (const { partition, endOffset } of ranges) {
+    if (endOffset <= (plan.bounds.get(partition)?.endOffset ?? 0)) continue;
+    const message = `${reader.topic}-${partition} now ends before offset ${endOffset}; it may have been truncated`;
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
+  }
   return {
     id,
     ranges,
