@@ -1,4 +1,4 @@
-/** The headers that name a dead letter's source. Each prefix is followed by `topic`, `partition` and `offset`. */
+/** Followed by `topic`, `partition` or `offset`, each prefix is a header with a dead letter's source. */
 export const DEAD_LETTER_CONVENTIONS = {
   '__dlq.errors.': 'share-group',
   '__connect.errors.': 'connect',

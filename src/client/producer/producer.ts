@@ -68,7 +68,7 @@ export interface RecordMetadata {
 
 /**
  * Called asynchronously, once per record. `error` is null on success. `partition` is -1 if the record failed
- * before it was assigned to one. A failed record is not in the log unless `error` is an `UnknownOutcomeError`.
+ * before it was assigned to one. Only after an `UnknownOutcomeError` may a failed record be in the log.
  */
 export type DeliveryCallback = (
   error: ClientError | null,
