@@ -78,7 +78,7 @@ test('fish completes commands, options, topics, groups, configs and files', asyn
       .split('\n')
       .map((candidate) => candidate.split('\t')[0]);
   };
-  assert.deepEqual(await complete('odradek top'), ['topics', 'top']);
+  assert.deepEqual(await complete('odradek top'), ['top', 'topics']);
   assert.deepEqual(await complete('odradek topics d'), ['delete', 'describe']);
   assert.deepEqual(await complete('odradek topics describe '), ['completed', 'other']);
   assert.deepEqual(await complete('odradek topics describe other --al'), ['--all-configs']);
