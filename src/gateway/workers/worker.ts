@@ -10,7 +10,7 @@ import { WorkerError, type WorkerErrorCode } from './worker-error.ts';
 const MAX_SILENCE_MS = 120_000;
 /** CPU time in which a canceled task must yield. */
 const CANCEL_CPU_MS = 500;
-/** CPU time after which a background lane loses priority. Short tasks stay fast on a busy machine. */
+/** CPU time after which a background lane loses priority. Occasional tasks stay fast on a busy machine. */
 const FOREGROUND_CPU_MS = 2_000;
 
 export interface RunOptions {
@@ -59,9 +59,9 @@ export class Worker {
   #heartbeatMs = 0;
   /** Whether the worker has loaded the code of its tasks. The CPU budget applies from then on. */
   #isReady = false;
-  /** CPU time at the first check after the last heartbeat, and after the worker became busy. */
+  /** CPU time at the first check after the last heartbeat, and after the worker joined its lane. */
   #heartbeatCpuMs: number | null = null;
-  #busyCpuMs: number | null = null;
+  #laneCpuMs: number | null = null;
 
   /** @param onChange called when a task or the process has ended */
   constructor(lane: Lane, options: WorkerOptions, onChange: () => void) {
@@ -92,8 +92,8 @@ export class Worker {
     if (this.isIdle) {
       this.#heartbeatMs = this.#options.clock.monotonicMs();
       this.#isReady = false;
-      this.#busyCpuMs = null;
     }
+    if (job.lane !== this.lane) this.#laneCpuMs = null;
     this.lane = job.lane;
     this.jobs.set(job.id, job);
   }
@@ -141,7 +141,7 @@ export class Worker {
   #checkCpu(cpuMs: number): void {
     const { maxCpuMs, isBackground = false } = this.lane;
     const blockedMs = cpuMs - (this.#heartbeatCpuMs ??= cpuMs);
-    const busyMs = cpuMs - (this.#busyCpuMs ??= cpuMs);
+    const busyMs = cpuMs - (this.#laneCpuMs ??= cpuMs);
     if (blockedMs > maxCpuMs) this.#exceed('TIME_LIMIT_EXCEEDED', `${maxCpuMs / 1000} s of CPU time`);
     else if (blockedMs > CANCEL_CPU_MS && [...this.jobs.values()].every(({ signal }) => signal?.aborted))
       this.stop();

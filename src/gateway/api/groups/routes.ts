@@ -108,6 +108,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     isReadOnly: true,
     query: GroupQuery,
     body: SkipPartition,
+    authorize: onGroup('DESCRIBE'),
     response: SkipPreview,
     handle: ({ caller, query, body }) => previewSkip(caller, query.groupId, body),
   }),
@@ -122,6 +123,7 @@ export const GROUP_ROUTES: readonly Route[] = [
       'NON_EMPTY_GROUP if the group is still active after `waitMs`.',
     query: GroupQuery,
     body: SkipRequest,
+    authorize: onGroup('READ'),
     response: Empty,
     async handle({ caller, query, body, signal }) {
       await skipRecord(caller, query.groupId, body, signal);
