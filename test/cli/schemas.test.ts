@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 const [plainPort, saslPort] = await reservePorts(2);
 const bootstrap = `127.0.0.1:${plainPort}`;
 const broker = await Broker.start({
-  topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'kept'],
+  topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'prices', 'kept'],
   settings: {
     ...ACL_SETTINGS,
     'super.users': 'User:ANONYMOUS;User:app',
@@ -204,4 +204,22 @@ test('a secured registry takes credentials from client properties', async (t) =>
     '',
     1,
   );
+});
+
+test('logical types, integer keys and a context apply to produce and consume', async () => {
+  const type = { type: 'bytes', logicalType: 'decimal', precision: 18, scale: 2 };
+  const schema = JSON.stringify({ type: 'record', name: 'Price', fields: [{ name: 'amount', type }] });
+  const options = '--schema-context shop --key-format int64';
+  const produce = `produce prices ${options} -K | --schema-file ${file('price.avsc', schema)}`;
+  const line = '25199873|{"amount":"12.50"}\n';
+  assert.match((await odradek(produce, line, 1)).stderr, /could be a decimal or its bytes/);
+  await output(`${produce} --logical-types`, line);
+  assert.equal(await output(`consume prices ${options} --logical-types -f %K|%k|%s`), '8|25199873|{"amount":12.50}');
+});
+
+test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {
+  const schema = '{"type":"enum","name":"E","doc":"\x80 \x96 caf\xe9","symbols":["A"]}';
+  const saved = file('saved.json', Buffer.from(JSON.stringify({ version: 1, schema }), 'latin1'));
+  assert.match((await odradek(`schemas register saved ${saved}`)).stderr, /read as Windows-1252/);
+  assert.partialDeepStrictEqual(JSON.parse(await output('schemas get saved')), { type: 'enum', doc: '€ – café' });
 });

@@ -1,5 +1,6 @@
 import { type RegistryClient, unlessNotFound } from '../../schema/registry-client.ts';
-import { contextOf } from '../../schema/subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
+import { chosenContext } from '../../topic-data/codec/schema-choice.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { parseInteger } from '../command-options.ts';
 import type { SchemaChoice } from '../produce/schema-options.ts';
@@ -7,7 +8,8 @@ import { parseVersion, readSchema } from './schema-file.ts';
 
 /** Interprets the schema options of `odradek produce`, and registers a schema that is given as a file. */
 export async function encoderSpecOf(registry: RegistryClient, choice: SchemaChoice): Promise<EncoderSpec> {
-  const { subject, version = 'latest', id, file, message } = choice;
+  const { version = 'latest', id, file, message } = choice;
+  const subject = qualify(choice.subject, chosenContext(choice.context, undefined) ?? DEFAULT_CONTEXT);
   const spec = { encoding: 'schema', messageName: message } as const;
   if (id !== undefined) return { ...spec, schemaId: parseInteger('schema ID', id, 1) };
   if (file === undefined) return { ...spec, subject, version: parseVersion('schema version', version) };

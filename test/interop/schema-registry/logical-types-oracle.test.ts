@@ -18,6 +18,9 @@ const TIMESTAMPS = {
   nanos: ['1677-09-22T00:00:00.000000000', '1969-12-31T23:59:59.999999999', '2024-02-29T12:00:00.123456789', '2262-04-11T23:47:16.854775807'],
 };
 
+/** Avro 1.12.1 reads this value correctly, but writes it as a time in 1970. */
+const MISWRITTEN_BY_JAVA = '1969-12-31T23:59:59.999999999';
+
 type Values = readonly [type: { readonly logicalType: string; readonly [key: string]: unknown }, texts: string[]];
 
 const VALUES: readonly Values[] = [
@@ -54,6 +57,7 @@ test("every logical type round-trips with Avro's Java library, in both direction
   for (const [index, { ours, json, hex }] of cases.entries()) {
     const java = results[index] ?? assert.fail();
     assert.equal(java.read, java.parsed);
+    if (json.includes(MISWRITTEN_BY_JAVA)) continue;
     assert.equal(ours.decode(Buffer.from(java.hex, 'hex'), LOGICAL), json);
     assert.equal(hex, java.hex, json);
   }

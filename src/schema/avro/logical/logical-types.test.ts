@@ -31,6 +31,7 @@ test('the logical view and the JSON encoding describe the same bytes', () => {
     [DATE, '2147483647', '2147483647'],
     [{ type: 'int', logicalType: 'time-millis' }, '86400000', '86400000'],
     [long('time-micros'), '1', '"00:00:00.000001"'],
+    [long('timestamp-nanos'), '-1', '"1969-12-31T23:59:59.999999999Z"'],
     [long('timestamp-micros'), '-1', '"1969-12-31T23:59:59.999999Z"'],
     [long('timestamp-millis'), '9223372036854775807', '9223372036854775807'],
     [long('local-timestamp-nanos'), '9223372036854775807', '"2262-04-11T23:47:16.854775807"'],
