@@ -1,6 +1,7 @@
 /** Generates Avro schemas, evolutions of them and values. Some schemas are invalid. */
 import type { Random } from '../../../src/base/random.ts';
 import { type AvroType, typeName } from '../../../src/schema/avro/types.ts';
+import { formatUuid } from '../../../src/schema/uuid-text.ts';
 
 /** A type's or a field's JSON. */
 type Node = Record<string, unknown>;
@@ -266,9 +267,10 @@ export function generateValue(random: Random, type: AvroType, depth = 6): string
     case 'double':
       return random.pick([...FLOATS, String(random.uint32() / 977)]);
     case 'string':
+      if (type.properties.get('logicalType') === 'uuid') return `"${formatUuid(random.bytes(16))}"`;
       return JSON.stringify(random.pick(STRINGS).repeat(random.between(1, 20)));
     case 'bytes':
-      return bytes(random.below(80));
+      return bytes(type.properties.get('logicalType') === 'decimal' ? 1 : random.below(80));
     case 'fixed':
       return bytes(type.size);
     case 'enum':

@@ -151,6 +151,8 @@ function checkEncodings(t: TestContext, outcomes: Outcomes): void {
       assert.equal(error, undefined, `${error}: ${context}`);
       assert.equal(schema.encode(value).toString('hex'), plain, context);
       assert.equal(schema.encode(schema.decode(Buffer.from(blocks, 'hex'))).toString('hex'), plain, context);
+      const logical = schema.decode(Buffer.from(blocks, 'hex'), { logicalTypes: true });
+      assert.equal(schema.encode(logical, { logicalTypes: true }).toString('hex'), plain, context);
       count++;
     }
   }
