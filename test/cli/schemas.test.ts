@@ -214,12 +214,18 @@ test('logical types, integer keys and a context apply to produce and consume', a
   const line = '25199873|{"amount":"12.50"}\n';
   assert.match((await odradek(produce, line, 1)).stderr, /could be a decimal or its bytes/);
   await output(`${produce} --logical-types`, line);
-  assert.equal(await output(`consume prices ${options} --logical-types -f %K|%k|%s`), '8|25199873|{"amount":12.50}');
+  assert.equal(
+    await output(`consume prices ${options} --logical-types -f %K|%k|%s`),
+    '8|25199873|{"amount":12.50}',
+  );
 });
 
 test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {
   const schema = '{"type":"enum","name":"E","doc":"\x80 \x96 caf\xe9","symbols":["A"]}';
   const saved = file('saved.json', Buffer.from(JSON.stringify({ version: 1, schema }), 'latin1'));
   assert.match((await odradek(`schemas register saved ${saved}`)).stderr, /read as Windows-1252/);
-  assert.partialDeepStrictEqual(JSON.parse(await output('schemas get saved')), { type: 'enum', doc: '€ – café' });
+  assert.partialDeepStrictEqual(JSON.parse(await output('schemas get saved')), {
+    type: 'enum',
+    doc: '€ – café',
+  });
 });

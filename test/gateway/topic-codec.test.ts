@@ -18,7 +18,10 @@ import { reservePorts } from '../harness/system/port-reservation.ts';
 const [plainPort, saslPort] = await reservePorts(2);
 const broker = await Broker.start({
   topics: ['sensors', 'payments', 'events', 'swapped', 'shared'],
-  settings: { ...ACL_SETTINGS, listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}` },
+  settings: {
+    ...ACL_SETTINGS,
+    listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
+  },
 });
 const gateway = await startTestGateway({ bootstrap: `127.0.0.1:${plainPort}`, schemaRegistry: true });
 after(async () => {
@@ -62,7 +65,9 @@ async function show(codec: TopicCodec, record: Partial<CodecRecord>, part: Part 
 
 /** Produces a record and returns its path. */
 async function produce(topic: string, record: object): Promise<string> {
-  const { status, body } = await gateway.api('POST', `/topics/${topic}/records`, { records: [{ partition: 0, ...record }] });
+  const { status, body } = await gateway.api('POST', `/topics/${topic}/records`, {
+    records: [{ partition: 0, ...record }],
+  });
   assert.equal(status, 200, JSON.stringify(body));
   return `/topics/${topic}/records/0/${body.results[0].offset}`;
 }
@@ -73,13 +78,22 @@ async function read(path: string): Promise<Record<Part, Payload>> {
 
 async function guidHeader(id: number, context: string, indexes = ''): Promise<object> {
   const { guid } = await registry.schemaInContext(id, context);
-  return { key: '__value_schema_id', value: { encoding: 'hex', data: `01${guid?.replaceAll('-', '')}${indexes}` } };
+  return {
+    key: '__value_schema_id',
+    value: { encoding: 'hex', data: `01${guid?.replaceAll('-', '')}${indexes}` },
+  };
 }
 
 test("an ID is resolved in the context of the topic's subject", async () => {
   const data = '{"temperature":21}';
-  for (const selector of [{ subject: ':.staging:sensors-value' }, { schemaContext: 'staging' }, { schemaId: 1 }]) {
-    const { value } = await read(await produce('sensors', { value: { encoding: 'schema', data, ...selector } }));
+  for (const selector of [
+    { subject: ':.staging:sensors-value' },
+    { schemaContext: 'staging' },
+    { schemaId: 1 },
+  ]) {
+    const { value } = await read(
+      await produce('sensors', { value: { encoding: 'schema', data, ...selector } }),
+    );
     assert.partialDeepStrictEqual(value, { data, schemaId: 1, schemaContext: '.staging', error: null });
   }
   assert.equal(await show(codecOf('refunds'), { value: tagged(1, '2a') }), '{"refundCents":21}');
@@ -106,7 +120,11 @@ test('a topic without subjects uses the only schema that matches its data', asyn
 
 test('an int64 key is not mistaken for a schema ID', async () => {
   const path = await produce('sensors', { key: { encoding: 'int64', data: '25199873' }, value: null });
-  assert.partialDeepStrictEqual((await read(path)).key, { data: 'AAAAAAGAhQE=', schemaId: null, error: null });
+  assert.partialDeepStrictEqual((await read(path)).key, {
+    data: 'AAAAAAGAhQE=',
+    schemaId: null,
+    error: null,
+  });
   assert.equal((await read(`${path}?keyFormat=int64`)).key.data, '25199873');
 });
 
@@ -130,14 +148,21 @@ test('binary keys cause a bounded number of lookups, which leaves values unaffec
 
 test('a GUID in a header selects the schema and message, for decoding and encoding', async () => {
   const schema = 'syntax = "proto3"; message A { string a = 1; } message B { int32 b = 1; }';
-  const schemaId = await registry.register('events-value', { schemaType: 'PROTOBUF', schema, references: [] });
+  const schemaId = await registry.register('events-value', {
+    schemaType: 'PROTOBUF',
+    schema,
+    references: [],
+  });
   const headers = [await guidHeader(schemaId, '.', '0202')];
   const value = { encoding: 'schema', data: '{"b":1}' };
   const path = await produce('events', { headers, value });
   assert.equal((await read(`${path}?valueFormat=hex`)).value.data, '0801');
   assert.partialDeepStrictEqual((await read(path)).value, { data: '{"b":1}', schemaId, messageName: 'B' });
   for (const other of [{ subject: 'refunds-value' }, { messageName: 'A' }])
-    await assert.rejects(produce('events', { headers, value: { ...value, ...other } }), /the header __value_schema_id names/);
+    await assert.rejects(
+      produce('events', { headers, value: { ...value, ...other } }),
+      /the header __value_schema_id names/,
+    );
 });
 
 test('an ID that is deleted and imported again stands for the new schema', async () => {
@@ -180,8 +205,18 @@ test("a schema that the user's ACLs hide is neither used nor replaced by a visib
     overrides: { externalRegistry: { url: gateway.registryUrl, userInfo: null, inheritsCredentials: false } },
   });
   t.after(() => secured.close());
-  const acl = { principal: 'User:app', host: '*', permission: 'ALLOW', operation: 'READ', resourceType: 'TOPIC' };
-  const acls = ['shared', 'refunds'].map((resourceName) => ({ ...acl, resourceName, patternType: 'LITERAL' }));
+  const acl = {
+    principal: 'User:app',
+    host: '*',
+    permission: 'ALLOW',
+    operation: 'READ',
+    resourceType: 'TOPIC',
+  };
+  const acls = ['shared', 'refunds'].map((resourceName) => ({
+    ...acl,
+    resourceName,
+    patternType: 'LITERAL',
+  }));
   await gateway.api('POST', '/acls', { acls });
   const readAsApp = async (data: string, ...headers: object[]): Promise<string> => {
     const path = await produce('shared', { value: { encoding: 'hex', data }, headers });
@@ -199,7 +234,9 @@ test("references are resolved in their schema's context, even after a soft delet
   await registry.register(':.c:B', avro({ f: 'A' }, 'B', [{ name: 'A', subject: 'A/%', version: 1 }]));
   await registry.register(':.c:deep-value', avro({ f: 'B' }, 'C', [{ name: 'B', subject: 'B', version: 1 }]));
   const text = '{"f":{"f":{"f":9007199254740993}}}';
-  const value = (await codecOf('deep').encoder('value', { encoding: 'schema', schemaContext: 'c' })).encode(text);
+  const value = (await codecOf('deep').encoder('value', { encoding: 'schema', schemaContext: 'c' })).encode(
+    text,
+  );
   for (const name of ['deep-value', 'B', 'A/%']) await registry.deleteSubject(`:.c:${name}`);
   const codec = codecOf('deep');
   assert.equal(await show(codec, { value }), text);
@@ -227,13 +264,16 @@ test('the logical view is an option of reads and writes', async () => {
 });
 
 test("a topic's formats name its subjects, messages and samples", async () => {
-  const formats = async (path: string): Promise<unknown> => (await gateway.api('GET', `/topics/${path}`)).body;
+  const formats = async (path: string): Promise<unknown> =>
+    (await gateway.api('GET', `/topics/${path}`)).body;
   assert.partialDeepStrictEqual(await formats('sensors/formats'), {
     contexts: ['.', '.staging'],
     key: { format: 'auto', schema: null },
     value: { format: 'schema', schema: { subject: ':.staging:sensors-value', sample: '{"temperature":0}' } },
   });
-  assert.partialDeepStrictEqual(await formats('sensors/formats?schemaContext=.'), { value: { schema: null } });
+  assert.partialDeepStrictEqual(await formats('sensors/formats?schemaContext=.'), {
+    value: { schema: null },
+  });
   assert.partialDeepStrictEqual(await formats('shared/formats?keySubject=events-value'), {
     key: { schema: { schemaType: 'PROTOBUF', messages: [{ name: 'A' }, { name: 'B', sample: '{"b":0}' }] } },
   });

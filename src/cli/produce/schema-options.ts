@@ -40,7 +40,12 @@ export function withSchemaOptions(command: Command): Command {
       .option(`${option}-id <id>`, `encode ${part}s with the schema that has this ID`)
       .option(`${option}-file <file>`, `encode ${part}s with this schema, registering it if necessary`)
       .option(`${option}-message <name>`, `Protobuf message of the ${part}s (default: the first one)`)
-      .addOption(new Option(`--${part}-format <format>`, `convert ${part}s from this format, without a schema`).choices(PLAIN_FORMATS));
+      .addOption(
+        new Option(
+          `--${part}-format <format>`,
+          `convert ${part}s from this format, without a schema`,
+        ).choices(PLAIN_FORMATS),
+      );
   command
     .option('--schema-context <name>', 'context of the subjects and schema IDs')
     .option('--logical-types', 'read a string for an Avro decimal as a number, such as "12.50"')
@@ -65,7 +70,8 @@ export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaCho
     ['--schema-context', flags.schemaContext],
     ['--logical-types', flags.logicalTypes],
   ] as const)
-    if (given !== undefined) throw new UsageError(`${option} requires an option that selects a schema, such as --schema`);
+    if (given !== undefined)
+      throw new UsageError(`${option} requires an option that selects a schema, such as --schema`);
   return (flags.keyFormat ?? flags.valueFormat) === undefined ? null : choices;
 }
 

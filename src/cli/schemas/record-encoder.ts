@@ -1,12 +1,11 @@
-/** Encodes the JSON input of `odradek produce` with registered schemas. */
+/** Encodes the input of `odradek produce` with registered schemas or plain formats. */
 import type { Part } from '../../topic-data/codec/formats.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { encodeRecord } from '../../topic-data/write/file/encode-record.ts';
 import type { FileRecord, PartEncodings } from '../../topic-data/write/file/record-template.ts';
-import type { SchemaChoices } from '../produce/schema-options.ts';
+import type { SchemaChoices, SchemaFlags } from '../produce/schema-options.ts';
 import { encoderSpecOf } from './encoder-spec.ts';
 import { connectRegistry } from './registry-connection.ts';
-import type { RegistryFlags } from './registry-options.ts';
 import { topicCodecs } from './topic-codecs.ts';
 
 export interface RecordEncoder {
@@ -17,15 +16,15 @@ export interface RecordEncoder {
 
 /** Looks up the schemas, and registers those given as files. */
 export async function createRecordEncoder(
-  flags: RegistryFlags,
+  flags: SchemaFlags,
   choices: SchemaChoices,
 ): Promise<RecordEncoder> {
-  const registry = connectRegistry(flags);
-  const codec = topicCodecs(flags)(choices.topic);
+  const codec = topicCodecs(flags, (choices.key ?? choices.value) !== null)(choices.topic);
   const load = async (part: Part): Promise<EncoderSpec | undefined> => {
     const choice = choices[part];
-    if (choice === null) return undefined;
-    const spec = await encoderSpecOf(registry, choice);
+    const encoding = flags[`${part}Format`];
+    if (choice === null) return encoding === undefined ? undefined : { encoding };
+    const spec = await encoderSpecOf(connectRegistry(flags), choice);
     // A missing schema is reported before any input is read.
     await codec.encoder(part, spec);
     return spec;

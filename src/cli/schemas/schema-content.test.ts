@@ -7,16 +7,26 @@ const AVRO = '{"type":"record","name":"R","fields":[]}';
 test("a registry's request or response is unwrapped", () => {
   const references = [{ name: 'a.proto', subject: 'a', version: 2 }];
   const cases: [unknown, object][] = [
-    [{ subject: 's', version: 1, id: 7, schema: AVRO }, { text: AVRO, type: 'AVRO' }],
+    [
+      { subject: 's', version: 1, id: 7, schema: AVRO },
+      { text: AVRO, type: 'AVRO' },
+    ],
     [{ schema: JSON.parse(AVRO) as object }, { text: AVRO, type: 'AVRO' }],
     [{ schema: '{"type":"string"}' }, { type: 'AVRO' }],
-    [{ type: 'JSON', schema: '{}' }, { text: '{}', type: 'JSON' }],
-    [{ schemaType: 'PROTOBUF', schema: 'message M {}', references }, { type: 'PROTOBUF', references }],
+    [
+      { type: 'JSON', schema: '{}' },
+      { text: '{}', type: 'JSON' },
+    ],
+    [
+      { schemaType: 'PROTOBUF', schema: 'message M {}', references },
+      { type: 'PROTOBUF', references },
+    ],
     [AVRO, { text: AVRO }],
     ['string', { text: '"string"' }],
     [{ type: 'object', schema: 'x' }, { text: '{"type":"object","schema":"x"}' }],
   ];
-  for (const [file, expected] of cases) assert.partialDeepStrictEqual(unwrapSchema(JSON.stringify(file), 'a.json'), expected);
+  for (const [file, expected] of cases)
+    assert.partialDeepStrictEqual(unwrapSchema(JSON.stringify(file), 'a.json'), expected);
 });
 
 test('a file that would register as something else is rejected with the cause', () => {

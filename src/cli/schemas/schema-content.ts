@@ -4,7 +4,17 @@ import { APPLICATORS, COMBINATORS, COUNT_LIMITS, NUMBER_LIMITS } from '../../sch
 import { type Json, JsonNumber, type JsonObject, parseJson, printJson } from '../../schema/json-tree.ts';
 import { UsageError } from '../command-options.ts';
 
-const AVRO_ONLY_TYPES: readonly unknown[] = ['record', 'enum', 'fixed', 'map', 'int', 'long', 'float', 'double', 'bytes'];
+const AVRO_ONLY_TYPES: readonly unknown[] = [
+  'record',
+  'enum',
+  'fixed',
+  'map',
+  'int',
+  'long',
+  'float',
+  'double',
+  'bytes',
+];
 const JSON_ONLY_TYPES: readonly unknown[] = ['object', 'integer', 'number'];
 const JSON_ONLY_KEYWORDS = ['$schema', '$id', '$ref', 'properties', ...COMBINATORS];
 /** An object without any of these is not an Avro schema, and constrains nothing as a JSON Schema. */
@@ -13,8 +23,20 @@ const SCHEMA_KEYWORDS = [
   ...APPLICATORS,
   ...NUMBER_LIMITS,
   ...COUNT_LIMITS,
-  ...['type', 'enum', 'const', 'format', 'pattern', 'required', 'patternProperties', 'prefixItems'],
-  ...['uniqueItems', 'definitions', '$defs', 'dependencies', 'dependentRequired', 'dependentSchemas'],
+  'type',
+  'enum',
+  'const',
+  'format',
+  'pattern',
+  'required',
+  'patternProperties',
+  'prefixItems',
+  'uniqueItems',
+  'definitions',
+  '$defs',
+  'dependencies',
+  'dependentRequired',
+  'dependentSchemas',
 ];
 const ANNOTATIONS = ['title', 'description', '$comment', 'default', 'examples'];
 
@@ -41,8 +63,13 @@ export function unwrapSchema(text: string, origin: string): SchemaContent {
   const inner = typeof schema === 'string' ? schema : printJson(schema);
   const stated = json.get('schemaType') ?? json.get('type') ?? typeOfContent(inner) ?? 'AVRO';
   const type = SCHEMA_TYPES.find((name) => name === stated);
-  if (type === undefined) throw new UsageError(`invalid schemaType in ${origin}: expected one of ${SCHEMA_TYPES.join(', ')}`);
-  return { text: inner, type, references: [json.get('references') ?? []].flat().map((each) => toReference(each, origin)) };
+  if (type === undefined)
+    throw new UsageError(`invalid schemaType in ${origin}: expected one of ${SCHEMA_TYPES.join(', ')}`);
+  return {
+    text: inner,
+    type,
+    references: [json.get('references') ?? []].flat().map((each) => toReference(each, origin)),
+  };
 }
 
 /**
@@ -60,7 +87,12 @@ export function inferType(text: string, origin: string): SchemaType {
         '"odradek schemas register --type"',
     );
   const json = tryParse(text);
-  if (!(json instanceof Map) || hasKeyword(json) || [...json.keys()].every((key) => ANNOTATIONS.includes(key))) return 'JSON';
+  if (
+    !(json instanceof Map) ||
+    hasKeyword(json) ||
+    [...json.keys()].every((key) => ANNOTATIONS.includes(key))
+  )
+    return 'JSON';
   throw new UsageError(
     `${origin} has no JSON Schema keywords, so it would accept any value; if that is intended, use ` +
       '"odradek schemas register --type json"',
@@ -87,7 +119,9 @@ function typeOfContent(text: string): SchemaType | null {
 }
 
 function toReference(json: Json, origin: string): SchemaReference {
-  const [name, subject, version] = ['name', 'subject', 'version'].map((key) => (json instanceof Map ? json.get(key) : null));
+  const [name, subject, version] = ['name', 'subject', 'version'].map((key) =>
+    json instanceof Map ? json.get(key) : null,
+  );
   if (typeof name === 'string' && typeof subject === 'string' && version instanceof JsonNumber)
     return { name, subject, version: version.value };
   throw new UsageError(`invalid reference in ${origin}: expected a name, a subject and a version`);

@@ -3,11 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../base/broker-error.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { inputSource } from '../../io/process/streams.ts';
-import {
-  MAX_SCHEMA_BYTES,
-  SCHEMA_TYPES,
-  type SchemaReference,
-} from '../../schema/format.ts';
+import { MAX_SCHEMA_BYTES, SCHEMA_TYPES, type SchemaReference } from '../../schema/format.ts';
 import type { Schema, VersionSelector } from '../../schema/registry-client.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
 import { Utf8Converter } from '../../topic-data/write/file/text-encoding.ts';

@@ -17,7 +17,16 @@ test("numbers and UUIDs have the bytes of Kafka's serializers and protocol", () 
 });
 
 test('data that does not fit a format is an error', () => {
-  const invalid = [['int32', '2147483648'], ['int64', '1.5'], ['double', ''], ['double', '1e999'], ['uuid', '1']] as const;
+  const invalid = [
+    ['int32', '2147483648'],
+    ['int64', '1.5'],
+    ['double', ''],
+    ['double', '1e999'],
+    ['uuid', '1'],
+  ] as const;
   for (const [format, text] of invalid) assert.throws(() => encodePlain(text, format), /is not a valid/);
-  assert.equal(decodePlain(Buffer.alloc(8), 'int32').failure?.message, 'The data has 8 bytes, but int32 has 4');
+  assert.equal(
+    decodePlain(Buffer.alloc(8), 'int32').failure?.message,
+    'The data has 8 bytes, but int32 has 4',
+  );
 });

@@ -3,12 +3,12 @@
  * context, so the evidence is the subjects under which each candidate is registered.
  */
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
+import { DEAD_LETTER_PREFIXES } from '../dead-letter-conventions.ts';
 import type { Part, RecordHeaders } from './formats.ts';
 import { lastHeader } from './framing.ts';
 import type { Candidate } from './schema-index.ts';
 
-/** The headers in which share groups, Kafka Connect and Spring Kafka name a dead letter's source topic. */
-const SOURCE_TOPIC_HEADERS = ['__dlq.errors.topic', '__connect.errors.topic', 'kafka_dlt-original-topic'];
+const SOURCE_TOPIC_HEADERS = DEAD_LETTER_PREFIXES.map((prefix) => `${prefix}topic`);
 
 /** Returns the topics for which a record may have been serialized, the likeliest first. */
 export function sourceTopics(topic: string, headers: RecordHeaders): string[] {

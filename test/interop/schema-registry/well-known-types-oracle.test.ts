@@ -11,13 +11,27 @@ import { run } from '../../harness/run.ts';
 const PROGRAM = join(ROOT_DIRECTORY, 'test/harness/registry-clients/protobuf_oracle.py');
 const IMPORTS = 'any api duration empty field_mask source_context struct timestamp type wrappers'.split(' ');
 
-const packed = (type: string, members: object): object => ({ '@type': `type.googleapis.com/google.protobuf.${type}`, ...members });
+const packed = (type: string, members: object): object => ({
+  '@type': `type.googleapis.com/google.protobuf.${type}`,
+  ...members,
+});
 const OPTION = { name: 'o', value: packed('BoolValue', { value: true }) };
-const FIELD = { kind: 'TYPE_SINT64', cardinality: 'CARDINALITY_REPEATED', number: 1, packed: true, jsonName: 'f' };
+const FIELD = {
+  kind: 'TYPE_SINT64',
+  cardinality: 'CARDINALITY_REPEATED',
+  number: 1,
+  packed: true,
+  jsonName: 'f',
+};
 const METHOD = { name: 'Get', requestTypeUrl: 'a', responseStreaming: true, options: [OPTION] };
 
 const VALUES: Readonly<Record<string, readonly unknown[]>> = {
-  Any: [{}, packed('Empty', {}), packed('Mixin', { name: 'm' }), packed('Any', { value: packed('Duration', { value: '1s' }) })],
+  Any: [
+    {},
+    packed('Empty', {}),
+    packed('Mixin', { name: 'm' }),
+    packed('Any', { value: packed('Duration', { value: '1s' }) }),
+  ],
   Api: [{ name: 'a', methods: [METHOD], version: '1', mixins: [{ name: 'm' }], syntax: 'SYNTAX_PROTO3' }],
   BoolValue: [false, true],
   BytesValue: ['', '+/8A'],
@@ -49,7 +63,9 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
 
 test('every well-known type round-trips with Python, in both directions', { timeout: 900_000 }, async () => {
   const imports = IMPORTS.map((name) => `import "google/protobuf/${name}.proto";`);
-  const fields = Object.keys(VALUES).map((type, i) => `optional google.protobuf.${type} f${type} = ${i + 1};`);
+  const fields = Object.keys(VALUES).map(
+    (type, i) => `optional google.protobuf.${type} f${type} = ${i + 1};`,
+  );
   const text = `syntax = "proto3"; ${imports.join(' ')} message M { ${fields.join(' ')} }`;
   const schema = parse(text);
   const cases = Object.entries(VALUES)

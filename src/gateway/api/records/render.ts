@@ -1,8 +1,8 @@
 /** Converts records to their representation in responses. */
-import type { CodecRecord, Decoded, Part } from '../../../topic-data/codec/formats.ts';
+import type { CodecRecord, Decoded, Part, RecordHeaders } from '../../../topic-data/codec/formats.ts';
 import { decodePlain, isJson } from '../../../topic-data/codec/plain.ts';
 import type { TopicCodec } from '../../../topic-data/codec/topic-codec.ts';
-import { fieldsOf, headersOf, type LogRecord, type RawHeader } from '../../../topic-data/scan/log-record.ts';
+import { fieldsOf, headersOf, type LogRecord } from '../../../topic-data/scan/log-record.ts';
 import type { RecordHeader, TopicRecord } from './model.ts';
 import type { Payload } from './payload-model.ts';
 
@@ -31,19 +31,26 @@ export class RecordRenderer {
 
   async render(record: LogRecord): Promise<TopicRecord> {
     const fields = fieldsOf(record);
-    const headers: Iterable<RawHeader> = { [Symbol.iterator]: () => headersOf(fields) };
-    const parts = { key: fields.key(), value: fields.value(), headers };
+    const headers: RecordHeaders = { [Symbol.iterator]: () => headersOf(fields) };
     return {
       partition: record.partition,
       offset: String(record.offset),
       timestamp: String(record.timestampMs),
       timestampType: record.isLogAppendTime ? 'LogAppendTime' : 'CreateTime',
-      key: await this.#payload(parts, 'key'),
-      value: await this.#payload(parts, 'value'),
-      ...this.#headers(headers),
+      ...(await this.renderContent({ key: fields.key(), value: fields.value(), headers })),
       compression: COMPRESSION_NAMES[record.codec] ?? 'none',
       isTransactional: record.isTransactional,
       producerId: record.producerId < 0n ? null : String(record.producerId),
+    };
+  }
+
+  async renderContent(
+    record: CodecRecord,
+  ): Promise<Pick<TopicRecord, 'key' | 'value' | 'headers' | 'areHeadersTruncated'>> {
+    return {
+      key: await this.#payload(record, 'key'),
+      value: await this.#payload(record, 'value'),
+      ...this.#headers(record.headers),
     };
   }
 
@@ -56,15 +63,15 @@ export class RecordRenderer {
     return format === 'text' || format === 'json' ? payload : detectJson(payload);
   }
 
-  #headers(source: Iterable<RawHeader>): Pick<TopicRecord, 'headers' | 'areHeadersTruncated'> {
+  #headers(source: RecordHeaders): Pick<TopicRecord, 'headers' | 'areHeadersTruncated'> {
     const headers: RecordHeader[] = [];
     let remainingBytes = this.#limits.maxPayloadBytes;
     for (const { key, value } of source) {
-      if (headers.length === this.#limits.maxHeaders || key.length > remainingBytes)
+      if (headers.length === this.#limits.maxHeaders || Buffer.byteLength(key) > remainingBytes)
         return { headers, areHeadersTruncated: true };
-      remainingBytes -= key.length;
+      remainingBytes -= Buffer.byteLength(key);
       headers.push({
-        key: key.toString('utf8'),
+        key: key.toString(),
         value: value === null ? null : detectJson(toPayload(value, decodePlain(value), remainingBytes)),
       });
       remainingBytes = Math.max(0, remainingBytes - (value?.length ?? 0));

@@ -1,9 +1,5 @@
 /** Streams the preview or the run of a replay. */
-import type { CompressionCodec, Compute } from '../../../io/compute.ts';
-import { BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
-import { buildBatch } from '../../../records/builder.ts';
-import { RecordCursor } from '../../../records/record-cursor.ts';
-import { type LogRecord, logRecordAt } from '../../../topic-data/scan/log-record.ts';
+import type { CompressionCodec } from '../../../io/compute.ts';
 import { openReplay, type Replay } from '../../../topic-data/write/replay.ts';
 import type { ReplayReport } from '../../../topic-data/write/replay/run.ts';
 import type { OutgoingRecord, SourcePosition, SourceRange } from '../../../topic-data/write/replay/source.ts';
@@ -69,26 +65,13 @@ async function renderSample(
     logicalTypes: true,
     ...(range ?? deadLetters),
   });
-  const { key, value, headers, areHeadersTruncated } = await new RecordRenderer(codec, LIST_LIMITS).render(
-    toLogRecord(record, context.caller.ports.compute),
-  );
   return {
     topic: record.topic,
     partition: record.partition ?? null,
     sourcePartition: source.partition,
     sourceOffset: String(source.offset),
-    key,
-    value,
-    headers,
-    areHeadersTruncated,
+    ...(await new RecordRenderer(codec, LIST_LIMITS).renderContent(record)),
   };
-}
-
-function toLogRecord(record: OutgoingRecord, compute: Compute): LogRecord {
-  const batch = buildBatch({ records: [{ ...record, timestampMs: 0 }] }, compute);
-  const cursor = new RecordCursor().reset(batch, BATCH_HEADER_BYTES, batch.length);
-  cursor.next();
-  return logRecordAt(0, new BatchView().moveTo(batch, 0), cursor);
 }
 
 function unwrittenOf({
