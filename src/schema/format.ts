@@ -34,7 +34,7 @@ export interface ValueOptions {
    */
   readonly logicalTypes?: boolean | undefined;
   /**
-   * The Protobuf message to encode, by default the first one in the file. Decoding uses it only if the message
+   * The Protobuf message to encode, by default the first one in the file. Decoding uses it only if the
    * indexes are ambiguous.
    */
   readonly messageName?: string | undefined;

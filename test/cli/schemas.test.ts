@@ -212,7 +212,7 @@ test('logical types, integer keys and a context apply to produce and consume', a
   const options = '--schema-context shop --key-format int64';
   const produce = `produce prices ${options} -K | --schema-file ${file('price.avsc', schema)}`;
   const line = '25199873|{"amount":"12.50"}\n';
-  assert.match((await odradek(produce, line, 1)).stderr, /could be a decimal or its bytes/);
+  assert.match((await odradek(produce, line, 2)).stderr, /could be a decimal or its bytes/);
   await output(`${produce} --logical-types`, line);
   assert.equal(
     await output(`consume prices ${options} --logical-types -f %K|%k|%s`),

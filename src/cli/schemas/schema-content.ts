@@ -48,7 +48,7 @@ export interface SchemaContent {
 }
 
 /**
- * Extracts the schema from a registry's `{"schema": "..."}`, or from the JSON string that `jq .schema` prints.
+ * Extracts the schema from a registry's `{"schema": "..."}`, or from the string that `jq .schema` prints.
  * @throws UsageError
  */
 export function unwrapSchema(text: string, origin: string): SchemaContent {

@@ -22,7 +22,7 @@ export interface Frame {
   readonly isInHeader: boolean;
 }
 
-/** Returns null if the part is null or untagged. As in Confluent's deserializers, a header takes precedence. */
+/** Returns null if the part is null or untagged. As in Confluent's clients, a header takes precedence. */
 export function frameOf(record: CodecRecord, part: Part): Frame | null {
   const bytes = record[part];
   if (bytes === null) return null;

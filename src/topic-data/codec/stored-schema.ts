@@ -1,5 +1,4 @@
 /** A registered schema with the text of its references. It is parsed on demand. */
-import { hash } from 'node:crypto';
 import {
   type ParsedSchema,
   SchemaError,
@@ -24,8 +23,7 @@ export class StoredSchema {
   readonly textLength: number;
   readonly #type: SchemaType;
   readonly #source: SchemaSource;
-  readonly #digest: string;
-  /** Keeps a scan that uses more schemas than the cache holds from parsing one for every record. */
+  /** Saves a lookup by content for every record, without keeping an evicted schema alive. */
   #parsed: WeakRef<ParsedSchema | SchemaError> | null = null;
 
   /** @throws RegistryError or SchemaError */
@@ -35,24 +33,26 @@ export class StoredSchema {
   }
 
   constructor(type: SchemaType, source: SchemaSource) {
-    const content = JSON.stringify([type, source.text, ...source.dependencies]);
-    this.textLength = content.length;
+    this.textLength = [source.text, ...source.dependencies.values()].reduce(
+      (sum, text) => sum + text.length,
+      0,
+    );
     this.#type = type;
     this.#source = source;
-    this.#digest = hash('sha256', content, 'base64');
   }
 
   /** Callers must not retain the result, or the cache's bound would not hold. */
   parse(): ParsedSchema | SchemaError {
-    let parsed = parsedSchemas.get(this.#digest) ?? this.#parsed?.deref();
+    let parsed = this.#parsed?.deref();
     if (parsed !== undefined) return parsed;
+    const content = JSON.stringify([this.#type, this.#source.text, ...this.#source.dependencies]);
     try {
-      parsed = parseStoredSchema(this.#type, this.#source);
+      parsed = parsedSchemas.get(content) ?? parseStoredSchema(this.#type, this.#source);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
       parsed = error;
     }
-    parsedSchemas.set(this.#digest, parsed, retainedBytes(this.#source));
+    parsedSchemas.set(content, parsed, retainedBytes(this.#source));
     this.#parsed = new WeakRef(parsed);
     return parsed;
   }

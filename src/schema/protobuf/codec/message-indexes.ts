@@ -77,8 +77,8 @@ export function findMessage(file: LinkedFile, name: string | undefined): Indexed
 }
 
 /**
- * Clients disagree on whether map entries count. A schema that lists its entries comes from a descriptor, whose
- * positions apply. In `.proto` text, any of the maps may have preceded a nested message in the producer's file.
+ * Clients disagree on whether map entries count. A schema that lists its entries is a descriptor, whose
+ * positions apply. In `.proto` text, any map may have preceded a nested message in the producer's file.
  */
 function messagesAt({ messages, node }: LinkedFile | MessageType, index: number): MessageType[] {
   const type = messages[index];
