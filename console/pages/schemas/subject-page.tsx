@@ -201,7 +201,7 @@ function Version({ detail: { subject, versions }, version, settings, children }:
           <Properties
             items={[
               ['Type', TYPE_LABELS[shown.type]],
-              ['Schema ID', <a href={schemaLink(shown.id)}>{shown.id}</a>],
+              ['Schema ID', <a href={schemaLink(shown.id, contextOf(subject))}>{shown.id}</a>],
               ['Compatibility', <Setting setting={settings?.compatibility} />],
               ['Mode', <Setting setting={settings?.mode} />],
               ['References', <References references={shown.references} />],
@@ -214,11 +214,14 @@ function Version({ detail: { subject, versions }, version, settings, children }:
   );
 }
 
-function ReferencedBy({
-  schema: { referencedBy, referencedByCount },
-}: {
-  readonly schema: SchemaVersion;
-}): VNode {
+/** Schema IDs are unique only within a context. */
+function contextOf(subject: string): string | undefined {
+  return /^:(\.[^:]+):/.exec(subject)?.[1];
+}
+
+function ReferencedBy({ schema }: { readonly schema: SchemaVersion }): VNode {
+  const { referencedBy, referencedByCount } = schema;
+  const context = contextOf(schema.subject);
   if (referencedByCount === 0) return <span class="muted">None</span>;
   return (
     <ul class="schemas-links">
@@ -226,7 +229,7 @@ function ReferencedBy({
         versions.length === 0
           ? [
               <li>
-                <a href={schemaLink(id)}>Schema {id}</a>
+                <a href={schemaLink(id, context)}>Schema {id}</a>
               </li>,
             ]
           : versions.map(({ subject, version }) => (

@@ -8,6 +8,7 @@ import { KafkaTools } from '../../../harness/brokers/kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../../../harness/brokers/odradek-broker.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 import { toolOrSkip } from '../../../harness/environment.ts';
+import { expectErrors } from '../../../harness/error-guard.ts';
 import { IS_FULL } from '../../../harness/rounds.ts';
 import { run } from '../../../harness/run.ts';
 import { retryUntilPasses } from '../../../harness/wait.ts';
@@ -177,6 +178,7 @@ async function restore({ page, goto, checkPage, api }: ConsoleFixture): Promise<
   const register = (subject: string): Promise<unknown> =>
     api('POST', 'schemas', { subject, type: 'AVRO', schema: '"string"' });
   await register('before-value');
+  expectErrors('registry.schemas_lost');
   await api('DELETE', 'topics/_schemas');
   await retryUntilPasses(async () =>
     assert.notDeepEqual(await api('GET', 'schemas/status'), { readOnlyReason: null }),
