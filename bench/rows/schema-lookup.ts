@@ -1,6 +1,6 @@
 /**
- * Measures schema lookups by ID while the gateway does expensive work. The reference is the same lookup next to
- * as many unrelated busy processes, which separates waiting for the gateway from waiting for a core.
+ * Measures schema lookups by ID while the gateway does expensive work. The reference is the same lookup next
+ * to as many unrelated busy processes, which separates waiting for the gateway from waiting for a core.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * `npm run memory:gateway`: checks that the gateway and its workers together stay below 512 MiB, and keep serving
- * schema lookups, under expensive requests. Arguments select loads by name. Linux only.
+ * `npm run memory:gateway`: checks that the gateway and its workers together stay below 512 MiB, and keep
+ * serving schema lookups, under expensive requests. Arguments select loads by name. Linux only.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

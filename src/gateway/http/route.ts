@@ -41,8 +41,8 @@ interface RouteDescription<Params, Query, Body> {
   /** Set on a route that is not a GET but changes nothing, so that read-only mode allows it. */
   readonly isReadOnly?: boolean;
   /**
-   * Runs the route in this lane of the worker pool. Consecutive requests may then run in different processes, so
-   * state that they share can only be a cache.
+   * Runs the route in this lane of the worker pool. Consecutive requests may then run in different processes,
+   * so state that they share can only be a cache.
    */
   readonly worker?: 'read' | 'scan' | 'write';
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */

@@ -1,6 +1,6 @@
 /**
- * A worker's schema registry client. It forwards methods rather than HTTP requests, because the gateway's client
- * may override methods to apply the caller's ACLs.
+ * A worker's schema registry client. It forwards methods rather than HTTP requests, because the gateway's
+ * client may override methods to apply the caller's ACLs.
  */
 import { RegistryClient, RegistryError } from '../../schema/registry-client.ts';
 import { toApiError } from '../http/api-error.ts';

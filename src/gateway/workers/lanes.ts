@@ -1,6 +1,6 @@
 /**
- * A lane is a queue of similar tasks. It occupies at most one worker at a time and never shares it with another
- * lane, so its tasks can neither delay nor crash those of another.
+ * A lane is a queue of similar tasks. It occupies at most one worker at a time and never shares it with
+ * another lane, so its tasks can neither delay nor crash those of another.
  */
 export interface Lane {
   /** Tasks that run concurrently. With 1, a task that exceeds a budget affects no other. */

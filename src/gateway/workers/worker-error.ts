@@ -5,8 +5,8 @@ export type WorkerErrorCode =
   | 'WORKER_FAILED';
 
 /**
- * A task did not complete. A limit is reported only if the task alone exceeded it. After `WORKERS_BUSY` the task
- * has not started, and after `WORKER_FAILED` it may succeed if it is repeated.
+ * A task did not complete. A limit is reported only if the task alone exceeded it. After `WORKERS_BUSY` the
+ * task has not started, and after `WORKER_FAILED` it may succeed if it is repeated.
  */
 export class WorkerError extends Error {
   override readonly name = 'WorkerError';
