@@ -225,12 +225,15 @@ test('a search that stops at a limit says so, and its cursor continues without g
   ]) {
     let result = await fixture.search('limits', `q=hit&${limit}`);
     const found = result.matches.map(idOf);
+    let { scannedRecords } = result.end;
     assert.equal(result.end.reason, reason);
     while (result.end.cursor !== null) {
       assert.equal(result.end.reason, reason);
       result = await fixture.search('limits', `q=hit&${limit}&cursor=${result.end.cursor}`);
       found.push(...result.matches.map(idOf));
+      scannedRecords += result.end.scannedRecords;
     }
+    assert.equal(scannedRecords, records.length);
     assert.equal(result.end.reason, 'complete');
     assert.deepEqual(found.toSorted(), ids.toSorted());
   }

@@ -43,6 +43,7 @@ export function createEnvironment(): Environment {
     '_present(dyn): dyn': present,
     '_decimal(string): dyn': (literal: string) => new JsonNumber(literal),
     '_addend(dyn): dyn': (value: unknown) => (typeof value === 'number' ? operand(value) : present(value)),
+    '_rounded(dyn): dyn': (value: unknown) => (value instanceof JsonNumber ? value.value : value),
     '_operand(dyn): dyn': operand,
     '_iterate(Evaluation, dyn): dyn': iterate,
     '_matches(Evaluation, int, dyn): bool': matches,

@@ -98,7 +98,8 @@ export class Rewrite {
     if (first === undefined) return call(name, args);
     if (name === 'matches') return this.#method(node, name, first, rest);
     if (args.every(({ op }) => op === 'value')) this.constantCalls.push(node);
-    if (rest.length > 0 || name === 'type' || name === 'dyn') return call(name, args);
+    if (name === 'type') return ['type(', ...call('_rounded', args), ')'];
+    if (rest.length > 0 || name === 'dyn') return call(name, args);
     return name === 'has' ? presenceTest(first) : [name, '(', ...required(first), ')'];
   }
 

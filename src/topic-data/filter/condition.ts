@@ -12,6 +12,8 @@ export interface Condition {
   readonly codec: TopicCodec;
   /** The parts that `test` needs decoded. */
   readonly parts: readonly Part[];
+  /** Returns null unless the record allows a cheaper decoding than the codec's. */
+  decodeDirectly?(record: FilterRecord): DecodedParts | null;
   /** A fast test on the bytes, which returns false only if `test` would. */
   isCandidate(record: RecordCursor): boolean;
   test(record: FilterRecord, decoded: DecodedParts): Verdict;

@@ -1,4 +1,5 @@
 /** A compiled CEL expression over one record. */
+import { isUtf8 } from 'node:buffer';
 import {
   type Environment,
   EvaluationError,
@@ -7,6 +8,7 @@ import {
   TypeError as CelTypeError,
 } from '@marcbachmann/cel-js';
 import type { CodecRecord, Decoded, Part } from '../codec/formats.ts';
+import { frameOf } from '../codec/framing.ts';
 import { decodePlain } from '../codec/plain.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { createEnvironment, Evaluation, NO_SUCH_KEY } from './cel-environment.ts';
@@ -80,11 +82,21 @@ export class Expression {
     this.parts = (['key', 'value'] as const).filter((part) => rewrite.identifiers.has(part));
   }
 
-  /** Removes the members of the value that cannot affect the result. */
-  narrow(decoded: DecodedParts): DecodedParts {
-    const { key, value } = decoded;
-    if (value === null || this.#quotedMembers === null) return decoded;
-    return { key, value: { ...value, text: pickMembers(value.text, this.#quotedMembers) } };
+  /** Decodes only the selected members, if the value is a JSON object and nothing else is needed. */
+  decodeMembers(record: CodecRecord): DecodedParts | null {
+    const { value } = record;
+    if (
+      value === null ||
+      this.#quotedMembers === null ||
+      this.#quotedMembers.length === 0 ||
+      this.parts.includes('key')
+    )
+      return null;
+    if (frameOf(record, 'value') !== null || !isUtf8(value)) return null;
+    const text = pickMembers(value.toString(), this.#quotedMembers);
+    return text === null
+      ? null
+      : { key: null, value: { encoding: 'json', text, schema: null, failure: null } };
   }
 
   /** Returns a value or an `Undecided`. */

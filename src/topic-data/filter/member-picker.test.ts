@@ -32,14 +32,14 @@ test('picking changes neither the selected members nor whether the JSON is valid
       for (let at = Math.max(0, valid.length - 30); at <= valid.length; at++) {
         const text = valid.slice(0, at) + inserted + valid.slice(at + removed);
         const picked = pickMembers(text, NAMES);
-        if (picked !== text) assert.deepEqual(selected(picked), selected(text), text);
+        if (picked !== null) assert.deepEqual(selected(picked), selected(text), text);
       }
     },
   );
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
-test('a long object that is cut off is returned without exponential backtracking', () => {
+test('a long object that is cut off is rejected without exponential backtracking', () => {
   const text = `{"c":[${'[ {"x" : [ 10 , "y" ] } , [ ] ] , '.repeat(7000)}`;
-  assert.equal(pickMembers(text, NAMES), text);
+  assert.equal(pickMembers(text, NAMES), null);
 });

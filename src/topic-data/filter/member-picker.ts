@@ -22,19 +22,19 @@ const OBJECT_END = new RegExp(`\\}${SPACE}$`, 'y');
 const MEMBER = new RegExp(`"${UNESCAPED}"${COLON}${valueSource(MAX_DEPTH)}${AFTER_MEMBER}`, 'y');
 
 /**
- * Returns `text` itself if it is not a valid object within the limits.
+ * Returns null if the text is not a valid object within the limits.
  * @param quotedNames the names to keep, as JSON strings
  */
-export function pickMembers(text: string, quotedNames: readonly string[]): string {
+export function pickMembers(text: string, quotedNames: readonly string[]): string | null {
   OBJECT_START.lastIndex = 0;
-  if (text.length > MAX_TEXT_LENGTH || !OBJECT_START.test(text)) return text;
+  if (text.length > MAX_TEXT_LENGTH || !OBJECT_START.test(text)) return null;
   let picked = '';
   let position = OBJECT_START.lastIndex;
   for (MEMBER.lastIndex = position; MEMBER.test(text); position = MEMBER.lastIndex)
     for (const name of quotedNames)
       if (text.startsWith(name, position)) picked += text.slice(position, MEMBER.lastIndex);
   OBJECT_END.lastIndex = position;
-  if (!OBJECT_END.test(text)) return text;
+  if (!OBJECT_END.test(text)) return null;
   picked = picked.trimEnd();
   return `{${picked.endsWith(',') ? picked.slice(0, -1) : picked}}`;
 }

@@ -52,6 +52,7 @@ test('expressions give the same results with either JSON parser', async () => {
     '(value.count - 1) * 2 == 4 && -value.count % 2 == -1 && 7 / 2 == 3',
     'value.quoted > 999 && value.quoted > "999" && value.quoted != "1200.0" && value.quoted + 1 == 1201',
     'int(value.count) == 3 && string(value.price) == "0.1" && value.status + "!" == "FAILED!"',
+    'type(value.count) == double && type(value.quoted) == string',
     'key == "42" && key == 42 && partition == 3 && offset >= 7',
     'headers["trace-id"] == "last" && "trace-id" in headers && !has(headers.other)',
     'timestamp == timestamp("2026-01-31T12:00:00Z") && timestamp < "2026-02-01" && timestamp == 1769860800000',

@@ -79,7 +79,8 @@ export class RecordFilter {
       const verdict = condition.test(record, decoded);
       return this.#testFrom(index + 1, record, verdict === true ? earlier : verdict);
     };
-    const decoded = decodeParts(condition.codec, record, condition.parts);
+    const decoded =
+      condition.decodeDirectly?.(record) ?? decodeParts(condition.codec, record, condition.parts);
     return decoded instanceof Promise ? decoded.then(proceed) : proceed(decoded);
   }
 
@@ -91,10 +92,12 @@ export class RecordFilter {
     return {
       codec: codec.withLogicalTypes(),
       parts: expression.parts,
+      decodeDirectly: (record) =>
+        codec.formatOf('value') === 'auto' ? expression.decodeMembers(record) : null,
       // Bytes cannot tell a record that does not match from one that lacks the field.
       isCandidate: () => true,
       test: (record, decoded) => {
-        const result = expression.evaluate(new Variables(record, expression.narrow(decoded), false));
+        const result = expression.evaluate(new Variables(record, decoded, false));
         if (result instanceof Undecided) return result;
         if (typeof result !== 'boolean')
           return new Undecided(

@@ -30,6 +30,11 @@ export interface ScanState {
   queuedBytes: number;
 }
 
+export interface ScanTotals {
+  readonly records: number;
+  readonly bytes: number;
+}
+
 export class PartitionScan {
   readonly partition: number;
   /** Set if the next hit did not fit. It is fetched again only when the merge needs it. */
@@ -38,13 +43,14 @@ export class PartitionScan {
   /** When reading backward, the record that determines the partition time at the start of the window. */
   peak: TimedOffset | null = null;
   readonly #state: ScanState;
-  readonly #hits = new Fifo<Hit>();
+  readonly #hits = new Fifo<Hit & { readonly before: ScanTotals }>();
   readonly #time: PartitionTime;
   /** `[#from, #to)` has yet to be scanned. */
   #from: number;
   #to: number;
   /** The partition time that the scan has reached. */
   #reachedMs: number;
+  #totals: ScanTotals = { records: 0, bytes: 0 };
   #queuedBytes = 0;
   #queuedRecords = 0;
   #fetchBytes: number;
@@ -71,6 +77,11 @@ export class PartitionScan {
     const offset = this.#hits.peek()?.offset;
     if (!this.#state.isBackward) return offset ?? this.#from;
     return offset === undefined ? this.#to : offset + 1;
+  }
+
+  /** What has been scanned up to `position`. */
+  get totals(): ScanTotals {
+    return this.#hits.peek()?.before ?? this.#totals;
   }
 
   get remainingOffsets(): number {
@@ -173,6 +184,15 @@ export class PartitionScan {
     const { scanner, isBackward } = this.#state;
     const time = this.#time;
     const beforeMs = time.valueMs;
+    // The scanner's counters include the other partitions.
+    const otherRecords = scanner.scannedRecords - this.#totals.records;
+    const otherBytes = scanner.scannedBytes - this.#totals.bytes;
+    const updateTotals = (): void => {
+      this.#totals = {
+        records: scanner.scannedRecords - otherRecords,
+        bytes: scanner.scannedBytes - otherBytes,
+      };
+    };
     for (const step of scanner.scan(batch, {
       partition: this.partition,
       from: this.#from,
@@ -184,6 +204,7 @@ export class PartitionScan {
         yield step;
         continue;
       }
+      updateTotals();
       const isQueued = this.#offer(step);
       this.#reachedMs = step.partitionTimeMs;
       if (isBackward) this.#to = step.offset + (isQueued ? 0 : 1);
@@ -192,6 +213,7 @@ export class PartitionScan {
       time.valueMs = beforeMs;
       return false;
     }
+    updateTotals();
     this.#reachedMs = isBackward ? beforeMs : time.valueMs;
     if (isBackward) this.#to = Math.max(this.#from, batch.baseOffset);
     else this.#from = Math.min(this.#to, batch.endOffset);
@@ -217,11 +239,10 @@ export class PartitionScan {
       : isWithinShare || this.isDeferred || queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES;
     this.isDeferred = !fits && !this.hasHits;
     if (!fits) return false;
-    const { outcome } = hit;
+    const { offset, partitionTimeMs, outcome } = hit;
     // A view would keep the entire response in memory.
-    this.#hits.push(
-      'bytes' in outcome ? { ...hit, outcome: { ...outcome, bytes: Buffer.from(outcome.bytes) } } : hit,
-    );
+    const copy = 'bytes' in outcome ? { ...outcome, bytes: Buffer.from(outcome.bytes) } : outcome;
+    this.#hits.push({ offset, partitionTimeMs, outcome: copy, before: this.#totals });
     this.#account(hit, 1);
     return true;
   }

@@ -82,13 +82,13 @@ export class RangeScan {
     this.totalOffsets = this.#remainingOffsets;
   }
 
-  /** Includes the read-ahead, as does `scannedBytes`. */
+  /** Excludes the read-ahead, as does `scannedBytes`, so the counts of a continued scan add up. */
   get scannedRecords(): number {
-    return this.#state.scanner.scannedRecords;
+    return this.#sum(({ totals }) => totals.records);
   }
 
   get scannedBytes(): number {
-    return this.#state.scanner.scannedBytes;
+    return this.#sum(({ totals }) => totals.bytes);
   }
 
   get scannedOffsets(): number {
@@ -104,7 +104,7 @@ export class RangeScan {
   }
 
   get isAtScanLimit(): boolean {
-    return this.scannedBytes >= this.#state.maxScannedBytes;
+    return this.#state.scanner.scannedBytes >= this.#state.maxScannedBytes;
   }
 
   /** Where each partition continues after the record last yielded. */
@@ -150,7 +150,13 @@ export class RangeScan {
   }
 
   get #remainingOffsets(): number {
-    return [...this.#partitions.values()].reduce((sum, { remainingOffsets }) => sum + remainingOffsets, 0);
+    return this.#sum(({ remainingOffsets }) => remainingOffsets);
+  }
+
+  #sum(countOf: (scan: PartitionScan) => number): number {
+    let sum = 0;
+    for (const scan of this.#partitions.values()) sum += countOf(scan);
+    return sum;
   }
 
   /** Ties are broken by partition, so that one direction is the reverse of the other. */
