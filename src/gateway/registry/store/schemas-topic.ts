@@ -93,7 +93,7 @@ export class SchemasTopic {
     this.#admin.close();
   }
 
-  /** A failure does not stop the registry, because it may lack the ACL and managed clusters may forbid this. */
+  /** A failure is tolerated, because the registry may lack the ACL and managed clusters may forbid this. */
   async #enableFlushing(): Promise<void> {
     const topic = { type: ResourceType.TOPIC, name: this.#name };
     try {
