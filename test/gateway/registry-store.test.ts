@@ -264,8 +264,45 @@ test('an instance that starts after a deletion reuses no ID, and a restore overw
   await eventually('the IDs are reserved', async () => (await broker.records('abandoned')).length > 0, WAIT);
   const restarted = open(t, 'abandoned').api;
   assert.equal((await restarted.register('a', B)).id, 2);
+  assert.equal((await api.ok('GET /schemas/ids/2')).schema, B);
   assert.equal(await api.code('POST /restore'), 42205);
   assert.equal((await restarted.ok('GET /subjects/a/versions/1')).schema, B);
+});
+
+test('the loss of a topic without schemas frees no ID', async (t) => {
+  const { api, admin } = open(t, 'emptied');
+  await api.register('a', A);
+  await api.ok('DELETE /subjects/a');
+  await api.ok('DELETE /subjects/a?permanent=true');
+  await admin.deleteTopics(['emptied']);
+  assert.equal((await api.register('b', B)).id, 2);
+});
+
+test('a loss is reported even if the topic cannot be created again', async (t) => {
+  expectErrors('registry.schemas_lost');
+  const { api, admin, logs } = open(t, 'forbidden', 'forbidden');
+  await api.register('a', A);
+  broker.failNext('CreateTopics', { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'forbidden', times: 1_000 });
+  await admin.deleteTopics(['forbidden']);
+  await assert.rejects(api.register('b', B), /restarting it discards them/);
+  assert.ok(logs.some(isEvent('registry.schemas_lost')));
+  await admin.createTopics([{ name: 'forbidden', numPartitions: 1, replicationFactor: 1, configs: COMPACTED }]);
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 1 });
+});
+
+test('a loss ends if a peer restores a version and deletes it before the next poll', async (t) => {
+  expectErrors('registry.schemas_lost');
+  const { api, admin } = open(t, 'resurrected');
+  await api.register('a', A);
+  await admin.deleteTopics(['resurrected']);
+  assert.equal(await api.code('POST /subjects/b/versions', { schema: B }), 42205);
+  const [key, value] = schemaRow('a', 1, { id: 1, schema: A });
+  await append('resurrected', [
+    [key, value],
+    [key, null],
+  ]);
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 0 });
+  assert.equal((await api.register('b', B)).id, 2);
 });
 
 test('a stale write that is accepted after producer expiry has no effect, even after compaction', async (t) => {

@@ -136,7 +136,10 @@ export class Call {
   /** Catches up. While the topic is unavailable, returns the state in memory if that has a match. */
   async lookupState(hasMatch: (state: RegistryState) => boolean): Promise<RegistryState> {
     const cached = await this.reader.bestEffort(LOOKUP_WAIT_MS);
-    return cached !== null && hasMatch(cached) ? cached : await this.reader.catchUp();
+    if (cached !== null && hasMatch(cached)) return cached;
+    const state = await this.reader.catchUp();
+    // After a loss, only the topic has the schemas that a restarted instance has registered since.
+    return hasMatch(state) ? state : this.reader.image.state;
   }
 
   /** Catches up, follows the alias of the subject in the path, and authorizes the operation on the result. */

@@ -43,12 +43,11 @@ export function keysAffectedBy(state: RegistryState, key: RecordKey): RecordKey[
   return key.type === 'DELETE_SUBJECT' ? [...state.versions(key.subject, true).map(schemaKey), key] : [key];
 }
 
-/** Returns the records that keep the IDs of `retained` from being assigned again. */
-export function idReservations(retained: RegistryState, stored: RegistryState): StoreRecord[] {
-  return retained
-    .contextsWithIds()
-    .filter((context) => retained.maxId(context) > stored.maxId(context))
-    .map((context) => currentRecord(retained, { type: 'MAX_ID', context }));
+/** Returns the records that keep the IDs up to each context's maximum from being assigned again. */
+export function idReservations(maxIds: ReadonlyMap<string, number>, stored: RegistryState): StoreRecord[] {
+  return [...maxIds]
+    .filter(([context, id]) => id > stored.maxId(context))
+    .map(([context, id]) => encodeRecord({ type: 'MAX_ID', context }, { id }));
 }
 
 /** Returns the versions of `retained` that `stored` lacks. */
@@ -56,10 +55,12 @@ export function lostVersions(retained: RegistryState, stored: RegistryState): St
   return retained
     .subjects()
     .flatMap((subject) => retained.versions(subject, true))
-    .filter(({ subject, version, id, guid }) => {
-      const found = stored.version(subject, version, true);
-      return found?.id !== id || found.guid !== guid;
-    });
+    .filter((version) => !hasVersion(stored, version));
+}
+
+export function hasVersion(state: RegistryState, { subject, version, id, guid }: StoredVersion): boolean {
+  const found = state.version(subject, version, true);
+  return found?.id === id && found.guid === guid;
 }
 
 /**

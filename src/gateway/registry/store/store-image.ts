@@ -4,7 +4,7 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { RecordView } from '../../../records/reader.ts';
 import { type DecodedRecord, decodeRecord, encodeKey, type RecordKey } from '../state/records.ts';
 import { RegistryState } from '../state/registry-state.ts';
-import { keysAffectedBy } from './repair.ts';
+import { hasVersion, keysAffectedBy } from './repair.ts';
 import type { FetchedBatch } from './schemas-partition.ts';
 
 /** Further skipped records are only counted. */
@@ -29,8 +29,11 @@ export class StoreImage {
     this.#logger = logger;
   }
 
-  /** Returns the ID that the batch's writer chose, or null if the batch has none or is stale. */
-  apply({ baseOffset, nextSequence, records }: FetchedBatch): string | null {
+  /**
+   * Returns the ID that the batch's writer chose, or null if the batch has none or is stale.
+   * @param retained the state before a loss, to which permanent deletions also apply
+   */
+  apply({ baseOffset, nextSequence, records }: FetchedBatch, retained: RegistryState | null): string | null {
     this.nextSequence = nextSequence ?? this.nextSequence;
     // A batch from another producer may be a copy, whose offsets differ from the original's.
     const last = nextSequence === null ? null : tryDecode(records.at(-1));
@@ -41,8 +44,21 @@ export class StoreImage {
           this.staleKeys.set(encodeKey(affected), affected);
       return null;
     }
-    for (const record of records) this.#replay(record);
+    for (const record of records) {
+      if (retained !== null && record.value === null) this.#forwardDeletion(record, retained);
+      this.#replay(record);
+    }
     return commit?.writeId ?? null;
+  }
+
+  /** A version that was deleted on purpose is not lost, unless it was registered again afterwards. */
+  #forwardDeletion(tombstone: RecordView, retained: RegistryState): void {
+    const key = tryDecode(tombstone);
+    if (key?.type !== 'SCHEMA') return;
+    const version = retained.version(key.subject, key.version, true);
+    const { timestampMs } = tombstone;
+    if (version !== undefined && version.timestampMs < timestampMs && hasVersion(this.state, version))
+      for (const record of retained.tombstones(key)) retained.replay(record, timestampMs);
   }
 
   #replay({ key, value, offset, timestampMs }: RecordView): void {

@@ -34,6 +34,8 @@ interface Loss {
 export class StoreReader {
   /** Called for every batch that a registry has committed, with the ID that its writer chose. */
   onCommit: (writeId: string) => void = () => undefined;
+  /** By context, the highest ID before any reload, including those of permanently deleted schemas. */
+  readonly earlierMaxIds = new Map<string, number>();
   readonly #options: RegistryOptions;
   readonly #logger: Logger;
   readonly #partition: SchemasPartition;
@@ -134,8 +136,13 @@ export class StoreReader {
     } catch (error) {
       if (!(error instanceof ClientError || error instanceof RegistryError)) throw error;
       this.#partition.invalidateMetadata();
-      if (!this.#lifetime.isClosed) this.#reportFailure(error);
-      return error;
+      if (this.#lifetime.isClosed) return error;
+      this.#reportFailure(error);
+      if (this.#loss === null || this.#image.topicId !== null || isTransient(error)) return error;
+      // The topic cannot be created or used. Without this warning, the operator would try a restart.
+      this.#assessLoss(this.#loss);
+      const reason = this.readOnlyReason;
+      return reason === null ? error : registryError('STORE_ERROR', `${reason} Fix this first: ${error.message}`);
     }
   }
 
@@ -149,8 +156,9 @@ export class StoreReader {
       }
     } else {
       if (topic.topicId !== this.#image.topicId) {
+        this.#startOver(null, 0, 'the topic was recreated');
         await this.#topic.prepare(topic);
-        this.#startOver(topic.topicId, await this.#partition.offset('EARLIEST'), 'the topic was recreated');
+        this.#image = new StoreImage(topic.topicId, await this.#partition.offset('EARLIEST'), this.#logger);
       }
       await this.#fetchToEnd(this.#image);
     }
@@ -172,7 +180,7 @@ export class StoreReader {
       if (fetched === null || fetched.nextOffset === image.offset)
         throw responseError(operation, ErrorCode.OFFSET_NOT_AVAILABLE);
       for (const batch of fetched.batches) {
-        const writeId = image.apply(batch);
+        const writeId = image.apply(batch, this.#loss?.retained ?? null);
         if (writeId !== null) this.onCommit(writeId);
       }
       image.offset = fetched.nextOffset;
@@ -188,6 +196,9 @@ export class StoreReader {
     if (this.#image.topicId !== null) {
       this.#logger.warn('Reloading the schemas topic', { event: 'registry.reloading', reason });
       this.#loss = { retained: this.state, reason, comparedOffset: null };
+      const { state } = this.#image;
+      for (const context of state.contextsWithIds())
+        this.earlierMaxIds.set(context, Math.max(state.maxId(context), this.earlierMaxIds.get(context) ?? 0));
     }
     this.#image = new StoreImage(topicId, startOffset, this.#logger);
   }

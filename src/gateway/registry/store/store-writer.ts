@@ -156,9 +156,9 @@ export class StoreWriter {
 
   /** Yields the records that must precede any other write. */
   *#repairs(): Generator<StoreRecord> {
-    const { state, image } = this.#reader;
+    const { image, earlierMaxIds } = this.#reader;
     for (const key of image.staleKeys.values()) yield currentRecord(image.state, key);
-    yield* idReservations(state, image.state);
+    yield* idReservations(earlierMaxIds, image.state);
   }
 
   /** Each write is decided on the state that the writes before it in the batch produce. */
