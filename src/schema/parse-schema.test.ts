@@ -107,3 +107,9 @@ test('a number is rejected if its canonical text could not be parsed again', () 
   assert.throws(() => parseStoredSchema('PROTOBUF', source(proto)), invalid(/out of range/));
   assert.throws(() => parseStoredSchema('JSON', source('{"const":12e999999999}')), invalid(/out of range/));
 });
+
+test('the names of a stored Avro schema are escaped in decoded values', () => {
+  const fields = [{ name: 'dir\\name', type: { type: 'enum', name: 'Size', symbols: ['12"'] } }];
+  const schema = parseStoredSchema('AVRO', source(JSON.stringify({ type: 'record', name: 'R', fields })));
+  assert.deepEqual(JSON.parse(schema.decode(Buffer.of(0))), { 'dir\\name': '12"' });
+});

@@ -2,13 +2,22 @@
 import { conversionOf } from './logical/logical-types.ts';
 import { needsWrapper } from './logical/unions.ts';
 import { checkPayload } from './payload-check.ts';
-import { type AvroType, shortestFloat, typeName, type UnionType } from './types.ts';
+import { type AvroType, type RecordType, shortestFloat, typeName, type UnionType } from './types.ts';
 import { type WireMap, type WireObject, type WireType, wireFieldName } from './wire-type.ts';
 
 interface View {
   readonly wire: WireType;
   readonly isLogical: boolean;
 }
+
+interface Member {
+  /** The JSON before the value. A stored schema may have any characters in its names. */
+  readonly prefix: string;
+  readonly wireName: string;
+  readonly type: AvroType;
+}
+
+const membersByRecord = new WeakMap<RecordType, Member[]>();
 
 /** @throws SchemaError `VALUE_INVALID` */
 export function decodeValue(type: AvroType, view: View, payload: Buffer): string {
@@ -37,7 +46,7 @@ function print(type: AvroType, view: View, value: unknown): string {
     case 'double':
       return printNumber(value as number);
     case 'enum':
-      return `"${type.symbols[(value as { ordinal: number }).ordinal]}"`;
+      return JSON.stringify(type.symbols[(value as { ordinal: number }).ordinal]);
     case 'array':
       return `[${(value as unknown[]).map((item) => print(type.items, view, item)).join(',')}]`;
     case 'map': {
@@ -47,9 +56,8 @@ function print(type: AvroType, view: View, value: unknown): string {
       return `{${members.join(',')}}`;
     }
     case 'record': {
-      const members = [...type.fields.values()].map(
-        (field, index) =>
-          `"${field.name}":${print(field.type, view, (value as WireObject)[wireFieldName(index)])}`,
+      const members = membersOf(type).map(
+        (member) => member.prefix + print(member.type, view, (value as WireObject)[member.wireName]),
       );
       return `{${members.join(',')}}`;
     }
@@ -58,6 +66,19 @@ function print(type: AvroType, view: View, value: unknown): string {
     default:
       return String(value);
   }
+}
+
+function membersOf(record: RecordType): Member[] {
+  let members = membersByRecord.get(record);
+  if (members === undefined) {
+    members = [...record.fields.values()].map(({ name, type }, index) => ({
+      prefix: `${JSON.stringify(name)}:`,
+      wireName: wireFieldName(index),
+      type,
+    }));
+    membersByRecord.set(record, members);
+  }
+  return members;
 }
 
 function printUnion(type: UnionType, view: View, value: WireObject): string {

@@ -177,3 +177,14 @@ test('the logical view includes the defaults of fields without presence', () => 
   assert.equal(json, '{"e":"NEW","n":"0","r":[]}');
   assert.deepEqual(schema.encode(json), Buffer.of(0));
 });
+
+test('the extensions of a MessageSet are encoded as items', () => {
+  const schema = parse(`message S { option message_set_wire_format = true; extensions 4 to max; }
+    message M { optional int32 a = 1; } extend S { optional M m = 2147483646; }`);
+  const json = '{"[m]":{"a":7}}';
+  const [number, bytes] = ['10feffffff07', '1a020807'];
+  assert.equal(schema.encode(json).toString('hex'), `000b${number}${bytes}0c`);
+  assert.equal(decodeHex(schema, `000b${number}${bytes}0c`), json);
+  assert.equal(decodeHex(schema, `000b${bytes}${number}0c0b1005${bytes}0c`), json);
+  assert.throws(() => decodeHex(schema, `000b${number}${bytes}`), { code: 'VALUE_INVALID' });
+});

@@ -2,7 +2,7 @@
 import protobuf, { type Long, type Reader, type Writer } from 'protobufjs';
 import { invalidValue, MAX_SCHEMA_DEPTH } from '../../format.ts';
 import type { Pool } from '../pool.ts';
-import type { OneofNode } from '../syntax/ast.ts';
+import { isMessageSet, type OneofNode } from '../syntax/ast.ts';
 import { type Field, type FieldType, isPackable, type MessageType } from '../types.ts';
 import { Message, type Value } from './message.ts';
 
@@ -15,6 +15,12 @@ const LENGTH_DELIMITED = 2;
 const START_GROUP = 3;
 const END_GROUP = 4;
 const FIXED32 = 5;
+
+/** A MessageSet wraps each extension in a group with its number and its bytes. These are the tags. */
+const ITEM_START = 8 + START_GROUP;
+const ITEM_END = 8 + END_GROUP;
+const ITEM_NUMBER = 16 + VARINT;
+const ITEM_BYTES = 24 + LENGTH_DELIMITED;
 
 /** Decodes the messages of one record. Unknown fields are skipped. */
 export class WireDecoder {
@@ -60,12 +66,33 @@ export class WireDecoder {
         const outerEnd = enter(reader);
         while (reader.pos < reader.len) message.add(field, this.#readValue(reader, message, field, depth));
         reader.len = outerEnd;
+      } else if (tag === ITEM_START && isMessageSet(message.type.node)) {
+        this.#readItem(reader, message, depth);
       } else {
         reader.skipType(wireType, 0, number);
         this.hasSkippedFields = true;
       }
     }
     if (group !== null) throw invalidValue(`Group ${message.type.fullName} has no end tag`);
+  }
+
+  /** The extension's bytes may precede its number. */
+  #readItem(reader: Reader, messageSet: Message, depth: number): void {
+    let field: Field | undefined;
+    let bytesPosition: number | undefined;
+    for (let tag = reader.tag(); tag !== ITEM_END; tag = reader.tag()) {
+      if (tag === ITEM_BYTES) bytesPosition ??= reader.pos;
+      if (tag === ITEM_NUMBER) field = this.#pool.field(messageSet.type, reader.uint32());
+      else reader.skipType(tag & 7, 0, tag >>> 3);
+    }
+    if (field === undefined || !isItem(field) || bytesPosition === undefined) {
+      this.hasSkippedFields = true;
+      return;
+    }
+    const end = reader.pos;
+    reader.pos = bytesPosition;
+    messageSet.add(field, this.#readValue(reader, messageSet, field, depth));
+    reader.pos = end;
   }
 
   #readValue(reader: Reader, parent: Message, field: Field, depth: number): Value {
@@ -96,6 +123,10 @@ function enter(reader: Reader): number {
   return outerEnd;
 }
 
+function isItem({ extendee, type, isDelimited }: Field): boolean {
+  return extendee !== null && type.kind === 'message' && !isDelimited && isMessageSet(extendee.node);
+}
+
 function wireTypeOf({ type: { kind }, isDelimited }: Field): number {
   if (kind === 'message') return isDelimited ? START_GROUP : LENGTH_DELIMITED;
   if (kind === 'string' || kind === 'bytes') return LENGTH_DELIMITED;
@@ -120,7 +151,8 @@ function writeFields(writer: Writer, message: Message): void {
     const tag = field.number * 8;
     if (field.isPacked) writer.uint32(tag + LENGTH_DELIMITED).fork();
     for (const value of values) {
-      if (!field.isPacked) writer.uint32(tag + wireTypeOf(field));
+      if (isItem(field)) writer.uint32(ITEM_START).uint32(ITEM_NUMBER).uint32(field.number).uint32(ITEM_BYTES);
+      else if (!field.isPacked) writer.uint32(tag + wireTypeOf(field));
       if (!(value instanceof Message)) writeScalar(writer, field.type.kind, value);
       else if (field.isDelimited) {
         writeFields(writer, value);
@@ -128,6 +160,7 @@ function writeFields(writer: Writer, message: Message): void {
       } else {
         writeFields(writer.fork(), value);
         writer.ldelim();
+        if (isItem(field)) writer.uint32(ITEM_END);
       }
     }
     if (field.isPacked) writer.ldelim();
