@@ -38,6 +38,8 @@ export interface ValueOptions {
    * indexes are ambiguous.
    */
   readonly messageName?: string | undefined;
+  /** Called if `encode` accepts a value that was probably meant differently. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** The messages of a Protobuf schema. A payload starts with message indexes. Methods throw `SchemaError`. */
@@ -66,7 +68,8 @@ export interface ParsedSchema {
   formattedText(format: string): string | null;
   /**
    * Lists the reasons why this schema cannot read data that was written with `writer`, a schema of the same
-   * type. An empty list means that it is backward compatible with `writer`.
+   * type. An empty list means that it is backward compatible with `writer`. A JSON Schema's patterns can
+   * backtrack indefinitely, so compare untrusted schemas in a worker.
    */
   incompatibilitiesWith(writer: ParsedSchema): string[];
   /**

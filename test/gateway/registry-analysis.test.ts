@@ -80,6 +80,8 @@ test('a descriptor is stored without custom options, and finds a version with or
   for (const options of released)
     ids.set(options, await seed(api, 'released', text(options), { ...WITH_OPTIONS, version: ids.size + 1 }));
   for (const [options, id] of ids) await assertFinds(api, 'released', body(options), id);
+  const shared = await api.ok('POST /subjects/another/versions', body(' [(level) = 2]'));
+  assert.equal(shared.id, ids.get(' [(level) = 2]'));
 
   const { id } = await api.register('text', text(' [(level) = 1]').replace('.M', 'M'), WITH_OPTIONS);
   for (const options of ['', ' [(level) = 1]']) await assertFinds(api, 'text', body(options), id);
@@ -195,18 +197,17 @@ test('a registration sees the changes to its config, mode and references during 
 });
 
 test('a check that exceeds its budget registers nothing, and the next one runs', NEEDS_PROC, async (t) => {
-  const lane = { ...LANES.schemaCheck, maxCpuMs: 100 };
+  // Longer than the timeout of a pattern that validates a value.
+  const lane = { ...LANES.schemaCheck, maxCpuMs: 1_100 };
   const api = open(t, {
     run: (name, input, options) =>
       sharedWorkers.run(name, input, options.lane === LANES.schemaCheck ? { lane } : options),
   });
   const patternProperties = { '^(?=a)(a+)+$': {} };
   await api.register('costly', JSON.stringify({ patternProperties }), JSON_SCHEMA);
-  const names = Array.from({ length: 4_000 }, (_, i) => `${'a'.repeat(20)}${i}`);
-  const schema = JSON.stringify({
-    patternProperties,
-    properties: Object.fromEntries(names.map((name) => [name, true])),
-  });
+  const schema = JSON.stringify({ patternProperties, properties: { [`${'a'.repeat(100)}!`]: true } });
+  const verbose = 'POST /compatibility/subjects/costly/versions?verbose=true';
+  assert.equal(await api.code(verbose, { ...JSON_SCHEMA, schema }), 42201);
   await assert.rejects(api.register('costly', schema, JSON_SCHEMA), /42201.*too complex to check.*CPU time/);
   assert.equal((await open(t).register('costly', '{}', JSON_SCHEMA)).version, 2);
 });

@@ -130,7 +130,8 @@ function notCovered(member: Member, change: string, causes: Differences, descrip
 function propertyModel(object: Subschema, name: string, { budget }: Comparer): ContentModel {
   budget.spend();
   for (const [pattern, schema] of object.patternProperties ?? []) {
-    if (pattern.test(name, (steps) => budget.spend(steps))) return schema;
+    // A timeout would make the verdict depend on the machine's load. The caller limits the CPU time instead.
+    if (pattern.test(name, (steps) => budget.spend(steps), null)) return schema;
   }
   const model = contentModel(
     object.applicators.additionalProperties,

@@ -1,6 +1,6 @@
 /**
  * Runs a schema's regular expressions. RE2 is preferred, because its matching time is linear in the input.
- * A pattern that is too large for it, or needs a feature such as lookahead, runs on V8 with a timeout.
+ * A pattern that is too large for it, or needs a feature such as lookahead, runs on V8, which backtracks.
  */
 import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS } from 're2js';
@@ -16,7 +16,6 @@ const MAX_SCHEMA_INSTRUCTIONS = 5_000;
 const INSTRUCTIONS_PER_STEP = 64;
 /** Deducted from a schema's instructions when RE2 rejects a pattern, which may take as long as compiling. */
 const REJECTION_INSTRUCTIONS = 100;
-const BACKTRACKING_TIMEOUT_MS = 1_000;
 /** The cost of starting the timeout's watchdog. */
 const BACKTRACKING_STEPS = 50;
 
@@ -74,9 +73,10 @@ export class Pattern {
   /**
    * Searches `text` for a match.
    * @param spend is called first, with the number of steps that the search may take
+   * @param timeoutMs limits backtracking in elapsed time
    * @throws UnsupportedPatternError
    */
-  test(text: string, spend: (steps: number) => void): boolean {
+  test(text: string, spend: (steps: number) => void, timeoutMs: number | null): boolean {
     if (this.#program === undefined) this.#program = this.#compile();
     const program = this.#program;
     if (program === null)
@@ -86,9 +86,9 @@ export class Pattern {
       // Unlike `test`, a matcher does not build a DFA, which retains up to 8 MiB for each pattern.
       return program.matcher(text).find();
     }
-    spend(BACKTRACKING_STEPS);
+    spend(timeoutMs === null ? 1 : BACKTRACKING_STEPS);
     try {
-      return testWithTimeout(program, text);
+      return timeoutMs === null ? program.test(text) : testWithTimeout(program, text, timeoutMs);
     } catch (cause) {
       throw new UnsupportedPatternError(this.source, 'backtracks too much', { cause });
     }
@@ -120,12 +120,12 @@ function orNull<T>(action: () => T): T | null {
 let runner: { readonly script: Script; readonly context: Context } | undefined;
 
 /** A script's timeout is the only way for a thread to interrupt its own match. */
-function testWithTimeout(regExp: RegExp, text: string): boolean {
+function testWithTimeout(regExp: RegExp, text: string, timeoutMs: number): boolean {
   runner ??= { script: new Script('test()'), context: createContext() };
   const { script, context } = runner;
   context['test'] = (): boolean => regExp.test(text);
   try {
-    return script.runInContext(context, { timeout: BACKTRACKING_TIMEOUT_MS }) === true;
+    return script.runInContext(context, { timeout: timeoutMs }) === true;
   } finally {
     context['test'] = null;
   }

@@ -18,6 +18,7 @@ import { compareNumbers, equalityKey, isInteger, isMultipleOf } from './numbers.
 import { PatternSet } from './pattern.ts';
 import { annotation, APPLICATORS, COUNT_LIMITS, type Subschema } from './subschema.ts';
 
+const PATTERN_TIMEOUT_MS = 1_000;
 /** Maximum number of subschemas that are compiled. ajv's compile time grows faster than their number. */
 export const MAX_COMPILED_SUBSCHEMAS = 10_000;
 /** Maximum steps for one value, plus `MAX_STEPS_PER_CHARACTER` for each character of its text. */
@@ -78,7 +79,7 @@ export class Validator {
     const regExp = (source: string): { test(text: string): boolean; toString(): string } => {
       const pattern = patterns.get(source);
       const spend = (steps: number): void => this.#run?.budget.spend(steps);
-      return { test: (text) => pattern.test(text, spend), toString: () => source };
+      return { test: (text) => pattern.test(text, spend, PATTERN_TIMEOUT_MS), toString: () => source };
     };
     const ajv = new ajv2019.Ajv2019({
       strict: false,

@@ -63,10 +63,7 @@ export class Analyzer {
         const spellings = result.spellings.map(({ form, value }) => ({ form, value: this.digest(value) }));
         result = { ...result, spellings };
       }
-      // A pattern may have timed out merely because the machine was busy.
-      const isTransient =
-        'reasons' in result && result.reasons.some((text) => text.includes('PATTERN_UNSUPPORTED'));
-      if (!isTransient) this.#results.set(key, result);
+      this.#results.set(key, result);
       return result;
     } catch (error) {
       throw error instanceof WorkerError ? fromWorkerError(error, task) : error;

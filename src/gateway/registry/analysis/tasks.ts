@@ -86,7 +86,8 @@ function canonicalizeDescriptor(source: Source, form: Form): Canonical {
     const lossy = attempt(() => parse({ ...source, text: lossyText }));
     if (!(lossy instanceof SchemaError)) spellings.push(...spell(lossy, [form]));
   }
-  return { schema: stored.schema, mistake: stored.mistake, defect: stored.defect, spellings };
+  const completeText = isComplete ? undefined : complete.schema;
+  return { schema: stored.schema, completeText, mistake: stored.mistake, defect: stored.defect, spellings };
 }
 
 /** @param forms the first is the form to store */

@@ -28,6 +28,8 @@ export interface Spelling {
 export interface Canonical {
   /** The text to store. */
   readonly schema: string;
+  /** A descriptor's text with the options that `schema` lacks, as earlier releases stored it. */
+  readonly completeText?: string | undefined;
   /** Why the schema is not valid as a new one. */
   readonly mistake: string | null;
   /** See `ParsedSchema.defect`. */

@@ -135,20 +135,21 @@ async function testCompatibility(call: Call): Promise<object> {
   const { state, subject } = await call.subject('DESCRIBE');
   const request = await readSchema(call, state, subject);
   const verbose = call.flag('verbose');
-  try {
-    const messages = await call.analyze(state, (current) => {
-      const versions =
-        version === null ? current.versions(subject) : [current.version(subject, version) ?? []].flat();
-      if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
+  const messages = await call.analyze(state, (current) => {
+    const versions =
+      version === null ? current.versions(subject) : [current.version(subject, version) ?? []].flat();
+    if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
+    try {
       const candidate = canonicalize(current, call.analysis, request);
       validateAsNew(current, candidate);
       return incompatibilities(current, call.analysis, candidate, versions);
-    });
-    return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
-  } catch (error) {
-    if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;
-    return { is_compatible: false, messages: [error.message] };
-  }
+    } catch (error) {
+      // An exceeded budget is not a verdict, and is thrown outside this function.
+      if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;
+      return [error.message];
+    }
+  });
+  return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
 }
 
 /** `latest` prefers a live version even if deleted ones are included. */

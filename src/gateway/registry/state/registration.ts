@@ -3,7 +3,7 @@ import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
 import type { Analysis } from '../analysis/analysis.ts';
 import { registryError } from '../errors.ts';
 import { incompatibilities } from './compatibility.ts';
-import { guidOf, isSameContent } from './content.ts';
+import { guidOf, isSameContent, type SchemaContent } from './content.ts';
 import { pinnedVersion, withPinnedVersion } from './contract.ts';
 import {
   canonicalize,
@@ -122,10 +122,17 @@ function evolve(
   const content = isPinned
     ? { ...candidate, metadata: withPinnedVersion(candidate.metadata, next) }
     : candidate;
-  const twin = state
+  const [twin] = [content.completeText ?? [], content.schema]
+    .flat()
+    .flatMap((schema) => withContent(state, context, { ...content, schema }));
+  const { id, schema } = twin ?? { id: state.maxId(context) + 1, schema: content.schema };
+  return { ...content, schema, id, version: next, deleted: false };
+}
+
+function withContent(state: RegistryState, context: string, content: SchemaContent): SchemaVersion[] {
+  return state
     .withGuid(guidOf(content))
-    .find((other) => contextOf(other.subject) === context && isSameContent(other, content));
-  return { ...content, id: twin?.id ?? state.maxId(context) + 1, version: next, deleted: false };
+    .filter((other) => contextOf(other.subject) === context && isSameContent(other, content));
 }
 
 function importVersion(
