@@ -218,6 +218,7 @@ test('logical types, integer keys and a context apply to produce and consume', a
     await output(`consume prices ${options} --logical-types -f %K|%k|%s`),
     '8|25199873|{"amount":12.50}',
   );
+  assert.match((await odradek(produce, '1|{"amount":"12"}\n')).stderr, /Warning: "12" .* 125\.94/);
 });
 
 test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {

@@ -118,6 +118,23 @@ test('a topic without subjects uses the only schema that matches its data', asyn
   assert.match(await show(codecOf('flags'), { value: tagged(2, '046869') }), /does not match schema 2/);
 });
 
+test("another context's schema does not replace one that is deleted or does not match", async () => {
+  const subject = ':.pruned:gauges-value';
+  const value = tagged(await registry.register(subject, avro({ level: 'long' })), '2a');
+  await registry.register(subject, avro({}));
+  assert.match(await show(codecOf('refunds'), { value: tagged(2, '01') }), /does not match schema 2/);
+  for (const query of ['', '?permanent=true']) await registry.request('DELETE', `/subjects/${subject}/versions/2${query}`);
+  assert.match(await show(codecOf('gauges'), { value: tagged(2, '01') }), /not found in the topic's context/);
+  assert.equal(await show(codecOf('gauges'), { value }), '{"level":21}');
+});
+
+test("a GUID that several contexts have is a version of each one's subject", async () => {
+  const valueSubject = ':.mirror:credits-value';
+  await registry.register(valueSubject, avro({ refundCents: 'long' }));
+  const path = await produce('events', { value: '*', headers: [await guidHeader(1, '.')] });
+  assert.equal((await read(`${path}?valueSubject=${valueSubject}`)).value.data, '{"refundCents":21}');
+});
+
 test('an int64 key is not mistaken for a schema ID', async () => {
   const path = await produce('sensors', { key: { encoding: 'int64', data: '25199873' }, value: null });
   assert.partialDeepStrictEqual((await read(path)).key, {
@@ -195,7 +212,7 @@ test('an outage differs from an unknown ID, and leaves loaded schemas usable', a
   assert.equal(link.requests, 1);
   link.isDown = false;
   clock.advance(LOOKUP_TTL_MS);
-  assert.equal(await show(codec, { value: tagged(2, '01') }), '{"isSet":true}');
+  assert.equal(await show(codec, { value: tagged(2, '046869') }), '{"note":"hi"}');
 });
 
 test("a schema that the user's ACLs hide is neither used nor replaced by a visible one", async (t) => {
@@ -257,6 +274,12 @@ test('the logical view is an option of reads and writes', async () => {
   await registry.register('payments-value', avro({ amount: ['null', amount] }));
   const value = { encoding: 'schema', data: '{"amount":"12.50"}' };
   await assert.rejects(produce('payments', { value }), /could be a decimal or its bytes/);
+  for (const logicalTypes of [undefined, false]) {
+    const short = { value: { encoding: 'schema', data: '{"amount":"12"}', logicalTypes } };
+    const { body } = await gateway.api('POST', '/topics/payments/records', { records: [short, short] });
+    assert.equal(body.warnings?.length, logicalTypes === undefined ? 1 : undefined);
+    for (const warning of body.warnings ?? []) assert.match(warning, /^"12" .* 125\.94; .*logicalTypes/);
+  }
   const path = await produce('payments', { value: { ...value, logicalTypes: true } });
   assert.equal((await read(`${path}?logicalTypes=true`)).value.data, '{"amount":12.50}');
   for (const query of ['', '?logicalTypes=false'])

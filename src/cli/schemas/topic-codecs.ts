@@ -1,4 +1,5 @@
 import { NodeClock } from '../../io/node/clock.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import type { DecodingFlags } from './codec-options.ts';
 import { connectRegistry } from './registry-connection.ts';
@@ -8,7 +9,7 @@ import { connectRegistry } from './registry-connection.ts';
  * @throws BrokerError if the registry options are invalid
  */
 export function topicCodecs(flags: DecodingFlags, usesRegistry = true): (topic: string) => TopicCodec {
-  const dependencies = { registry: usesRegistry ? connectRegistry(flags) : null, clock: new NodeClock() };
+  const dependencies = { registry: usesRegistry ? connectRegistry(flags) : null, clock: new NodeClock(), onWarning: (message: string) => lineSink('stderr')(`Warning: ${message}`) };
   const codecs = new Map<string, TopicCodec>();
   return (topic) => {
     let codec = codecs.get(topic);

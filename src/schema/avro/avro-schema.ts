@@ -82,8 +82,8 @@ class AvroSchema implements ParsedSchema {
     return decodeValue(this.#root, { wire: this.#wireType(), isLogical: logicalTypes }, payload);
   }
 
-  encode(json: string, { logicalTypes }: ValueOptions = {}): Buffer {
-    const payload = encodeValue(this.#root, this.#wireType(), json, logicalTypes);
+  encode(json: string, options: ValueOptions = {}): Buffer {
+    const payload = encodeValue(this.#root, this.#wireType(), json, options);
     if (this.#root.kind !== 'bytes') return payload;
     return this.#wireType().read(payload) as Buffer;
   }

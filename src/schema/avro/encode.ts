@@ -3,7 +3,7 @@
  * omitted, and a union value needs no `{"type": value}` wrapper if only one branch accepts it.
  */
 import type { Budget } from '../budget.ts';
-import { MAX_SCHEMA_DEPTH, SchemaError } from '../format.ts';
+import { MAX_SCHEMA_DEPTH, SchemaError, type ValueOptions } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject, parseJson } from '../json-tree.ts';
 import type { Conversion } from './logical/conversion.ts';
 import { resemblesNumber } from './logical/decimal.ts';
@@ -16,23 +16,26 @@ import { type WireType, wireFieldName } from './wire-type.ts';
 const MAX_DEFAULT_CHARACTERS = 10_000_000;
 /** Scanning this many branches of a union counts as one value. */
 const BRANCHES_PER_VALUE = 32;
+/** Shorter numeric strings are too common as a decimal's real bytes to be rejected: 0.50 is "2". */
+const MIN_REJECTED_DECIMAL_LENGTH = 3;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
 
 /**
- * @param logicalTypes undefined tries the JSON encoding and then the logical view
+ * If `logicalTypes` is undefined, tries the JSON encoding and then the logical view.
  * @throws SchemaError `VALUE_INVALID`
  */
 export function encodeValue(
   type: AvroType,
   wire: WireType,
   text: string,
-  logicalTypes: boolean | undefined,
+  { logicalTypes, onWarning }: ValueOptions,
 ): Buffer {
   // Every level may have a union wrapper.
   const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1 });
   const root = { depth: 0, isDefault: false };
   const first = new Converter(wire, valueBudget(text.length), logicalTypes);
   let value = first.convert(type, json, root);
+  if (!(value instanceof Mismatch) && first.warning !== null) onWarning?.(first.warning);
   if (value instanceof Mismatch && logicalTypes === undefined && !first.hasAmbiguousDecimal) {
     const second = new Converter(wire, valueBudget(text.length), true);
     const logical = second.convert(type, json, root);
@@ -68,6 +71,7 @@ interface Context {
 class Converter {
   visitedValues = 0;
   hasAmbiguousDecimal = false;
+  warning: string | null = null;
   readonly #logicalTypes: boolean | undefined;
   readonly #wire: WireType;
   readonly #budget: Budget;
@@ -99,9 +103,12 @@ class Converter {
   #decimalBytes(conversion: Conversion, bytes: Buffer): unknown {
     const text = bytes.toString('latin1');
     if (this.#logicalTypes === undefined && resemblesNumber(text)) {
-      this.hasAmbiguousDecimal = true;
-      const remedy = 'write it as a JSON number, or turn logical types on or off explicitly';
-      return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);
+      const remedy = 'write it as a JSON number, or turn logical types on or off (logicalTypes, --logical-types)';
+      if (text.length >= MIN_REJECTED_DECIMAL_LENGTH) {
+        this.hasAmbiguousDecimal = true;
+        return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);
+      }
+      this.warning ??= `${excerpt(text)} was read as the bytes of the decimal ${conversion.print(bytes)}; ${remedy}`;
     }
     return conversion.isValidDecimal?.(bytes) === true
       ? bytes
@@ -193,7 +200,9 @@ class Converter {
   }
 
   #branch(branch: AvroType, json: Json, context: Context): unknown {
+    const { warning } = this;
     const value = this.convert(branch, json, context);
+    if (value instanceof Mismatch) this.warning = warning;
     return value === null || value instanceof Mismatch ? value : { [this.#wire.branchName(branch)]: value };
   }
 }

@@ -30,7 +30,7 @@ export class SchemaDecoder {
 
   constructor(topic: string, registry: RegistryClient, clock: Clock, options: CodecOptions) {
     const indexOf = (part: Part): SchemaIndex =>
-      new SchemaIndex(registry, clock, part, chosenContext(options.schemaContext, options[`${part}Subject`]));
+      new SchemaIndex(registry, clock, { topic, part, context: chosenContext(options.schemaContext, options[`${part}Subject`]) });
     this.#topic = topic;
     this.#options = options;
     this.#indexes = { key: indexOf('key'), value: indexOf('value') };
@@ -42,7 +42,7 @@ export class SchemaDecoder {
         if (record.key?.length === INT64_BYTES) return this.#decodeUnlessInt64(record, frame, lookup);
         if (record.key?.length === UUID_BYTES && lookup.failure?.kind === 'undecodable') return null;
       }
-      return lookup.failure ?? this.#decodeWithBest(record, part, frame, lookup.candidates);
+      return lookup.failure ?? this.#decodeWithBest(record, part, frame, lookup);
     });
   }
 
@@ -50,7 +50,7 @@ export class SchemaDecoder {
     return this.#options.keyFormat !== 'schema' && this.#options.keySubject === undefined;
   }
 
-  #decodeWithBest(record: CodecRecord, part: Part, frame: Frame, candidates: readonly Candidate[]): Outcome {
+  #decodeWithBest(record: CodecRecord, part: Part, frame: Frame, { candidates, topicContexts }: Lookup): Outcome {
     const subject = part === 'key' ? this.#options.keySubject : this.#options.valueSubject;
     if (subject !== undefined) {
       const { name } = splitSubject(subject);
@@ -60,10 +60,20 @@ export class SchemaDecoder {
         return undecodable(`Schema ${frame.tag} is not a version of subject ${subject}`);
     }
     const own =
-      candidates.length === 1
+      candidates.length === 1 && topicContexts === undefined
         ? candidates
         : registeredFor(candidates, sourceTopics(this.#topic, record.headers), part);
-    return this.#decodeWithAny(own.length > 0 ? own : candidates, part, frame);
+    if (own.length > 0) return this.#decodeWithAny(own, part, frame);
+    const outcome = this.#decodeWithAny(candidates, part, frame);
+    if (topicContexts === undefined || outcome === null || 'kind' in outcome) return outcome;
+    // If the record's schema was permanently deleted, an unrelated context's may fit by chance.
+    const local = candidates.filter(({ context }) => topicContexts.includes(context));
+    return (
+      this.#decodeWithAny(local, part, frame) ??
+      undecodable(
+        `Schema ${frame.tag} not found in the topic's context "${topicContexts[0]}"; choose a schema context`,
+      )
+    );
   }
 
   /**

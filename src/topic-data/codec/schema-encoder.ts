@@ -33,6 +33,7 @@ export interface SchemaSelection extends Omit<EncoderSpec, 'encoding' | 'schemaI
   readonly part: Part;
   /** Takes precedence over the subject. */
   readonly tag: SchemaTag | undefined;
+  readonly onWarning: (message: string) => void;
 }
 
 export class SchemaEncoder implements Encoder {
@@ -65,16 +66,16 @@ export class SchemaEncoder implements Encoder {
 
   /** Consumers trust the header, so it must describe the data. */
   #encodeForHeader(text: string, { tag, payload: indexes }: Frame): Buffer {
-    const { part, logicalTypes, messageName: chosen } = this.#selection;
+    const { part, messageName: chosen } = this.#selection;
     const conflict = (named: string): Error =>
       invalidValue(`the header ${SCHEMA_HEADERS[part]} names ${named}; remove it to use another`);
     if (tag !== this.schemaId && tag !== this.#candidate.guid) throw conflict(`schema ${tag}`);
     const schema = this.#parsed();
-    if (schema.messages === undefined) return schema.encode(text, { logicalTypes });
+    if (schema.messages === undefined) return schema.encode(text, this.#selection);
     const messageName = schema.messages.nameOf(indexes, chosen);
     if (chosen !== undefined && !`.${messageName}`.endsWith(chosen.replace(/^\.?/, '.')))
       throw conflict(`message ${messageName}`);
-    return schema.messages.bodyOf(schema.encode(text, { logicalTypes, messageName }));
+    return schema.messages.bodyOf(schema.encode(text, { ...this.#selection, messageName }));
   }
 
   #parsed(): ParsedSchema {

@@ -8,7 +8,7 @@ import {
   unlessUnsupported,
 } from '../../schema/registry-client.ts';
 import { SizedCache } from './sized-cache.ts';
-import { splitSubject } from '../../schema/subjects.ts';
+import { CONTEXT_WILDCARD, contextOf, splitSubject } from '../../schema/subjects.ts';
 import { type DecodeFailure, type Part, undecodable } from './formats.ts';
 import type { SchemaTag } from './framing.ts';
 import { StoredSchema } from './stored-schema.ts';
@@ -40,12 +40,22 @@ export interface Lookup {
   readonly candidates: readonly Candidate[];
   /** Set if and only if there are no candidates. */
   readonly failure: DecodeFailure | null;
+  /** The contexts that have the topic's subject. Set only if the ID is not a version of that subject. */
+  readonly topicContexts?: readonly string[] | undefined;
+}
+
+export interface IndexScope {
+  readonly topic: string;
+  readonly part: Part;
+  /** Null searches all contexts. */
+  readonly context: string | null;
 }
 
 /** Holds what one user may read, so it must not be shared between users. */
 export class SchemaIndex {
   readonly #registry: RegistryClient;
   readonly #clock: Clock;
+  readonly #subject: string;
   readonly #part: Part;
   readonly #context: string | null;
   readonly #lookups = new SizedCache<SchemaTag, Lookup & { readonly expiresAtMs: number }>(MAX_INDEX_BYTES);
@@ -55,10 +65,10 @@ export class SchemaIndex {
   #outage: RegistryError | null = null;
   #resetAtMs = 0;
 
-  /** @param context null searches all contexts */
-  constructor(registry: RegistryClient, clock: Clock, part: Part, context: string | null) {
+  constructor(registry: RegistryClient, clock: Clock, { topic, part, context }: IndexScope) {
     this.#registry = registry;
     this.#clock = clock;
+    this.#subject = `${topic}-${part}`;
     this.#part = part;
     this.#context = context;
   }
@@ -90,7 +100,8 @@ export class SchemaIndex {
   async #load(tag: SchemaTag, previous: Lookup | null): Promise<Lookup> {
     let lookup: Lookup;
     try {
-      lookup = { candidates: await fetchCandidates(this.#registry, tag, this.#context), failure: null };
+      const candidates = await fetchCandidates(this.#registry, tag, this.#context);
+      lookup = { candidates, failure: null, topicContexts: await this.#topicContexts(tag, candidates) };
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       lookup = { candidates: [], failure: loadFailure(tag, error) };
@@ -108,11 +119,22 @@ export class SchemaIndex {
     this.#lookups.set(tag, { ...lookup, expiresAtMs: this.#clock.monotonicMs() + LOOKUP_TTL_MS }, sizeBytes);
     return lookup;
   }
+
+  async #topicContexts(tag: SchemaTag, candidates: readonly Candidate[]): Promise<string[] | undefined> {
+    const name = this.#subject;
+    const isSettled =
+      typeof tag === 'string' || this.#context !== null || candidates.some(({ subjects }) => subjects.includes(name));
+    if (isSettled || (await this.#registry.contexts()).length === 1) return undefined;
+    const subjectPrefix = CONTEXT_WILDCARD + name;
+    const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));
+    const contexts = (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
+    return contexts.length > 0 ? contexts : undefined;
+  }
 }
 
 /**
  * Returns at least one candidate, without caching.
- * @param context null searches all contexts. A GUID has the same meaning in all of them.
+ * @param context null searches all contexts. A GUID means the same in all, and only prefers this one.
  * @throws RegistryError
  */
 export async function fetchCandidates(
@@ -131,6 +153,7 @@ export async function fetchCandidates(
     const message = `The registry has more than ${MAX_SEARCHED_CONTEXTS} contexts; choose a schema context`;
     throw new RegistryError(422, 422, message);
   }
+  locations.sort((a, b) => Number(b.context === context) - Number(a.context === context));
   const candidates: Candidate[] = [];
   for (const location of locations) {
     const candidate = await fetchCandidate(registry, location.id, location.context);

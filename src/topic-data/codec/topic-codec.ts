@@ -19,26 +19,31 @@ import { SchemaDecoder, whenReady } from './schema-decoder.ts';
 import { type Encoder, type EncoderSpec, SchemaEncoder, type SchemaSelection } from './schema-encoder.ts';
 
 const MAX_ENCODER_BYTES = 16 * 1024 * 1024;
+const MAX_WARNINGS = 10;
 
 export interface CodecDependencies {
   readonly registry: RegistryClient | null;
   readonly clock: Clock;
+  /** Receives the first distinct warnings about values that are encoded. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** Create one for each request or command: it caches what the registry returned to one user. */
 export class TopicCodec {
   readonly topic: string;
   readonly #registry: RegistryClient | null;
-  readonly #clock: Clock;
+  readonly #dependencies: CodecDependencies;
   readonly #options: CodecOptions;
   readonly #decoder: SchemaDecoder | null;
   readonly #encoders = new SizedCache<string, Encoder>(MAX_ENCODER_BYTES);
+  readonly #warnings = new Set<string>();
   #logicalView: TopicCodec | undefined;
 
-  constructor(topic: string, { registry, clock }: CodecDependencies, options: CodecOptions = {}) {
+  constructor(topic: string, dependencies: CodecDependencies, options: CodecOptions = {}) {
+    const { registry, clock } = dependencies;
     this.topic = topic;
     this.#registry = registry;
-    this.#clock = clock;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#decoder = registry === null ? null : new SchemaDecoder(topic, registry, clock, options);
   }
@@ -53,8 +58,7 @@ export class TopicCodec {
 
   withLogicalTypes(): TopicCodec {
     if (this.logicalTypes) return this;
-    const dependencies = { registry: this.#registry, clock: this.#clock };
-    return (this.#logicalView ??= new TopicCodec(this.topic, dependencies, {
+    return (this.#logicalView ??= new TopicCodec(this.topic, this.#dependencies, {
       ...this.#options,
       logicalTypes: true,
     }));
@@ -108,6 +112,7 @@ export class TopicCodec {
       schemaContext: spec.schemaContext ?? this.#options.schemaContext,
       messageName: spec.messageName ?? this.#options[`${part}Message`],
       logicalTypes: spec.logicalTypes ?? this.#options.logicalTypes,
+      onWarning: (message) => this.#warn(message),
     };
     const key = JSON.stringify(selection);
     const cached = this.#encoders.get(key);
@@ -115,6 +120,12 @@ export class TopicCodec {
     const encoder = await SchemaEncoder.load(this.#registry, selection);
     this.#encoders.set(key, encoder, encoder.sizeBytes + 2 * key.length);
     return encoder;
+  }
+
+  #warn(message: string): void {
+    if (this.#warnings.has(message) || this.#warnings.size === MAX_WARNINGS) return;
+    this.#warnings.add(message);
+    this.#dependencies.onWarning?.(message);
   }
 }
 

@@ -6,6 +6,7 @@ export function codecOf(
   { caller, registry }: Pick<RouteContext, 'caller' | 'registry'>,
   topic: string,
   options: CodecOptions = {},
+  onWarning?: (message: string) => void,
 ): TopicCodec {
-  return new TopicCodec(topic, { registry, clock: caller.ports.clock }, options);
+  return new TopicCodec(topic, { registry, clock: caller.ports.clock, onWarning }, options);
 }

@@ -66,12 +66,9 @@ export const BIG_DECIMAL: Conversion = {
   isValidDecimal: (bytes) => bytes.length > MAX_UNSCALED_BYTES || readBigDecimal(bytes) !== null,
 };
 
-/**
- * Whether a byte string was more likely meant as a number. Shorter strings are too common as real bytes to be
- * rejected: 0.50 is "2".
- */
+/** Whether a byte string may have been meant as a number. */
 export function resemblesNumber(text: string): boolean {
-  return text.length >= 3 && /^ *[$+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)? *$/i.test(text);
+  return /^ *[$+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)? *$/i.test(text);
 }
 
 function readBigDecimal(content: Buffer): Decimal | null {

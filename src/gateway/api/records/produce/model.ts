@@ -73,5 +73,6 @@ export type ProduceResult = z.infer<typeof ProduceResult>;
 export const ProduceResponse = z.object({
   results: z.array(ProduceResult).describe('In request order'),
   failed: z.int().describe('The number of results with an error. If all records fail, so does the request.'),
+  warnings: z.array(z.string()).optional().describe('Values that may not have been stored as intended'),
 });
 export type ProduceResponse = z.infer<typeof ProduceResponse>;

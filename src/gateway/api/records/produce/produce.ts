@@ -29,7 +29,8 @@ export async function produce(
 ): Promise<ProduceResponse> {
   const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
-  const encoder = new PayloadEncoder(codecOf(context, params.topic));
+  const warnings: string[] = [];
+  const encoder = new PayloadEncoder(codecOf(context, params.topic, {}, (message) => warnings.push(message)));
   const pacer = new Pacer(caller.ports.clock);
   const encoded: EncodedRecord[] = [];
   for (const [i, record] of flattenRecords(body.records, bodyText).entries()) {
@@ -49,7 +50,7 @@ export async function produce(
       return errors.length === 0;
     });
   if (errors.length === records.length) throw errors[0] as ClientError;
-  return { results, failed: errors.length };
+  return { results, failed: errors.length, ...(warnings.length > 0 && { warnings }) };
 }
 
 async function encodeRecord(
