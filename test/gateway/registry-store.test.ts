@@ -282,11 +282,17 @@ test('a loss is reported even if the topic cannot be created again', async (t) =
   expectErrors('registry.schemas_lost');
   const { api, admin, logs } = open(t, 'forbidden', 'forbidden');
   await api.register('a', A);
-  broker.failNext('CreateTopics', { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'forbidden', times: 1_000 });
+  broker.failNext('CreateTopics', {
+    error: 'TOPIC_AUTHORIZATION_FAILED',
+    clientId: 'forbidden',
+    times: 1_000,
+  });
   await admin.deleteTopics(['forbidden']);
   await assert.rejects(api.register('b', B), /restarting it discards them/);
   assert.ok(logs.some(isEvent('registry.schemas_lost')));
-  await admin.createTopics([{ name: 'forbidden', numPartitions: 1, replicationFactor: 1, configs: COMPACTED }]);
+  await admin.createTopics([
+    { name: 'forbidden', numPartitions: 1, replicationFactor: 1, configs: COMPACTED },
+  ]);
   assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 1 });
 });
 

@@ -123,7 +123,8 @@ test("another context's schema does not replace one that is deleted or does not 
   const value = tagged(await registry.register(subject, avro({ level: 'long' })), '2a');
   await registry.register(subject, avro({}));
   assert.match(await show(codecOf('refunds'), { value: tagged(2, '01') }), /does not match schema 2/);
-  for (const query of ['', '?permanent=true']) await registry.request('DELETE', `/subjects/${subject}/versions/2${query}`);
+  for (const query of ['', '?permanent=true'])
+    await registry.request('DELETE', `/subjects/${subject}/versions/2${query}`);
   assert.match(await show(codecOf('gauges'), { value: tagged(2, '01') }), /not found in the topic's context/);
   assert.equal(await show(codecOf('gauges'), { value }), '{"level":21}');
 });

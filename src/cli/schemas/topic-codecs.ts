@@ -9,7 +9,11 @@ import { connectRegistry } from './registry-connection.ts';
  * @throws BrokerError if the registry options are invalid
  */
 export function topicCodecs(flags: DecodingFlags, usesRegistry = true): (topic: string) => TopicCodec {
-  const dependencies = { registry: usesRegistry ? connectRegistry(flags) : null, clock: new NodeClock(), onWarning: (message: string) => lineSink('stderr')(`Warning: ${message}`) };
+  const dependencies = {
+    registry: usesRegistry ? connectRegistry(flags) : null,
+    clock: new NodeClock(),
+    onWarning: (message: string) => lineSink('stderr')(`Warning: ${message}`),
+  };
   const codecs = new Map<string, TopicCodec>();
   return (topic) => {
     let codec = codecs.get(topic);

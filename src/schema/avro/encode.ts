@@ -103,7 +103,8 @@ class Converter {
   #decimalBytes(conversion: Conversion, bytes: Buffer): unknown {
     const text = bytes.toString('latin1');
     if (this.#logicalTypes === undefined && resemblesNumber(text)) {
-      const remedy = 'write it as a JSON number, or turn logical types on or off (logicalTypes, --logical-types)';
+      const remedy =
+        'write it as a JSON number, or turn logical types on or off (logicalTypes, --logical-types)';
       if (text.length >= MIN_REJECTED_DECIMAL_LENGTH) {
         this.hasAmbiguousDecimal = true;
         return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);

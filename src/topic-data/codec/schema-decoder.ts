@@ -30,7 +30,11 @@ export class SchemaDecoder {
 
   constructor(topic: string, registry: RegistryClient, clock: Clock, options: CodecOptions) {
     const indexOf = (part: Part): SchemaIndex =>
-      new SchemaIndex(registry, clock, { topic, part, context: chosenContext(options.schemaContext, options[`${part}Subject`]) });
+      new SchemaIndex(registry, clock, {
+        topic,
+        part,
+        context: chosenContext(options.schemaContext, options[`${part}Subject`]),
+      });
     this.#topic = topic;
     this.#options = options;
     this.#indexes = { key: indexOf('key'), value: indexOf('value') };
@@ -50,7 +54,12 @@ export class SchemaDecoder {
     return this.#options.keyFormat !== 'schema' && this.#options.keySubject === undefined;
   }
 
-  #decodeWithBest(record: CodecRecord, part: Part, frame: Frame, { candidates, topicContexts }: Lookup): Outcome {
+  #decodeWithBest(
+    record: CodecRecord,
+    part: Part,
+    frame: Frame,
+    { candidates, topicContexts }: Lookup,
+  ): Outcome {
     const subject = part === 'key' ? this.#options.keySubject : this.#options.valueSubject;
     if (subject !== undefined) {
       const { name } = splitSubject(subject);

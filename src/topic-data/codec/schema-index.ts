@@ -123,7 +123,9 @@ export class SchemaIndex {
   async #topicContexts(tag: SchemaTag, candidates: readonly Candidate[]): Promise<string[] | undefined> {
     const name = this.#subject;
     const isSettled =
-      typeof tag === 'string' || this.#context !== null || candidates.some(({ subjects }) => subjects.includes(name));
+      typeof tag === 'string' ||
+      this.#context !== null ||
+      candidates.some(({ subjects }) => subjects.includes(name));
     if (isSettled || (await this.#registry.contexts()).length === 1) return undefined;
     const subjectPrefix = CONTEXT_WILDCARD + name;
     const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));

@@ -142,7 +142,9 @@ export class StoreReader {
       // The topic cannot be created or used. Without this warning, the operator would try a restart.
       this.#assessLoss(this.#loss);
       const reason = this.readOnlyReason;
-      return reason === null ? error : registryError('STORE_ERROR', `${reason} Fix this first: ${error.message}`);
+      return reason === null
+        ? error
+        : registryError('STORE_ERROR', `${reason} Fix this first: ${error.message}`);
     }
   }
 

@@ -151,7 +151,8 @@ function writeFields(writer: Writer, message: Message): void {
     const tag = field.number * 8;
     if (field.isPacked) writer.uint32(tag + LENGTH_DELIMITED).fork();
     for (const value of values) {
-      if (isItem(field)) writer.uint32(ITEM_START).uint32(ITEM_NUMBER).uint32(field.number).uint32(ITEM_BYTES);
+      if (isItem(field))
+        writer.uint32(ITEM_START).uint32(ITEM_NUMBER).uint32(field.number).uint32(ITEM_BYTES);
       else if (!field.isPacked) writer.uint32(tag + wireTypeOf(field));
       if (!(value instanceof Message)) writeScalar(writer, field.type.kind, value);
       else if (field.isDelimited) {
