@@ -43,6 +43,7 @@ export function createEnvironment(): Environment {
     '_present(dyn): dyn': present,
     '_decimal(string): dyn': (literal: string) => new JsonNumber(literal),
     '_addend(dyn): dyn': (value: unknown) => (typeof value === 'number' ? operand(value) : present(value)),
+    '_addFields(dyn, dyn): dyn': addFields,
     '_rounded(dyn): dyn': (value: unknown) => (value instanceof JsonNumber ? value.value : value),
     '_operand(dyn): dyn': operand,
     '_iterate(Evaluation, dyn): dyn': iterate,
@@ -90,6 +91,15 @@ function index(container: unknown, key: unknown): unknown {
   if (member === undefined)
     throw new EvaluationError({ code: NO_SUCH_KEY, message: `No such key: ${printValue(key)}` });
   return member;
+}
+
+/** Protobuf quotes 64-bit integers, so concatenating two numeric strings could silently replace their sum. */
+function addFields(a: unknown, b: unknown): unknown {
+  if (Array.isArray(a) && Array.isArray(b)) return a.concat(b);
+  if (typeof a !== 'string' || typeof b !== 'string')
+    return new JsonNumber(exact(present(a)).plus(exact(present(b))).toString());
+  if (decimalOf(a) === null || decimalOf(b) === null) return a + b;
+  throw new EvaluationError('Two quoted numbers: write 0 + a + b to add them, or "" + a + b to concatenate them');
 }
 
 function operand(value: unknown): unknown {

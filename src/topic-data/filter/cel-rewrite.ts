@@ -16,6 +16,7 @@ export class Rewrite {
   readonly identifiers = new Set<string>();
   /** The members of `value` that are selected with a dot, or null if it is also used in another way. */
   valueMembers: Set<string> | null = new Set();
+  selectsFromValue = false;
   readonly patterns: Pattern[] = [];
   /** Calls whose arguments are all literals, such as `timestamp("…")`. */
   readonly constantCalls: ASTNode[] = [];
@@ -47,6 +48,7 @@ export class Rewrite {
         return this.#select(...node.args);
       case '[]':
       case '[?]':
+        this.selectsFromValue ||= isValue(node.args[0]);
         return call('_index', node.args);
       case '==':
         return call('_equal', node.args);
@@ -60,6 +62,7 @@ export class Rewrite {
       case '>=':
         return ['(', ...call('_order', node.args), `${node.op}0.0)`];
       case '+':
+        if (node.args.every(isField)) return call('_addFields', node.args);
         return ['(_addend(', node.args[0], ')+_addend(', node.args[1], '))'];
       case '-':
       case '*':
@@ -69,12 +72,12 @@ export class Rewrite {
       case '-_':
         return ['(0-_operand(', node.args, '))'];
       case '!_':
-        return ['(!', node.args, ')'];
+        return ['(!', ...condition(node.args), ')'];
       case '&&':
       case '||':
-        return ['(', node.args[0], node.op, node.args[1], ')'];
+        return ['(', ...condition(node.args[0]), node.op, ...condition(node.args[1]), ')'];
       case '?:':
-        return ['(', node.args[0], '? dyn(', node.args[1], '):dyn(', node.args[2], '))'];
+        return ['(', ...condition(node.args[0]), '? dyn(', node.args[1], '):dyn(', node.args[2], '))'];
       case 'list':
         return ['[', ...commaSeparated(node.args), ']'];
       case 'map':
@@ -87,7 +90,8 @@ export class Rewrite {
   }
 
   #select(target: ASTNode, name: string): Template {
-    if (target.op !== 'id' || target.args !== 'value') return [target, `.${name}`];
+    if (!isValue(target)) return [target, `.${name}`];
+    this.selectsFromValue = true;
     this.identifiers.add('value');
     this.valueMembers?.add(name);
     return [`value.${name}`];
@@ -139,6 +143,18 @@ function presenceTest(field: ASTNode): Template {
     path.unshift(root.op === '.' ? `"${root.args[1]}"` : root.args[1]);
   if (path.length === 0) throw new ParseError('has() requires a field, such as has(value.id)', field);
   return ['_has(', root, ',[', ...commaSeparated(path), '])'];
+}
+
+function isValue({ op, args }: ASTNode): boolean {
+  return op === 'id' && args === 'value';
+}
+
+function isField(node: ASTNode): boolean {
+  return node.op === '.' || node.op === '[]' || isValue(node) || (node.op === 'id' && node.args === 'key');
+}
+
+function condition(node: ASTNode): Template {
+  return isField(node) ? required(node) : [node];
 }
 
 function required(node: ASTNode): Template {

@@ -1,5 +1,4 @@
 /** A compiled CEL expression over one record. */
-import { isUtf8 } from 'node:buffer';
 import {
   type Environment,
   EvaluationError,
@@ -46,7 +45,7 @@ export class Expression {
   readonly source: string;
   /** The parts that must be decoded. */
   readonly parts: readonly Part[];
-  readonly #quotedMembers: readonly string[] | null;
+  readonly #quotedMembers: readonly Buffer[];
   readonly #rewrite: Rewrite;
   readonly #program: ParseResult;
 
@@ -78,22 +77,16 @@ export class Expression {
         () => node.start,
       );
     this.#rewrite = rewrite;
-    this.#quotedMembers = rewrite.valueMembers && Array.from(rewrite.valueMembers, (name) => `"${name}"`);
+    const members = rewrite.identifiers.has('key') ? null : rewrite.valueMembers;
+    this.#quotedMembers = Array.from(members ?? [], (name) => Buffer.from(`"${name}"`));
     this.parts = (['key', 'value'] as const).filter((part) => rewrite.identifiers.has(part));
   }
 
   /** Decodes only the selected members, if the value is a JSON object and nothing else is needed. */
   decodeMembers(record: CodecRecord): DecodedParts | null {
     const { value } = record;
-    if (
-      value === null ||
-      this.#quotedMembers === null ||
-      this.#quotedMembers.length === 0 ||
-      this.parts.includes('key')
-    )
-      return null;
-    if (frameOf(record, 'value') !== null || !isUtf8(value)) return null;
-    const text = pickMembers(value.toString(), this.#quotedMembers);
+    if (value === null || this.#quotedMembers.length === 0 || frameOf(record, 'value') !== null) return null;
+    const text = pickMembers(value, this.#quotedMembers);
     return text === null
       ? null
       : { key: null, value: { encoding: 'json', text, schema: null, failure: null } };
@@ -112,6 +105,8 @@ export class Expression {
       if (!isCelError(error))
         return new Undecided('filter-error', (error as Error).message.slice(0, MAX_MESSAGE_LENGTH));
       if (error.code === UNDECODABLE) return new Undecided(UNDECODABLE, error.summary);
+      if (error.code === NO_SUCH_KEY && this.#rewrite.selectsFromValue && variables.isValueUnparsed)
+        return new Undecided(UNDECODABLE, 'The value is neither valid JSON nor decoded by a schema');
       const message = this.#describe(error, this.#rewrite.origins[error.range?.start ?? 0]);
       return new Undecided(error.code === NO_SUCH_KEY ? 'missing-field' : 'filter-error', message);
     } finally {
@@ -149,6 +144,13 @@ export class Variables {
 
   get value(): unknown {
     return (this.#value ??= this.#convert(this.#decoded.value));
+  }
+
+  /** Whether the value was used and may have fields that cannot be read, unlike text or a tombstone. */
+  get isValueUnparsed(): boolean {
+    const encoding = this.#decoded.value?.encoding;
+    if (typeof this.#value !== 'string') return false;
+    return encoding === 'base64' || (encoding === 'text' && this.#value.trimStart().startsWith('{'));
   }
 
   /** The last of repeated headers wins, as with Kafka's `lastHeader`. */

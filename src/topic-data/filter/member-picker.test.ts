@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { pickMembers } from './member-picker.ts';
 
-const NAMES = ['"a"', '"b"'];
+const NAMES = ['"a"', '"b"'].map((name) => Buffer.from(name));
+const pick = (text: string): string | null => pickMembers(Buffer.from(text), NAMES);
 
 function selected(text: string): unknown {
   try {
@@ -15,23 +16,24 @@ function selected(text: string): unknown {
 }
 
 test('only the selected top-level members remain', () => {
-  assert.equal(pickMembers(' {"ab":{"a":1}, "a":[2.50], "c":"\\"b\\":3"}', NAMES), '{"a":[2.50]}');
+  assert.equal(pick(' {"ab":{"a":1}, "a":[2.50], "c":"\\"b\\":3"}'), '{"a":[2.50]}');
 });
 
 test('picking changes neither the selected members nor whether the JSON is valid', () => {
   const member = fc
     .tuple(fc.constantFrom('a', 'b', 'ab', 'c', '\\u0061'), fc.jsonValue({ maxDepth: 6 }), fc.nat(1))
     .map(([name, value, indent]) => `"${name}":${JSON.stringify(value, null, indent)}`);
-  const insertion = fc.constantFrom('', ',', ', ', '"', '\\', '}', ']', '0', '.', '\n', '\u00a0');
+  const insertion = fc.constantFrom('', ',', ', ', '"', '\\', '}', ']', '0', '.', 'e', '-', ':', '\\u', '\n', '\u00a0');
   const property = fc.property(
     fc.array(member, { maxLength: 4 }),
     insertion,
     fc.nat(1),
     (members, inserted, removed) => {
       const valid = `{${members.join(', ')}}`;
+      if (members.length > 0 && !valid.includes('u0061')) assert.notEqual(pick(valid), null, valid);
       for (let at = Math.max(0, valid.length - 30); at <= valid.length; at++) {
         const text = valid.slice(0, at) + inserted + valid.slice(at + removed);
-        const picked = pickMembers(text, NAMES);
+        const picked = pick(text);
         if (picked !== null) assert.deepEqual(selected(picked), selected(text), text);
       }
     },
@@ -39,7 +41,7 @@ test('picking changes neither the selected members nor whether the JSON is valid
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
-test('a long object that is cut off is rejected without exponential backtracking', () => {
-  const text = `{"c":[${'[ {"x" : [ 10 , "y" ] } , [ ] ] , '.repeat(7000)}`;
-  assert.equal(pickMembers(text, NAMES), null);
+test('deep nesting and invalid UTF-8 are left to the codec', () => {
+  assert.equal(pick(`{"c":${'['.repeat(100_000)}`), null);
+  assert.equal(pickMembers(Buffer.from('{"a":1,"c":"é"}', 'latin1'), NAMES), null);
 });

@@ -1,47 +1,149 @@
 /**
  * Reduces a JSON object to the members that an expression selects, so that only those are parsed. The others
- * are still validated, by a native regex that allocates nothing. Its grammar is unambiguous, so it is linear.
+ * are still validated, in one pass over the bytes that allocates nothing.
+ *
+ * Each `skip` function returns the position after its token, or `INVALID`.
  */
+import { isUtf8 } from 'node:buffer';
 
-/** The regex doubles in size with each level. */
-const MAX_DEPTH = 4;
-/** Bounds the regex engine's stack. */
-const MAX_TEXT_LENGTH = 256 * 1024;
+const MAX_DEPTH = 100;
+const INVALID = -1;
 
-const SPACE = '[ \\t\\r\\n]*';
-const UNESCAPED = String.raw`[^"\\\x00-\x1f]*`;
-const STRING = String.raw`"${UNESCAPED}(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})${UNESCAPED})*"`;
-const SCALAR = String.raw`${STRING}|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null`;
-const COLON = `${SPACE}:${SPACE}`;
-const AFTER_MEMBER = `${SPACE}(?:,${SPACE}(?=")|(?=\\}))`;
-const AFTER_ELEMENT = `${SPACE}(?:,${SPACE}(?![\\]\\s])|(?=\\]))`;
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const PLUS = 0x2b;
+const COMMA = 0x2c;
+const MINUS = 0x2d;
+const DOT = 0x2e;
+const ZERO = 0x30;
+const NINE = 0x39;
+const COLON = 0x3a;
+const UPPER_E = 0x45;
+const OPEN_BRACKET = 0x5b;
+const BACKSLASH = 0x5c;
+const CLOSE_BRACKET = 0x5d;
+const LOWER_E = 0x65;
+const LOWER_U = 0x75;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
 
-const OBJECT_START = new RegExp(`${SPACE}\\{${SPACE}`, 'y');
-const OBJECT_END = new RegExp(`\\}${SPACE}$`, 'y');
-/** A name with an escape does not match, because it could spell a selected name. */
-const MEMBER = new RegExp(`"${UNESCAPED}"${COLON}${valueSource(MAX_DEPTH)}${AFTER_MEMBER}`, 'y');
+const IS_SPACE = tableOf(/[ \t\r\n]/);
+const IS_UNESCAPED = tableOf(/(?!["\\])[ -\xff]/);
+const IS_ESCAPE = tableOf(/["\\/bfnrt]/);
+const IS_HEX_DIGIT = tableOf(/[\da-f]/i);
+const KEYWORDS = ['null', 'true', 'false'].map((keyword) => Buffer.from(keyword));
 
 /**
- * Returns null if the text is not a valid object within the limits.
+ * Returns null unless the bytes are a valid object within the depth limit, with no escapes in its own names.
  * @param quotedNames the names to keep, as JSON strings
  */
-export function pickMembers(text: string, quotedNames: readonly string[]): string | null {
-  OBJECT_START.lastIndex = 0;
-  if (text.length > MAX_TEXT_LENGTH || !OBJECT_START.test(text)) return null;
+export function pickMembers(bytes: Buffer, quotedNames: readonly Buffer[]): string | null {
+  let position = skipSpace(bytes, 0);
+  if (bytes[position] !== OPEN_BRACE) return null;
   let picked = '';
-  let position = OBJECT_START.lastIndex;
-  for (MEMBER.lastIndex = position; MEMBER.test(text); position = MEMBER.lastIndex)
+  do {
+    const start = skipSpace(bytes, position + 1);
+    if (bytes[skipUnescaped(bytes, start + 1)] !== QUOTE) return null;
+    const end = skipMember(bytes, start, MAX_DEPTH);
+    if (end === INVALID) return null;
     for (const name of quotedNames)
-      if (text.startsWith(name, position)) picked += text.slice(position, MEMBER.lastIndex);
-  OBJECT_END.lastIndex = position;
-  if (!OBJECT_END.test(text)) return null;
-  picked = picked.trimEnd();
-  return `{${picked.endsWith(',') ? picked.slice(0, -1) : picked}}`;
+      if (startsWith(bytes, start, name)) picked += (picked && ',') + bytes.toString(undefined, start, end);
+    position = skipSpace(bytes, end);
+  } while (bytes[position] === COMMA);
+  const isClosed = bytes[position] === CLOSE_BRACE && skipSpaceRun(bytes, position + 1) === bytes.length;
+  return isClosed && isUtf8(bytes) ? `{${picked}}` : null;
 }
 
-function valueSource(depth: number): string {
-  if (depth === 0) return `(?:${SCALAR})`;
-  const value = valueSource(depth - 1);
-  const object = `\\{${SPACE}(?:${STRING}${COLON}${value}${AFTER_MEMBER})*\\}`;
-  return `(?:${SCALAR}|${object}|\\[${SPACE}(?:${value}${AFTER_ELEMENT})*\\])`;
+function skipMember(bytes: Buffer, start: number, depth: number): number {
+  const nameEnd = bytes[start] === QUOTE ? skipString(bytes, start) : INVALID;
+  if (nameEnd === INVALID) return INVALID;
+  const colon = skipSpace(bytes, nameEnd);
+  return bytes[colon] === COLON ? skipValue(bytes, skipSpace(bytes, colon + 1), depth) : INVALID;
+}
+
+function skipValue(bytes: Buffer, start: number, depth: number): number {
+  const first = bytes[start] as number;
+  if (first === QUOTE) return skipString(bytes, start);
+  if (first <= NINE) return skipNumber(bytes, start);
+  if (first === OPEN_BRACE) return skipContainer(bytes, start, CLOSE_BRACE, depth - 1);
+  if (first === OPEN_BRACKET) return skipContainer(bytes, start, CLOSE_BRACKET, depth - 1);
+  return skipKeyword(bytes, start);
+}
+
+function skipContainer(bytes: Buffer, start: number, close: number, depth: number): number {
+  if (depth < 0) return INVALID;
+  let position = skipSpace(bytes, start + 1);
+  if (bytes[position] === close) return position + 1;
+  for (;;) {
+    position = close === CLOSE_BRACE ? skipMember(bytes, position, depth) : skipValue(bytes, position, depth);
+    if (position === INVALID) return INVALID;
+    position = skipSpace(bytes, position);
+    if (bytes[position] !== COMMA) return bytes[position] === close ? position + 1 : INVALID;
+    position = skipSpace(bytes, position + 1);
+  }
+}
+
+function skipString(bytes: Buffer, start: number): number {
+  let position = start + 1;
+  do {
+    position = skipUnescaped(bytes, position);
+    if (bytes[position] === QUOTE) return position + 1;
+    position = skipEscape(bytes, position);
+  } while (position !== INVALID);
+  return INVALID;
+}
+
+function skipUnescaped(bytes: Buffer, start: number): number {
+  const { length } = bytes;
+  const table = IS_UNESCAPED;
+  let position = start;
+  while (position < length && table[bytes[position] as number] === 1) position++;
+  return position;
+}
+
+function skipEscape(bytes: Buffer, start: number): number {
+  if (bytes[start] !== BACKSLASH) return INVALID;
+  if (bytes[start + 1] !== LOWER_U) return IS_ESCAPE[bytes[start + 1] ?? 0] === 1 ? start + 2 : INVALID;
+  for (let i = 2; i < 6; i++) if (IS_HEX_DIGIT[bytes[start + i] ?? 0] === 0) return INVALID;
+  return start + 6;
+}
+
+function skipNumber(bytes: Buffer, start: number): number {
+  let position = bytes[start] === MINUS ? start + 1 : start;
+  position = bytes[position] === ZERO ? position + 1 : skipDigits(bytes, position);
+  if (position !== INVALID && bytes[position] === DOT) position = skipDigits(bytes, position + 1);
+  if (position === INVALID || (bytes[position] !== LOWER_E && bytes[position] !== UPPER_E)) return position;
+  const sign = bytes[++position];
+  return skipDigits(bytes, sign === PLUS || sign === MINUS ? position + 1 : position);
+}
+
+function skipDigits(bytes: Buffer, start: number): number {
+  let position = start;
+  while ((bytes[position] as number) >= ZERO && (bytes[position] as number) <= NINE) position++;
+  return position === start ? INVALID : position;
+}
+
+function skipKeyword(bytes: Buffer, start: number): number {
+  for (const keyword of KEYWORDS) if (startsWith(bytes, start, keyword)) return start + keyword.length;
+  return INVALID;
+}
+
+/** Small enough to be inlined, since most JSON has no whitespace. */
+function skipSpace(bytes: Buffer, start: number): number {
+  return (bytes[start] as number) > SPACE ? start : skipSpaceRun(bytes, start);
+}
+
+function skipSpaceRun(bytes: Buffer, start: number): number {
+  let position = start;
+  while (position < bytes.length && IS_SPACE[bytes[position] as number] === 1) position++;
+  return position;
+}
+
+function startsWith(bytes: Buffer, start: number, prefix: Buffer): boolean {
+  for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
+  return true;
+}
+
+function tableOf(characters: RegExp): Uint8Array {
+  return Uint8Array.from({ length: 256 }, (_, byte) => Number(characters.test(String.fromCharCode(byte))));
 }

@@ -52,6 +52,9 @@ test('expressions give the same results with either JSON parser', async () => {
     '(value.count - 1) * 2 == 4 && -value.count % 2 == -1 && 7 / 2 == 3',
     'value.quoted > 999 && value.quoted > "999" && value.quoted != "1200.0" && value.quoted + 1 == 1201',
     'int(value.count) == 3 && string(value.price) == "0.1" && value.status + "!" == "FAILED!"',
+    '0 + value.quoted + key == 1242 && "" + value.quoted + key == "120042" && value.price + key == 42.1',
+    'value.status + key == "FAILED42" && size(value.items + value.items) == 4',
+    'value.at < "2027" && timestamp < "2027" && timestamp > "2026-01" && value.at < "2026-01-31 12:01"',
     'type(value.count) == double && type(value.quoted) == string',
     'key == "42" && key == 42 && partition == 3 && offset >= 7',
     'headers["trace-id"] == "last" && "trace-id" in headers && !has(headers.other)',
@@ -111,12 +114,17 @@ test('a record that a filter cannot evaluate is neither true nor false', async (
     ['value.items[2].sku == "x"', /^missing-field/],
     ['value.note > 1', /^missing-field: The field is null/],
     ['value.note.contains("x")', /^missing-field: The field is null/],
+    ['!value.note', /^missing-field: The field is null/],
+    ['value.note && true', /^missing-field: The field is null/],
+    ['value.quoted + value.quoted > 9999', /^filter-error: Two quoted numbers/],
     ['value.status > 1', /^filter-error: Cannot compare string with number/],
     ['value.status', /^filter-error: Expected a condition/],
     ['value.count / 0 == 1', /^filter-error: Division by zero/],
   ] as const)
     assert.match(String(await evaluate(filter, `{${ORDER}}`)), expected);
-  assert.match(String(await evaluate('value.a == 1', '{"a":1')), /^missing-field/);
+  assert.match(String(await evaluate('value.a == 1', '[INFO] text')), /^missing-field/);
+  assert.match(String(await evaluate('value.a == 1', '{"a":1')), /^undecodable/);
+  assert.match(String(await evaluate('value["a"] == 1', '\x08\x01')), /^undecodable/);
   assert.match(
     String(await verdictOf(filterOf({ filter: 'key == 1' }, { keyFormat: 'int64' }), {})),
     /^undecodable/,

@@ -10,7 +10,7 @@ const MAX_JSON_DEPTH = 500;
 const CONTAINER_START = /^\s*[[{]/;
 /** A double preserves 15 digits. */
 const LONG_NUMBER = /[:,[]\s*-?\d(?:[\d.]{15}|[\d.]{0,14}[eE])/;
-const ISO_TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/;
+const ISO_TIME = /^\d{4}(?:-\d\d(?:-\d\d([T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?)?)?$/;
 
 /** Unlike `isJson`, does not validate plain text. */
 export function looksLikeJson(decoded: Decoded): boolean {
@@ -64,7 +64,7 @@ export function compare(a: unknown, b: unknown): number | null {
   return a instanceof Uint8Array && b instanceof Uint8Array ? Buffer.compare(a, b) : null;
 }
 
-/** Converts only timestamps and ISO 8601 strings, which are in UTC by default. */
+/** Converts only timestamps and ISO 8601 strings, which are in UTC by default and may end after the year. */
 function timeMsOf(value: unknown): unknown {
   if (value instanceof Date) return value.getTime();
   const [text, time, zone] = (typeof value === 'string' && ISO_TIME.exec(value)) || [];
