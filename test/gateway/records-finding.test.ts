@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { Cluster } from '../../src/client/cluster.ts';
 import { partitionForKey } from '../../src/client/producer/partitioner.ts';
 import { ExportEvent, LatestRecord, type Omission } from '../../src/gateway/api/records/model.ts';
@@ -66,6 +66,17 @@ async function createAvroTopic(topic: string): Promise<void> {
   ]);
 }
 
+async function openReader(t: TestContext, topic: string): Promise<TopicReader> {
+  const { ports, close } = realPorts();
+  const cluster = new Cluster(ports, { bootstrap: [broker.bootstrapServers] });
+  t.after(() => {
+    cluster.close();
+    return close();
+  });
+  const options = { topic, isolation: 'read_committed', retryMs: 0, signal: t.signal } as const;
+  return new TopicReader(cluster, await describeTopic(cluster, topic, 0), options);
+}
+
 /** Follows the cursors to the end. */
 async function searchAll(topic: string, query: string): Promise<(string | undefined)[]> {
   const values = [];
@@ -96,6 +107,7 @@ test('pages, searches and exports place late records where they were appended, i
     all.filter((value) => value.includes('9')),
   );
   assert.deepEqual(await searchAll('late', 'order=newest-first&limit=170'), all.toReversed());
+  assert.deepEqual(await searchAll('late', 'maxScanBytes=2500&limit=1000'), all);
   const column = async (order: string): Promise<string[]> =>
     (await exported('late', `format=csv&field=value&order=${order}`))
       .replaceAll('"', '')
@@ -111,6 +123,25 @@ test('pages, searches and exports place late records where they were appended, i
   assert.deepEqual(await searchAll('late', range), ['149', '150', '151']);
   assert.deepEqual(await searchAll('late', `${range}&order=newest-first`), ['151', '150', '149']);
   assert.deepEqual(await searchAll('late', 'until=2'), ['late 150.1', 'late 299.1']);
+});
+
+test('the time of a transaction marker does not affect the newest-first order', async () => {
+  await fixture.createTopic('event-time', 2);
+  const producer = fixture.producer({ transactionalId: 'event-time', batchBytes: 200 });
+  const records = Array.from({ length: 300 }, (_, i) => ({
+    partition: i % 2,
+    timestampMs: 10_000 * i,
+    value: `${i}`,
+  }));
+  for (const transaction of [records.slice(0, 2), records.slice(2)]) {
+    await producer.begin();
+    await fixture.write('event-time', transaction, producer);
+    await producer.commit();
+  }
+  assert.deepEqual(
+    await searchAll('event-time', 'order=newest-first&limit=200&isolation=read_uncommitted'),
+    records.map(({ value }) => value).reverse(),
+  );
 });
 
 test('a timestamp in the future does not hold back its partition', async () => {
@@ -130,6 +161,7 @@ test('a newest-first cursor keeps its range when records are appended', async ()
   const { end } = await fixture.search('growing', 'last=3&order=newest-first&limit=1');
   await fixture.write('growing', records);
   assert.deepEqual(valuesOf((await fixture.search('growing', `cursor=${end.cursor}`)).matches), ['c', 'b']);
+  assert.deepEqual(valuesOf((await fixture.page('growing', `cursor=${end.cursor}`)).records), ['c', 'b', 'a']);
 });
 
 test('a merge stays within its memory when one record per partition exceeds it, and reports deletions', async (t) => {
@@ -145,18 +177,7 @@ test('a merge stays within its memory when one record per partition exceeds it, 
     }));
     ids.push(...(await fixture.write(topic, records, producer)));
   }
-  const { ports, close } = realPorts();
-  const cluster = new Cluster(ports, { bootstrap: [broker.bootstrapServers] });
-  t.after(() => {
-    cluster.close();
-    return close();
-  });
-  const reader = new TopicReader(cluster, await describeTopic(cluster, topic, 0), {
-    topic,
-    isolation: 'read_committed',
-    retryMs: 0,
-    signal: t.signal,
-  });
+  const reader = await openReader(t, topic);
   const plans = [await planScan(reader, {}), await planScan(reader, { order: 'newest-first' })];
   await fixture.admin.deleteRecords([{ topic, partition: 0, offset: 1 }]);
   for (const plan of plans) {
@@ -172,6 +193,16 @@ test('a merge stays within its memory when one record per partition exceeds it, 
       [true, 59, 1],
     );
   }
+});
+
+test("a batch that exceeds its partition's share of the memory is fetched at most twice", async (t) => {
+  await fixture.createTopic('skewed', 30);
+  const records = Array.from({ length: 6000 }, (_, i) => ({ partition: Math.min(i, 29), value: 'v'.repeat(99) }));
+  await fixture.write('skewed', records, fixture.producer({ batchBytes: 1_000_000 }));
+  const reader = await openReader(t, 'skewed');
+  const scan = new RangeScan(reader, await planScan(reader, {}), null);
+  assert.equal((await Array.fromAsync(scan.records())).filter(Boolean).length, records.length);
+  assert.ok(scan.fetchedBytes < 2.5 * scan.scannedBytes);
 });
 
 test('filters see Avro decimals and unions, and Protobuf int64, enums and defaults', async () => {

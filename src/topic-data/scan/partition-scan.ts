@@ -9,6 +9,8 @@ import { type Fetched, type FetchTarget, MAX_FETCH_BYTES, type TimedOffset } fro
 
 /** The partitions share this equally. Hits that do not fit are fetched again later. */
 export const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
+/** Shared by the partitions that exceed their share to finish a batch, instead of fetching it repeatedly. */
+const MAX_EXCESS_BYTES = MAX_QUEUED_BYTES / 2;
 const HIT_OVERHEAD_BYTES = 300;
 const MIN_FETCH_BYTES = 32 * 1024;
 const INITIAL_FETCH_BYTES = 512 * 1024;
@@ -16,6 +18,8 @@ const INITIAL_SPAN = 64;
 const GROWTH_FACTOR = 4;
 /** Leaves room for a backward window whose records are larger than those of the previous one. */
 const WINDOW_FILL_RATIO = 0.7;
+/** Without a time index, this part of a backward window only establishes the partition time of the rest. */
+const LEAD_IN_RATIO = 0.25;
 
 /** What the partitions of a scan share. */
 export interface ScanState {
@@ -26,8 +30,10 @@ export interface ScanState {
   /** The number of partitions that are read at the same time. */
   readonly width: number;
   readonly maxQueuedRecords: number;
-  readonly maxScannedBytes: number;
+  readonly isAtScanLimit: () => boolean;
   queuedBytes: number;
+  /** The part of `queuedBytes` that is beyond the shares. */
+  excessBytes: number;
 }
 
 export interface ScanTotals {
@@ -41,7 +47,8 @@ export class PartitionScan {
   isDeferred = false;
   hasFailed = false;
   /** When reading backward, the record that determines the partition time at the start of the window. */
-  peak: TimedOffset | null = null;
+  #peak: TimedOffset | null = null;
+  #usesTimeIndex = true;
   readonly #state: ScanState;
   readonly #hits = new Fifo<Hit & { readonly before: ScanTotals }>();
   readonly #time: PartitionTime;
@@ -119,22 +126,31 @@ export class PartitionScan {
     if (this.position <= offset) while (this.hasHits) this.take();
   }
 
-  /** Returns the first record of a backward window, unless `peak` already applies to it. */
+  /** @param peak null if the time index cannot find it, now or for a later window */
+  setPeak(peak: TimedOffset | null): void {
+    this.#peak = peak;
+    this.#usesTimeIndex = peak !== null;
+  }
+
+  /** Returns the first record of a backward window if its peak must be looked up. */
   windowStart({ bytes, batches: [start], nextOffset }: Chunk): TimedOffset | null {
-    if (start === undefined || nextOffset < this.#to) return null;
+    if (start === undefined || nextOffset < this.#to || !this.#usesTimeIndex) return null;
     const {
       baseOffset: offset,
       baseTimestamp,
       maxTimestamp,
       isLogAppendTime,
     } = new BatchView().moveTo(bytes, start);
-    if (this.peak !== null && this.peak.offset <= offset) return null;
+    if (this.#peak !== null && this.#peak.offset <= offset) return null;
     // In a compacted batch, the base timestamp may be the delete horizon.
     return { offset, timestampMs: isLogAppendTime ? maxTimestamp : Math.min(baseTimestamp, maxTimestamp) };
   }
 
-  /** Scans the response to `target`. The promises must be awaited. */
-  *consume(chunk: Fetched): Generator<Promise<void>, void, void> {
+  /**
+   * Scans the response to `target`. The promises must be awaited.
+   * @param isNext whether the merge is waiting for this partition
+   */
+  *consume(chunk: Fetched, isNext: boolean): Generator<Promise<void>, void, void> {
     const { isBackward, omissions } = this.#state;
     const { offset } = this.target;
     this.#fetchBytes = clampFetchBytes(this.#fetchBytes * GROWTH_FACTOR);
@@ -143,9 +159,9 @@ export class PartitionScan {
       omissions.add(deletedOffsets(this.partition, this.#from, end));
       this.#from = end;
     } else if (!isBackward) {
-      if (yield* this.#scanBatches(chunk)) this.#from = Math.min(chunk.nextOffset, this.#to);
+      if (yield* this.#scanBatches(chunk, isNext)) this.#from = Math.min(chunk.nextOffset, this.#to);
     } else if (chunk.nextOffset >= this.#to) {
-      if (yield* this.#scanBatches(chunk)) this.#to = Math.min(this.#to, offset);
+      if (yield* this.#scanBatches(chunk, isNext)) this.#to = Math.min(this.#to, offset);
     } else if (chunk.nextOffset > offset) {
       // Kafka reads only forward, so a window that does not reach `#to` is useless. This at least halves it.
       this.#span = Math.min(chunk.nextOffset - offset, this.#to - chunk.nextOffset);
@@ -153,19 +169,21 @@ export class PartitionScan {
   }
 
   /** Returns false if it stopped early. */
-  *#scanBatches({ bytes, batches }: Chunk): Generator<Promise<void>, boolean, void> {
-    const { scanner, isBackward, maxScannedBytes } = this.#state;
+  *#scanBatches({ bytes, batches }: Chunk, isNext: boolean): Generator<Promise<void>, boolean, void> {
+    const { isBackward, isAtScanLimit } = this.#state;
     const batch = new BatchView();
     const starts = batches.filter((start) => batch.moveTo(bytes, start).baseOffset < this.#to);
     const timesMs = isBackward ? this.#timesBefore(bytes, starts) : [];
+    const hasLeadIn = !this.#usesTimeIndex && starts.length > 1 && this.target.offset > this.#from;
+    if (hasLeadIn) starts.splice(0, Math.ceil(starts.length * LEAD_IN_RATIO));
     const to = this.#to;
     let usedBytes = 0;
     let isComplete = true;
     for (const start of isBackward ? starts.reverse() : starts) {
-      if (scanner.scannedBytes >= maxScannedBytes) return false;
+      if (isAtScanLimit()) return false;
       usedBytes += batch.moveTo(bytes, start).sizeBytes;
       this.#time.valueMs = timesMs.pop() ?? this.#time.valueMs;
-      isComplete = yield* this.#scanBatch(batch);
+      isComplete = yield* this.#scanBatch(batch, isNext && start === starts[0]);
       if (!isComplete) break;
     }
     if (!isComplete) this.#fetchBytes = clampFetchBytes(usedBytes / WINDOW_FILL_RATIO);
@@ -177,10 +195,10 @@ export class PartitionScan {
       1,
       Math.floor(Math.min(fitting, Math.max(this.#span, to - this.#to) * GROWTH_FACTOR)),
     );
-    return isComplete;
+    return isComplete && !hasLeadIn;
   }
 
-  *#scanBatch(batch: BatchView): Generator<Promise<void>, boolean, void> {
+  *#scanBatch(batch: BatchView, mayExceedShare: boolean): Generator<Promise<void>, boolean, void> {
     const { scanner, isBackward } = this.#state;
     const time = this.#time;
     const beforeMs = time.valueMs;
@@ -205,7 +223,7 @@ export class PartitionScan {
         continue;
       }
       updateTotals();
-      const isQueued = this.#offer(step);
+      const isQueued = this.#offer(step, mayExceedShare);
       this.#reachedMs = step.partitionTimeMs;
       if (isBackward) this.#to = step.offset + (isQueued ? 0 : 1);
       else this.#from = step.offset + (isQueued ? 1 : 0);
@@ -222,7 +240,7 @@ export class PartitionScan {
 
   #timesBefore(bytes: Buffer, starts: readonly number[]): number[] {
     const batch = new BatchView();
-    this.#time.valueMs = this.peak?.timestampMs ?? -1;
+    this.#time.valueMs = this.#peak?.timestampMs ?? -1;
     return starts.map((start) => {
       const { valueMs } = this.#time;
       this.#time.advance(batch.moveTo(bytes, start).maxTimestamp);
@@ -231,12 +249,14 @@ export class PartitionScan {
   }
 
   /** A first hit may exceed the share. The total stays below twice the limit plus one record. */
-  #offer(hit: Hit): boolean {
-    const { width, maxQueuedRecords, queuedBytes } = this.#state;
-    const isWithinShare = this.#queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES / width;
+  #offer(hit: Hit, mayExceedShare: boolean): boolean {
+    const { width, maxQueuedRecords, queuedBytes, excessBytes } = this.#state;
+    const hasRoom =
+      this.#queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES / width ||
+      (mayExceedShare && this.hasHits && excessBytes + sizeOf(hit) <= MAX_EXCESS_BYTES);
     const fits = this.hasHits
-      ? isWithinShare && this.#queuedRecords < maxQueuedRecords
-      : isWithinShare || this.isDeferred || queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES;
+      ? hasRoom && this.#queuedRecords < maxQueuedRecords
+      : hasRoom || this.isDeferred || queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES;
     this.isDeferred = !fits && !this.hasHits;
     if (!fits) return false;
     const { offset, partitionTimeMs, outcome } = hit;
@@ -247,8 +267,14 @@ export class PartitionScan {
     return true;
   }
 
+  get #excessBytes(): number {
+    return Math.max(0, this.#queuedBytes - Math.floor(MAX_QUEUED_BYTES / this.#state.width));
+  }
+
   #account(hit: Hit, sign: 1 | -1): void {
+    this.#state.excessBytes -= this.#excessBytes;
     this.#queuedBytes += sign * sizeOf(hit);
+    this.#state.excessBytes += this.#excessBytes;
     this.#state.queuedBytes += sign * sizeOf(hit);
     if ('bytes' in hit.outcome) this.#queuedRecords += sign;
   }

@@ -9,6 +9,8 @@ import type { TimedOffset, TopicReader } from './topic-reader.ts';
 const MAX_CLOCK_SKEW_MS = 60_000;
 const SEARCH_RESOLUTION_MS = 1000;
 const SEARCH_GROWTH_FACTOR = 16;
+/** Enough for a transaction marker. */
+const PROBE_BYTES = 256;
 
 export class PartitionTime {
   /** -1 until a record has a timestamp. */
@@ -30,8 +32,27 @@ export class PartitionTime {
  * For one record in each partition, finds the record that determines its partition time, to within a second.
  * A backward scan has not read that record yet, so this bisects the time index. It takes a single request
  * unless a record is late. A failed lookup affects only the order of the merge.
+ *
+ * The result is null where the index leads to an aborted record or a transaction marker. A marker has the
+ * broker's time, which hides the timestamps of all records that carry an earlier event time.
  */
 export async function findPartitionTimes(
+  reader: TopicReader,
+  records: ReadonlyMap<number, TimedOffset>,
+): Promise<Map<number, TimedOffset | null>> {
+  const peaks = await bisect(reader, records);
+  const targets = [...peaks]
+    .filter(([partition, peak]) => peak !== records.get(partition))
+    .map(([partition, { offset }]) => ({ partition, offset, maxBytes: PROBE_BYTES }));
+  const results = new Map<number, TimedOffset | null>(peaks);
+  for (const [partition, chunk] of await reader.fetch(targets)) {
+    if (chunk instanceof ClientError || chunk.nextOffset === peaks.get(partition)?.offset) continue;
+    if (chunk.batches[0] !== 0) results.set(partition, null);
+  }
+  return results;
+}
+
+async function bisect(
   reader: TopicReader,
   records: ReadonlyMap<number, TimedOffset>,
 ): Promise<Map<number, TimedOffset>> {

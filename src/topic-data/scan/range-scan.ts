@@ -26,7 +26,7 @@ import {
 export interface ScanOptions {
   /** The most records that the caller will take from one partition. It limits the read-ahead. */
   readonly maxRecords?: number | undefined;
-  /** The scan stops reading at the first batch boundary beyond this, and yields what it has queued. */
+  /** The scan ends once `scannedBytes` has reached this. */
   readonly maxScannedBytes?: number;
   /** Reads one partition after the other, which fetches less if there are many with large batches. */
   readonly isByPartition?: boolean;
@@ -48,6 +48,7 @@ export class RangeScan {
   readonly #plan: ReadPlan;
   readonly #state: ScanState;
   readonly #isByPartition: boolean;
+  readonly #maxScannedBytes: number;
   readonly #partitions = new Map<number, PartitionScan>();
   /** The unfinished partitions. The next in the merge is last. */
   readonly #pending: PartitionScan[];
@@ -58,6 +59,7 @@ export class RangeScan {
     this.#reader = reader;
     this.#plan = plan;
     this.#isByPartition = options.isByPartition ?? false;
+    this.#maxScannedBytes = options.maxScannedBytes ?? Number.POSITIVE_INFINITY;
     this.errors = new Map(plan.errors);
     for (const omission of plan.omissions) this.omissions.add(omission);
     const { readsBackward: isBackward, positions, floors } = plan.cursor;
@@ -73,8 +75,9 @@ export class RangeScan {
       nowMs: reader.ports.clock.wallMs(),
       width: this.#isByPartition ? 1 : ranges.filter(({ from, to }) => from < to).length,
       maxQueuedRecords: options.maxRecords ?? Number.POSITIVE_INFINITY,
-      maxScannedBytes: options.maxScannedBytes ?? Number.POSITIVE_INFINITY,
+      isAtScanLimit: () => this.isAtScanLimit,
       queuedBytes: 0,
+      excessBytes: 0,
     };
     for (const { partition, from, to } of ranges)
       this.#partitions.set(partition, new PartitionScan(this.#state, partition, from, to));
@@ -104,7 +107,9 @@ export class RangeScan {
   }
 
   get isAtScanLimit(): boolean {
-    return this.#state.scanner.scannedBytes >= this.#state.maxScannedBytes;
+    // The scanner's count is an upper bound that is cheaper to read.
+    const limit = this.#maxScannedBytes;
+    return this.#state.scanner.scannedBytes >= limit && this.scannedBytes >= limit;
   }
 
   /** Where each partition continues after the record last yielded. */
@@ -115,7 +120,7 @@ export class RangeScan {
   }
 
   get cursor(): string {
-    return encodeCursor({ ...this.#plan.cursor, positions: this.positions });
+    return encodeCursor({ ...this.#plan.cursor, positions: this.positions, epochs: undefined });
   }
 
   /** Reads this partition before all others. Null restores the merge. */
@@ -132,14 +137,14 @@ export class RangeScan {
   async *records(): AsyncGenerator<LogRecord | null, void, void> {
     const pacer = new Pacer(this.#reader.ports.clock);
     const pending = this.#pending.sort((a, b) => this.#compare(b, a));
-    for (let next = pending.at(-1); next !== undefined; next = pending.at(-1)) {
+    for (let next = pending.at(-1); next !== undefined && !this.isAtScanLimit; next = pending.at(-1)) {
       if (next.hasHits) {
         const { offset, outcome } = next.take();
         this.#reinsertLast();
         if ('bytes' in outcome) yield outcome;
         else this.omissions.addRecord(next.partition, offset, outcome);
         if (pacer.isDue) await pacer.pause();
-      } else if (next.needsFetch && !this.isAtScanLimit) {
+      } else if (next.needsFetch) {
         yield* this.#readRound();
         yield null;
         pending.sort((a, b) => this.#compare(b, a));
@@ -196,7 +201,7 @@ export class RangeScan {
     for (const [scan, chunk] of chunks) {
       this.fetchedBytes += chunk.bytes.length;
       try {
-        for (const pause of scan.consume(chunk)) {
+        for (const pause of scan.consume(chunk, scan === this.#pending.at(-1))) {
           await pause;
           this.#reader.throwIfCancelled();
           yield null;
@@ -239,8 +244,8 @@ export class RangeScan {
       const start = scan.windowStart(chunk);
       if (start !== null) starts.set(scan.partition, start);
     }
-    const peaks = await findPartitionTimes(this.#reader, starts);
-    for (const scan of chunks.keys()) scan.peak = peaks.get(scan.partition) ?? scan.peak;
+    for (const [partition, peak] of await findPartitionTimes(this.#reader, starts))
+      this.#partitions.get(partition)?.setPeak(peak);
   }
 
   #fail(scan: PartitionScan, error: ClientError): void {

@@ -21,7 +21,9 @@ export function readPage(context: ReadContext<PageQuery>): Promise<RecordPage> {
   const { query } = context;
   const renderer = new ListRenderer(codecOf(context, context.params.topic, query), query.field);
   return withSharedReader(context, async (reader) => {
-    const plan = await planRead(reader, await cursorOf(reader, query, MAX_READ_PARTITIONS));
+    const cursor = await cursorOf(reader, query, MAX_READ_PARTITIONS);
+    // From the cursor of a search or a tail, only the positions apply.
+    const plan = await planRead(reader, { ...cursor, floors: undefined, epochs: undefined });
     const scan = new RangeScan(reader, plan, null, {
       maxRecords: query.limit,
       maxScannedBytes: MAX_PAGE_READ_BYTES,
