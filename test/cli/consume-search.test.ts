@@ -1,17 +1,26 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, test } from 'node:test';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { Broker } from '../../src/index.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { run, type RunResult } from '../harness/run.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
 
-const broker = await Broker.start({ topics: { orders: { partitions: 2 }, jobs: { partitions: 1 } } });
+const broker = await Broker.start({
+  settings: { 'transaction.state.log.num.partitions': 1 },
+  topics: { orders: { partitions: 2 }, jobs: { partitions: 1 } },
+});
 after(() => broker.close());
+// --latest asks the registry how keys are encoded, and must work without one.
+const [registryPort] = await reservePorts(1);
+const env = { ODRADEK_SCHEMA_REGISTRY_URL: `http://127.0.0.1:${registryPort}` };
 
 /** The words of `line` must not contain spaces. */
 function odradek(line: string, code = 0, input = ''): Promise<RunResult> {
   const args = [ODRADEK_PROGRAM, ...line.split(' '), '-b', broker.bootstrapServers];
-  return run(process.execPath, args, { timeoutMs: 60_000, expectCodes: [code], input });
+  return run(process.execPath, args, { timeoutMs: 60_000, expectCodes: [code], input, env });
 }
 
 const output = async (line: string): Promise<string> => (await odradek(line)).stdout;
@@ -54,8 +63,9 @@ test('--latest finds a tombstone in another partition', async () => {
 test('a group commits unmatched records only on request, and none beyond the limit or an error', async () => {
   assert.match((await odradek('consume jobs -g g --grep 2', 2)).stderr, /--discard-unmatched/);
   assert.equal(await output('consume jobs -g g --grep 2 -n 1 --discard-unmatched'), '2\n');
-  await odradek('consume jobs -g g --filter value>true --discard-unmatched', 1);
-  assert.equal(await output('consume jobs -g g'), '3\n4\n5\n');
+  const failed = await odradek('consume jobs -g g --filter 1/(4-value)>0 --discard-unmatched', 1);
+  assert.equal(failed.stdout, '3\n');
+  assert.equal(await output('consume jobs -g g'), '4\n5\n');
 });
 
 test('a share group accepts unmatched records, and acknowledges matches as requested', async () => {
@@ -64,5 +74,28 @@ test('a share group accepts unmatched records, and acknowledges matches as reque
     await output('consume jobs --share-group s --grep 3 -n 1 --release --discard-unmatched'),
     '3\n',
   );
-  assert.equal(await output('consume jobs --share-group s -n 1 -f %s:%D'), '3:2');
+  const failed = await odradek(
+    'consume jobs --share-group s -f %s:%D --filter 1/(4-value)>0 --discard-unmatched',
+    1,
+  );
+  assert.equal(failed.stdout, '3:2');
+  assert.equal(await output('consume jobs --share-group s -n 1'), '4\n');
+});
+
+test('--follow reports the first omission before the final count', async () => {
+  const { stderr } = await odradek('consume jobs --follow -n 1 --filter value==3||value.typo');
+  assert.match(stderr, /1 record lacked a field.*\n.*2 records lacked a field/);
+});
+
+test('read_committed reports the offsets behind an open transaction', async (t) => {
+  const { ports, close } = realPorts();
+  const producer = new Producer(ports, { bootstrap: [broker.bootstrapServers], transactionalId: 'open' });
+  t.after(() => {
+    producer.close();
+    return close();
+  });
+  await producer.begin();
+  await producer.send({ topic: 'jobs', value: '6' });
+  const { stderr } = await odradek('consume jobs --isolation read_committed');
+  assert.match(stderr, /jobs-0: Offsets 5 to 5 are hidden/);
 });

@@ -9,7 +9,7 @@ import { type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
-import type { RecordFormatter } from './printer.ts';
+import { formatRecords, type RecordFormatter } from './printer.ts';
 
 export interface ShareGroupFlags {
   readonly shareGroup?: string;
@@ -121,15 +121,15 @@ async function printRecords(
     );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
-    const lines: (Buffer | null)[] = [];
-    for (const record of records) lines.push(await formatRecord(record));
+    const { lines, failure } = await formatRecords(records, formatRecord, remaining);
     const printed = lines.filter((line) => line !== null);
     if (!(await writeBytes(Buffer.concat(printed), shutdown.abortSignal))) break;
     count += printed.length;
     // An unmatched record that was released would return to this member until it was archived.
-    for (const [i, record] of records.entries())
+    for (const [i, record] of records.slice(0, lines.length).entries())
       consumer.acknowledge(record, lines[i] === null ? 'accept' : acknowledgeType);
     reportFailures(session, await consumer.commit());
+    if (failure !== null) throw failure.error;
     idle.restart();
     showProgress(`${count} records read`, { printing: true });
   }

@@ -3,6 +3,7 @@ import { responseError } from '../../client/client-error.ts';
 import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
+import { unstableOffsets } from '../../topic-data/scan/omissions.ts';
 import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import { parseTimestampMs } from '../groups/reset-target.ts';
 import type { Session } from '../session.ts';
@@ -94,7 +95,7 @@ export async function resolveStartOffsets(
 
 /**
  * Adds each partition's current end offset, or no end with `follow`. Leaderless partitions are reported and
- * skipped.
+ * skipped, as are the offsets behind an open transaction.
  * @throws ClientError
  */
 export async function resolveOffsetRanges(
@@ -103,10 +104,16 @@ export async function resolveOffsetRanges(
   { follow, readCommitted }: OffsetRangeOptions,
 ): Promise<OffsetRange[]> {
   if (follow) return assignments.map((assignment) => ({ ...assignment, end: null }));
+  // In this order, a record that is appended between the lookups is not reported as hidden.
+  const highWatermarks = readCommitted ? await fetchOffsets(session, assignments, OffsetSpec.LATEST) : [];
   const ends = await fetchOffsets(session, assignments, OffsetSpec.LATEST, readCommitted);
   return assignments.flatMap((assignment, i) => {
     const end = ends[i] ?? null;
-    return end === null ? skipLeaderless(session, assignment) : [{ ...assignment, end }];
+    if (end === null) return skipLeaderless(session, assignment);
+    const { topic, partition } = assignment;
+    const hidden = unstableOffsets(partition, end, highWatermarks[i] ?? end);
+    if (hidden.count > 0) session.note(`odradek: ${topic}-${partition}: ${hidden.message}`);
+    return [{ ...assignment, end }];
   });
 }
 

@@ -11,6 +11,7 @@ export interface SearchFlags extends FilterFlags {
   readonly csv?: boolean;
   readonly skipErrors?: boolean;
   readonly discardUnmatched?: boolean;
+  readonly follow?: boolean;
   readonly group?: string;
   readonly shareGroup?: string;
 }
@@ -52,7 +53,7 @@ export function withSearchOptions(command: Command): Command {
  * Returns whether any search option is set.
  * @throws UsageError
  */
-export function checkSearchOptions(flags: SearchFlags & { readonly follow?: boolean }): boolean {
+export function checkSearchOptions(flags: SearchFlags): boolean {
   const filters = (flags.filter ?? flags.grep ?? flags.key) !== undefined;
   const group = flags.group ?? flags.shareGroup;
   if (flags.latest === true && flags.key === undefined) throw new UsageError('--latest requires --key');

@@ -8,7 +8,7 @@ import { Exporter } from '../../topic-data/export/exporter.ts';
 import { filterOf, type FilterQuery, type RecordFilter } from '../../topic-data/filter/record-filter.ts';
 import { findLatestRecord } from '../../topic-data/scan/latest-record.ts';
 import { contentOf, type LogRecord } from '../../topic-data/scan/log-record.ts';
-import { describeOmission, isFailure, Omissions } from '../../topic-data/scan/omissions.ts';
+import { describeOmission, isFailure, type Omission, Omissions } from '../../topic-data/scan/omissions.ts';
 import { RangeScan } from '../../topic-data/scan/range-scan.ts';
 import { planScan, type StartQuery } from '../../topic-data/scan/read-plan.ts';
 import { describeTopic, type ReaderOptions, TopicReader } from '../../topic-data/scan/topic-reader.ts';
@@ -103,6 +103,10 @@ export class Search {
         'RECORDS_OMITTED',
         'Stopped before consuming that record; use --skip-errors to discard it',
       );
+    // The counts are reported on exit, and until then a misspelled field would look like an idle topic.
+    const omission = typeof verdict === 'boolean' ? undefined : omissions.get(verdict.reason);
+    if (this.#flags.follow === true && omission?.count === 1)
+      this.#session.note(`odradek: ${messageOf(topic, omission)}`);
     return bytes;
   };
 
@@ -130,7 +134,7 @@ export class Search {
   reportOmissions(): void {
     for (const [topic, { omissions }] of this.#topics) {
       for (const omission of omissions.list()) {
-        const message = printable(`${topic}: ${describeOmission(omission)}`, MAX_NOTE_LENGTH);
+        const message = messageOf(topic, omission);
         if ((isFailure(omission) || omission.reason === 'deleted') && this.#flags.skipErrors !== true)
           this.#session.fail(new BrokerError('RECORDS_OMITTED', message));
         else this.#session.note(`odradek: ${message}`);
@@ -196,6 +200,10 @@ export class Search {
   async #write(lines: readonly Buffer[]): Promise<void> {
     if (lines.length > 0) this.#isOutputOpen = await writeBytes(Buffer.concat(lines), this.#signal);
   }
+}
+
+function messageOf(topic: string, omission: Omission): string {
+  return printable(`${topic}: ${describeOmission(omission)}`, MAX_NOTE_LENGTH);
 }
 
 /** A start time is part of the filter. */
