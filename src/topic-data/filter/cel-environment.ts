@@ -97,9 +97,15 @@ function index(container: unknown, key: unknown): unknown {
 function addFields(a: unknown, b: unknown): unknown {
   if (Array.isArray(a) && Array.isArray(b)) return a.concat(b);
   if (typeof a !== 'string' || typeof b !== 'string')
-    return new JsonNumber(exact(present(a)).plus(exact(present(b))).toString());
+    return new JsonNumber(
+      exact(present(a))
+        .plus(exact(present(b)))
+        .toString(),
+    );
   if (decimalOf(a) === null || decimalOf(b) === null) return a + b;
-  throw new EvaluationError('Two quoted numbers: write 0 + a + b to add them, or "" + a + b to concatenate them');
+  throw new EvaluationError(
+    'Two quoted numbers: write 0 + a + b to add them, or "" + a + b to concatenate them',
+  );
 }
 
 function operand(value: unknown): unknown {

@@ -23,7 +23,23 @@ test('picking changes neither the selected members nor whether the JSON is valid
   const member = fc
     .tuple(fc.constantFrom('a', 'b', 'ab', 'c', '\\u0061'), fc.jsonValue({ maxDepth: 6 }), fc.nat(1))
     .map(([name, value, indent]) => `"${name}":${JSON.stringify(value, null, indent)}`);
-  const insertion = fc.constantFrom('', ',', ', ', '"', '\\', '}', ']', '0', '.', 'e', '-', ':', '\\u', '\n', '\u00a0');
+  const insertion = fc.constantFrom(
+    '',
+    ',',
+    ', ',
+    '"',
+    '\\',
+    '}',
+    ']',
+    '0',
+    '.',
+    'e',
+    '-',
+    ':',
+    '\\u',
+    '\n',
+    '\u00a0',
+  );
   const property = fc.property(
     fc.array(member, { maxLength: 4 }),
     insertion,

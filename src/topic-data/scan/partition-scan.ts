@@ -55,7 +55,7 @@ export class PartitionScan {
   /** `[#from, #to)` has yet to be scanned. */
   #from: number;
   #to: number;
-  /** The partition time that the scan has reached. */
+  /** A bound on the partition time of the records that have yet to be scanned. */
   #reachedMs: number;
   #totals: ScanTotals = { records: 0, bytes: 0 };
   #queuedBytes = 0;
@@ -232,7 +232,7 @@ export class PartitionScan {
       return false;
     }
     updateTotals();
-    this.#reachedMs = isBackward ? beforeMs : time.valueMs;
+    this.#reachedMs = time.valueMs;
     if (isBackward) this.#to = Math.max(this.#from, batch.baseOffset);
     else this.#from = Math.min(this.#to, batch.endOffset);
     return true;
@@ -240,7 +240,12 @@ export class PartitionScan {
 
   #timesBefore(bytes: Buffer, starts: readonly number[]): number[] {
     const batch = new BatchView();
-    this.#time.valueMs = this.#peak?.timestampMs ?? -1;
+    const [first] = starts;
+    const peak = this.#peak;
+    // If the window's first record is its own peak, its timestamp was only estimated.
+    const applies =
+      peak !== null && first !== undefined && peak.offset < batch.moveTo(bytes, first).baseOffset;
+    this.#time.valueMs = applies ? peak.timestampMs : -1;
     return starts.map((start) => {
       const { valueMs } = this.#time;
       this.#time.advance(batch.moveTo(bytes, start).maxTimestamp);
