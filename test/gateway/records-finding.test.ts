@@ -127,13 +127,13 @@ test('pages, searches and exports place late records where they were appended, i
 
 test('the time of a transaction marker does not affect the newest-first order', async () => {
   await fixture.createTopic('event-time', 2);
-  const producer = fixture.producer({ transactionalId: 'event-time', batchBytes: 200 });
+  const producer = fixture.producer({ transactionalId: 'event-time' });
   const records = Array.from({ length: 300 }, (_, i) => ({
     partition: i % 2,
     timestampMs: 10_000 * i,
     value: `${i}`,
   }));
-  for (const transaction of [records.slice(0, 2), records.slice(2)]) {
+  for (const transaction of [0, 20, 60, 100, 140].map((at, i, all) => records.slice(at, all[i + 1]))) {
     await producer.begin();
     await fixture.write('event-time', transaction, producer);
     await producer.commit();
@@ -161,7 +161,11 @@ test('a newest-first cursor keeps its range when records are appended', async ()
   const { end } = await fixture.search('growing', 'last=3&order=newest-first&limit=1');
   await fixture.write('growing', records);
   assert.deepEqual(valuesOf((await fixture.search('growing', `cursor=${end.cursor}`)).matches), ['c', 'b']);
-  assert.deepEqual(valuesOf((await fixture.page('growing', `cursor=${end.cursor}`)).records), ['c', 'b', 'a']);
+  assert.deepEqual(valuesOf((await fixture.page('growing', `cursor=${end.cursor}`)).records), [
+    'c',
+    'b',
+    'a',
+  ]);
 });
 
 test('a merge stays within its memory when one record per partition exceeds it, and reports deletions', async (t) => {
@@ -197,11 +201,16 @@ test('a merge stays within its memory when one record per partition exceeds it, 
 
 test("a batch that exceeds its partition's share of the memory is fetched at most twice", async (t) => {
   await fixture.createTopic('skewed', 30);
-  const records = Array.from({ length: 6000 }, (_, i) => ({ partition: Math.min(i, 29), value: 'v'.repeat(99) }));
+  const records = Array.from({ length: 6000 }, (_, i) => ({
+    partition: Math.min(i, 29),
+    value: 'v'.repeat(99),
+  }));
   await fixture.write('skewed', records, fixture.producer({ batchBytes: 1_000_000 }));
   const reader = await openReader(t, 'skewed');
   const scan = new RangeScan(reader, await planScan(reader, {}), null);
-  assert.equal((await Array.fromAsync(scan.records())).filter(Boolean).length, records.length);
+  let count = 0;
+  for await (const record of scan.records()) if (record !== null) count++;
+  assert.equal(count, records.length);
   assert.ok(scan.fetchedBytes < 2.5 * scan.scannedBytes);
 });
 
@@ -257,6 +266,8 @@ test('every read says what it left out', async () => {
   assert.equal(counts((await fixture.page('partial', 'isolation=read_uncommitted')).omitted), '');
   assert.equal((await latest('partial', 'k')).isComplete, false);
   await api.fails(/^404 .*open transaction/, 'GET /topics/partial/records/0/7');
+  const file = await fetch(fixture.url('partial', '/export?offset=7'));
+  assert.deepEqual([await file.text(), file.headers.get('odradek-omitted')], ['', 'open-transaction=1']);
 
   const query = filter('value.n > 1');
   const expected = '1 undecodable,2 missing-field,1 filter-error,1 open-transaction';
@@ -286,7 +297,9 @@ test('reads that need a schema fail while the registry is down', async (t) => {
   const [port] = await reservePorts(1);
   const gateway = await startTestGateway({
     bootstrap: broker.bootstrapServers,
-    overrides: { externalRegistry: { url: `http://127.0.0.1:${port}`, userInfo: null, inheritsCredentials: false } },
+    overrides: {
+      externalRegistry: { url: `http://127.0.0.1:${port}`, userInfo: null, inheritsCredentials: false },
+    },
   });
   t.after(() => gateway.close());
   for (const query of ['q=note&onError=skip', 'format=csv'])

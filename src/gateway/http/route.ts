@@ -83,6 +83,7 @@ export interface StreamBody {
   readonly contentType?: string;
   /** If set, browsers save the response under this name. */
   readonly fileName?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   /** Called exactly once when the response ends, even if no chunk was pulled. */
   readonly close?: () => void;
 }

@@ -83,7 +83,11 @@ export function streamResponse(body: StreamBody, { produces, signal, onEnd }: St
     },
     cancel: () => end(),
   };
-  const headers = new Headers({ 'content-type': body.contentType ?? produces, 'x-accel-buffering': 'no' });
+  const headers = new Headers({
+    ...body.headers,
+    'content-type': body.contentType ?? produces,
+    'x-accel-buffering': 'no',
+  });
   if (body.fileName !== undefined)
     headers.set('content-disposition', `attachment; filename="${body.fileName.replace(/[^\w.-]/g, '_')}"`);
   return new Response(new ReadableStream(source, { highWaterMark: 0 }), { headers });

@@ -26,19 +26,22 @@ export async function openExport(context: ReadContext<ExportQuery>): Promise<Str
   const codec = codecOf(context, params.topic, query);
   const filter = filterOf(query, codec);
   const exporter = new Exporter(query.format, query.field ?? [], codec);
+  const headers: Record<string, string> = {};
   const stream = await withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
     const options = { maxRecords: query.limit, isByPartition: query.order === 'by-partition' };
     const scan = new RangeScan(reader, await planScan(reader, query), filter, options);
     const run = new Export(context, scan, exporter);
     if (query.events === true) return run.events();
+    const counts = scan.omissions.list().map(({ reason, count }) => `${reason}=${count}`);
+    if (counts.length > 0) headers['odradek-omitted'] = counts.join(', ');
     const chunks = run.chunks();
     // A failure before the first chunk can still be reported with an error status.
     return asFile((await chunks.next()).value ?? '', chunks, query.format);
   });
   if (query.events === true) return stream;
   return query.format === 'csv'
-    ? { ...stream, fileName: `${params.topic}.csv`, contentType: 'text/csv; charset=utf-8' }
-    : { ...stream, fileName: `${params.topic}.jsonl` };
+    ? { ...stream, headers, fileName: `${params.topic}.csv`, contentType: 'text/csv; charset=utf-8' }
+    : { ...stream, headers, fileName: `${params.topic}.jsonl` };
 }
 
 /** A failure is reported twice: by a last line that is not a record, and by aborting the response. */

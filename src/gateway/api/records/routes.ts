@@ -107,7 +107,8 @@ const exportRoute = {
     'Records are complete. With `field`, only those fields are exported. If a partition or the schema ' +
     'registry fails during the response, or a record is larger than ' +
     `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line states the error and the response is ` +
-    `aborted. ${FILTERING} ${concurrency(MAX_SCANS)}`,
+    'aborted. The `Odradek-Omitted` header counts the offsets that were unreadable from the start, as in ' +
+    `\`open-transaction=3, deleted=2\`. ${FILTERING} ${concurrency(MAX_SCANS)}`,
   produces: 'application/x-ndjson',
   item: ExportedRecord,
   maxConcurrent: MAX_SCANS,
@@ -158,6 +159,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Stream new records, with a query that is too long for a URL',
     isReadOnly: true,
     body: TailQuery,
+    authorize: onTopic('READ'),
     open: (context) => openTail({ ...context, query: context.body }),
   }),
   streamRoute({
@@ -195,6 +197,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Export records, with a query that is too long for a URL',
     isReadOnly: true,
     body: ExportQuery,
+    authorize: onTopic('READ'),
     open: (context) => openExport({ ...context, query: context.body }),
   }),
   jsonRoute({
