@@ -44,7 +44,7 @@ const broker = await Broker.start({
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'listener.name.sasl_plaintext.plain.sasl.jaas.config':
       'org.apache.kafka.common.security.plain.PlainLoginModule required username="node" ' +
-      String.raw`password="n\"o\\de" user_node="n\"o\\de" user_alice="alice-secret";`,
+      String.raw`password="n\"o\\de" user_node="n\"o\\de" user_alice="alice-secret" user_bob="bob";`,
     'ssl.client.auth': 'requested',
     'ssl.keystore.type': 'PEM',
     'ssl.keystore.key': nodeKeys.key,
@@ -189,6 +189,15 @@ test('a large request is denied before its body is sent', async () => {
     assert.equal(response.destroy().statusCode, 403, path);
   }
   assert.equal((await api('GET', '/topics/hidden/records', undefined, ALICE)).status, 403);
+});
+
+test('a large request passes if its operation is allowed and only Describe is denied', async () => {
+  const acl = { principal: 'User:bob', host: '*', patternType: 'LITERAL', permission: 'ALLOW', operation: 'ALTER' };
+  const alter = { ...acl, resourceType: 'CLUSTER', resourceName: 'kafka-cluster' };
+  const granted = [alter, { ...alter, permission: 'DENY', operation: 'DESCRIBE' }];
+  assert.equal((await api('POST', '/acls', { acls: granted }, NODE)).status, 200);
+  const acls = Array.from({ length: 60 }, (_, i) => ({ ...acl, resourceType: 'TOPIC', resourceName: `${i}`.padEnd(200, 'x') }));
+  assert.equal((await api('POST', '/acls', { acls }, basicAuth('bob', 'bob'))).status, 200);
 });
 
 test('a malformed body is rejected at its first error, and one with too many values unparsed', async () => {

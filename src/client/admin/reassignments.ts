@@ -12,7 +12,7 @@ import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
 
-const ALTER_REASSIGNMENTS = defineCall(
+export const ALTER_REASSIGNMENTS = defineCall(
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
 );

@@ -11,6 +11,7 @@ import { ADD_OFFSETS_TO_TXN } from '../../transaction-apis.ts';
 import type { Admin } from '../admin.ts';
 import { alterConfigs, ResourceType } from '../configs.ts';
 import type { GroupAdmin } from '../group-admin.ts';
+import { ALTER_REASSIGNMENTS } from '../reassignments.ts';
 
 export type Operation = keyof typeof AclOperation;
 
@@ -62,11 +63,18 @@ export async function isAllowedOnCluster(admin: Admin, operation: Operation): Pr
   }));
   if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode);
   if (clusterAuthorizedOperations !== 0) return includes(clusterAuthorizedOperations, operation);
+  if (operation === 'ALTER') return await mayAlterCluster(admin);
   if (operation !== 'ALTER_CONFIGS') return withoutDescribe(operation);
   const [result] = await alterConfigs(admin, [{ type: ResourceType.BROKER, name: '' }], [], {
     validateOnly: true,
   });
   return result?.error?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+}
+
+/** An ACL can deny Describe and leave Alter allowed. This request needs Alter and changes nothing. */
+async function mayAlterCluster(admin: Admin): Promise<boolean> {
+  const { errorCode } = await admin.request(ALTER_REASSIGNMENTS, () => ({ topics: [] }));
+  return errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
 }
 
 /**
