@@ -36,7 +36,7 @@ export type RouteHandler = (
 
 export function createRouteHandler(route: Route, options: DispatchOptions): RouteHandler {
   const { identify, registryFor, workers, config, logger } = options;
-  const readQuery = queryReader(route.query);
+  let readQuery: ReturnType<typeof queryReader> | undefined;
   const slots = 'open' in route ? new StreamSlots(route.maxConcurrent) : null;
   const maxBodyBytes = route.body === undefined ? 0 : (route.maxBodyBytes ?? MAX_BODY_BYTES);
   return async (exchange, params) => {
@@ -50,6 +50,7 @@ export function createRouteHandler(route: Route, options: DispatchOptions): Rout
     try {
       if (config.console?.readOnly === true && !exchange.isReadOnly)
         throw new ApiError(403, 'READ_ONLY', 'The console is in read-only mode');
+      readQuery ??= queryReader(route.query);
       const query = readQuery(new URL(request.url).searchParams);
       const context: Offload['context'] = {
         params: route.params && validate('path', route.params, params),

@@ -45,6 +45,11 @@ interface RouteDescription<Params, Query, Body> {
    * so state that they share can only be a cache.
    */
   readonly worker?: 'read' | 'scan' | 'write';
+  /**
+   * Whether only the size of the records determines the memory that a GET with this query needs. If a worker
+   * has too little, such a request is repeated in a larger one.
+   */
+  isBoundedByRecordSize?(query: NoInfer<Query>): boolean;
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
   readonly reservedBytes?: number;
   /**

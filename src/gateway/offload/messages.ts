@@ -7,6 +7,12 @@ import type { RegistryCall } from './remote-registry.ts';
 /** Request bodies and stream chunks travel in slices, because both ends copy a message. */
 export const SLICE_BYTES = 512 * 1024;
 
+/** The size and checksum of a stream's first bytes. */
+export interface StreamPosition {
+  readonly sizeBytes: number;
+  readonly crc: number;
+}
+
 export interface RouteRequest {
   readonly routeId: string;
   /** The parameters and the query are already validated. */
@@ -17,6 +23,8 @@ export interface RouteRequest {
   readonly credentials: Credentials | null;
   readonly hasRegistry: boolean;
   readonly stopId: string;
+  /** What earlier workers have sent. */
+  readonly resumeAt: StreamPosition;
 }
 
 export type RouteCall =
@@ -29,6 +37,7 @@ export type RouteCall =
   | {
       readonly type: 'write';
       readonly slice: Uint8Array;
+      readonly end: StreamPosition;
       readonly chunkBytes: number;
       readonly isLast: boolean;
     }

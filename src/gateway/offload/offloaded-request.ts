@@ -7,8 +7,8 @@ import type { Exchange } from '../http/exchange.ts';
 import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '../http/route.ts';
 import { type Lane, LANES } from '../workers/lanes.ts';
 import type { Workers } from '../workers/tasks.ts';
-import { WorkerError } from '../workers/worker-error.ts';
-import { type RouteCall, type RouteRequest, SLICE_BYTES } from './messages.ts';
+import { WorkerError, WorkerMemoryError } from '../workers/worker-error.ts';
+import { type RouteCall, type RouteRequest, SLICE_BYTES, type StreamPosition } from './messages.ts';
 import { serveRegistryCall } from './remote-registry.ts';
 
 const NEWLINE = 0x0a;
@@ -28,24 +28,22 @@ export interface Offload {
 export class OffloadedRequest {
   readonly #offload: Offload;
   readonly #lane: Lane;
+  readonly #isolatedLane: Lane;
   readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
   /** The worker has at most one write in flight. Null ends the stream. */
   #nextWrite = Promise.withResolvers<Uint8Array | null>();
   #acknowledgeWrite = (): void => undefined;
+  #acknowledged: Promise<void> = Promise.resolve();
+  #sent: StreamPosition = { sizeBytes: 0, crc: 0 };
 
   constructor(lane: Lane, offload: Offload) {
     this.#offload = offload;
-    const isolated = 'open' in offload.route ? LANES.isolatedStream : LANES.isolated;
-    this.#lane = offload.body.length > MAX_BODY_BYTES ? isolated : lane;
+    this.#isolatedLane = 'open' in offload.route ? LANES.isolatedStream : LANES.isolated;
+    this.#lane = offload.body.length > MAX_BODY_BYTES ? this.#isolatedLane : lane;
   }
 
-  /** A read whose worker failed, perhaps because of another request, is repeated in a worker of its own. */
   async json(): Promise<Response> {
-    const json = await this.#run(this.#lane).catch((error: unknown) => {
-      const hasFailed = error instanceof WorkerError && error.code === 'WORKER_FAILED';
-      if (hasFailed && this.#offload.exchange.isReadOnly) return this.#run(LANES.isolated);
-      throw error;
-    });
+    const json = await this.#runWithRetries(this.#lane);
     // A Response would copy a buffer.
     return new Response(ReadableStream.from([json as Uint8Array]), {
       headers: { 'content-type': 'application/json' },
@@ -53,7 +51,7 @@ export class OffloadedRequest {
   }
 
   async open(produces: string): Promise<StreamBody> {
-    const finished = this.#run(this.#lane);
+    const finished = this.#runWithRetries(this.#lane);
     finished.catch(this.#head.reject);
     this.#offload.context.signal.addEventListener('abort', () => this.#acknowledgeWrite());
     const head = await this.#head.promise;
@@ -88,6 +86,38 @@ export class OffloadedRequest {
     }
   }
 
+  async #runWithRetries(lane: Lane): Promise<Uint8Array | null> {
+    try {
+      return await this.#run(lane);
+    } catch (error) {
+      const nextLane = error instanceof WorkerError ? this.#retryLane(lane, error) : null;
+      if (nextLane === null) throw error;
+      await this.#acknowledged;
+      const sent = this.#sent;
+      return await this.#runWithRetries(nextLane).catch((next: unknown) => {
+        // A stream that could not be resumed ends with the reason for its interruption.
+        throw sent.sizeBytes > 0 && sent === this.#sent ? error : next;
+      });
+    }
+  }
+
+  /**
+   * A read that may have failed because of another request is repeated in a worker of its own, and one whose
+   * records do not fit there in a larger one.
+   */
+  #retryLane(failed: Lane, error: WorkerError): Lane | null {
+    const { route, context, exchange } = this.#offload;
+    if (!exchange.isReadOnly || failed === LANES.oversized) return null;
+    const mayGrow =
+      error instanceof WorkerMemoryError &&
+      route.method === 'GET' &&
+      route.isBoundedByRecordSize?.(context.query) === true;
+    // A repeated tail would start after the record that it failed on.
+    if ('open' in route && (!mayGrow || route.produces === 'text/event-stream')) return null;
+    if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
+    return mayGrow ? LANES.oversized : null;
+  }
+
   async #run(lane: Lane): Promise<Uint8Array | null> {
     const { route, context, body, credentials, exchange, workers } = this.#offload;
     const request: RouteRequest = {
@@ -99,6 +129,7 @@ export class OffloadedRequest {
       credentials,
       hasRegistry: context.registry !== null,
       stopId: context.stop.id,
+      resumeAt: this.#sent,
     };
     const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
     try {
@@ -137,7 +168,9 @@ export class OffloadedRequest {
         if (context.signal.aborted) return undefined;
         exchange.holdChunk(call.chunkBytes);
         this.#nextWrite.resolve(call.slice);
-        await new Promise<void>((resolve) => (this.#acknowledgeWrite = resolve));
+        this.#sent = call.end;
+        this.#acknowledged = new Promise((resolve) => (this.#acknowledgeWrite = resolve));
+        await this.#acknowledged;
         return call.isLast ? exchange.holdChunk(0) : undefined;
     }
   }

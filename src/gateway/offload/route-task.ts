@@ -1,7 +1,7 @@
 /** Runs a route in a worker, on connections of its own with the caller's credentials. */
 import type { Logger } from '../../base/logger.ts';
 import { createWorkerPorts } from '../../io/node/ports.ts';
-import { ROUTES } from '../api/routes.ts';
+import { RECORD_ROUTES } from '../api/records/routes.ts';
 import type { Credentials } from '../api/session-model.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import type { Caller } from '../auth/caller.ts';
@@ -14,6 +14,7 @@ import type { Route, RouteContext, StreamBody } from '../http/route.ts';
 import type { TaskContext } from '../workers/messages.ts';
 import { type RouteCall, type RouteRequest, type RouteResult, SLICE_BYTES } from './messages.ts';
 import { remoteRegistry } from './remote-registry.ts';
+import { StreamProgress } from './stream-progress.ts';
 
 type Call = (request: RouteCall) => Promise<unknown>;
 
@@ -26,13 +27,14 @@ interface Environment {
 let environment: Environment | undefined;
 
 export async function runRoute(request: RouteRequest, task: TaskContext): Promise<RouteResult> {
-  const route = ROUTES.find(({ id }) => id === request.routeId) as Route;
+  const route = await findRoute(request.routeId);
   const scope = new RequestScope([task.signal]);
   try {
     const context = await createContext(route, request, task, scope);
     scope.signal.throwIfAborted();
     if (!('open' in route)) return { json: Buffer.from(JSON.stringify(await route.handle(context))) };
-    await sendStream(await route.open(context), task.call, scope);
+    const progress = new StreamProgress(context.caller.ports.compute, request.resumeAt);
+    await sendStream(await route.open(context), progress, task.call, scope);
     return { json: null };
   } catch (error) {
     scope.signal.throwIfAborted();
@@ -41,6 +43,12 @@ export async function runRoute(request: RouteRequest, task: TaskContext): Promis
   } finally {
     scope.close();
   }
+}
+
+/** Loading all routes would delay a worker's first request, which is usually for records. */
+async function findRoute(routeId: string): Promise<Route> {
+  const matches = ({ id }: Route): boolean => id === routeId;
+  return RECORD_ROUTES.find(matches) ?? ((await import('../api/routes.ts')).ROUTES.find(matches) as Route);
 }
 
 async function createContext(
@@ -91,7 +99,7 @@ async function receiveBody(sizeBytes: number, call: Call): Promise<Buffer> {
   return body;
 }
 
-async function sendStream(body: StreamBody, call: Call, scope: RequestScope): Promise<void> {
+async function sendStream(body: StreamBody, progress: StreamProgress, call: Call, scope: RequestScope): Promise<void> {
   const { chunks, close, ...head } = body;
   if (close !== undefined) scope.onClose(close);
   scope.signal.throwIfAborted();
@@ -105,15 +113,18 @@ async function sendStream(body: StreamBody, call: Call, scope: RequestScope): Pr
       for (let position = 0; position < bytes.length; position += SLICE_BYTES) {
         await written;
         scope.signal.throwIfAborted();
-        const slice = bytes.subarray(position, position + SLICE_BYTES);
+        const slice = progress.advance(bytes.subarray(position, position + SLICE_BYTES));
+        if (slice.length === 0) continue;
         written = call({
           type: 'write',
           slice,
+          end: progress.position,
           chunkBytes: bytes.length,
           isLast: position + SLICE_BYTES >= bytes.length,
         });
       }
     }
+    progress.end();
   } finally {
     await written;
   }

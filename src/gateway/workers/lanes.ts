@@ -9,7 +9,11 @@ export interface Lane {
   readonly maxCpuMs: number;
   /** Lowers the worker's scheduling priority once the lane has kept it busy for a while. */
   readonly isBackground?: boolean;
+  /** Replaces the pool's limits. Such a worker is not reused, and does not count toward their total. */
+  readonly memory?: { readonly maxHeapBytes: number; readonly maxWorkerBytes: number };
 }
+
+const MIB = 1024 * 1024;
 
 export const LANES = {
   schemaParse: { concurrency: 1, maxCpuMs: 5_000 },
@@ -21,4 +25,10 @@ export const LANES = {
   isolated: { concurrency: 1, maxCpuMs: 10_000 },
   /** The same for streams, which may run for hours. */
   isolatedStream: { concurrency: 1, maxCpuMs: 10_000 },
+  /** Reads of records that are too large for any other worker. */
+  oversized: {
+    concurrency: 1,
+    maxCpuMs: 10_000,
+    memory: { maxHeapBytes: 768 * MIB, maxWorkerBytes: 1280 * MIB },
+  },
 } as const satisfies Record<string, Lane>;

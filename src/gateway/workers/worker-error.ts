@@ -17,3 +17,6 @@ export class WorkerError extends Error {
     this.code = code;
   }
 }
+
+/** The worker was killed for its use of memory, which other tasks may have caused. */
+export class WorkerMemoryError extends WorkerError {}

@@ -4,7 +4,7 @@ import { FairQueue } from './fair-queue.ts';
 import type { Lane } from './lanes.ts';
 import type { TaskTable } from './messages.ts';
 import { type Job, type RunOptions, Worker, type WorkerOptions } from './worker.ts';
-import { WorkerError } from './worker-error.ts';
+import { WorkerError, WorkerMemoryError } from './worker-error.ts';
 
 const MIB = 1024 * 1024;
 const BUSY_CHECK_INTERVAL_MS = 20;
@@ -104,19 +104,21 @@ export class WorkerPool<Tasks extends TaskTable> {
     this.#scheduleCheck();
   }
 
-  #isSpent({ isIdle, memoryBytes, lastUsedMs }: Worker): boolean {
+  #isSpent({ isIdle, lane, memoryBytes, lastUsedMs }: Worker): boolean {
     const { clock, maxIdleBytes, maxIdleMs } = this.#options;
+    if (lane.memory !== undefined) return isIdle;
     return isIdle && (memoryBytes > maxIdleBytes || clock.monotonicMs() >= lastUsedMs + maxIdleMs);
   }
 
   /** Prefers the worker that has the lane's code and caches. */
   #idleWorker(lane: Lane): Worker | undefined {
+    if (lane.memory !== undefined) return undefined;
     const idle = this.#live.filter(({ isIdle }) => isIdle);
     return idle.find((worker) => worker.lane === lane) ?? idle.find(({ hasLowPriority }) => !hasLowPriority);
   }
 
   #spawn(lane: Lane): Worker {
-    const worker = new Worker(lane, this.#options, () => this.#dispatch());
+    const worker = new Worker(lane, { ...this.#options, ...lane.memory }, () => this.#dispatch());
     this.#workers.add(worker);
     void worker.exited.then(() => this.#workers.delete(worker));
     return worker;
@@ -145,7 +147,7 @@ export class WorkerPool<Tasks extends TaskTable> {
 
   /** Kills idle workers first, and then the largest. */
   #enforceTotalMemory(): void {
-    const workers = this.#live.sort(
+    const workers = this.#live.filter(({ lane }) => lane.memory === undefined).sort(
       (a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes,
     );
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
@@ -154,7 +156,7 @@ export class WorkerPool<Tasks extends TaskTable> {
       totalBytes -= worker.memoryBytes;
       if (worker.isIdle) worker.stop();
       else
-        worker.fail('WORKER_FAILED', 'The gateway has too little memory for this request next to the others');
+        worker.fail(new WorkerMemoryError('WORKER_FAILED', 'The gateway has too little memory for this request next to the others'));
     }
   }
 

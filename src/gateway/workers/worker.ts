@@ -4,7 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import { Subprocess, type SubprocessUsage } from '../../io/process/subprocess.ts';
 import type { Lane } from './lanes.ts';
 import { outcomeOf, type PoolMessage, settle, type WorkerMessage } from './messages.ts';
-import { WorkerError, type WorkerErrorCode } from './worker-error.ts';
+import { WorkerError, type WorkerErrorCode, WorkerMemoryError } from './worker-error.ts';
 
 /** A worker that sends no heartbeat for this long is stuck, even if it uses no CPU time. */
 const MAX_SILENCE_MS = 120_000;
@@ -75,7 +75,7 @@ export class Worker {
     });
     this.exited = this.#process.exited.then(({ isOutOfMemory, description }) => {
       if (isOutOfMemory) this.#exceedMemory(options.maxHeapBytes);
-      else this.fail('WORKER_FAILED', 'The worker process stopped unexpectedly', description);
+      else this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped unexpectedly'), description);
     });
   }
 
@@ -113,20 +113,20 @@ export class Worker {
     if (this.isIdle) return;
     if (memoryBytes > maxWorkerBytes) this.#exceedMemory(maxWorkerBytes);
     else if (nowMs - this.#heartbeatMs > MAX_SILENCE_MS)
-      this.fail('WORKER_FAILED', 'The worker process stopped responding');
+      this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped responding'));
     else if (this.#isReady) this.#checkCpu(cpuMs);
   }
 
   /** Like `stop`, but logs the reason. */
-  fail(code: WorkerErrorCode, reason: string, detail?: string): void {
+  fail(error: WorkerError, detail?: string): void {
     if (!this.isAlive) return;
     this.#options.logger.warn('A gateway worker exceeded a budget or crashed', {
       event: 'gateway.worker_failed',
-      reason,
+      reason: error.message,
       detail,
       requests: this.jobs.size,
     });
-    this.stop(new WorkerError(code, reason));
+    this.stop(error);
   }
 
   /** Kills the process, and rejects its tasks with `error`. */
@@ -156,8 +156,9 @@ export class Worker {
   }
 
   #exceed(code: WorkerErrorCode, limit: string): void {
-    if (this.jobs.size === 1) this.fail(code, `The request exceeded its limit of ${limit}`);
-    else this.fail('WORKER_FAILED', `Concurrent requests exceeded their shared limit of ${limit}`);
+    const Failure = code === 'MEMORY_LIMIT_EXCEEDED' ? WorkerMemoryError : WorkerError;
+    if (this.jobs.size === 1) this.fail(new Failure(code, `The request exceeded its limit of ${limit}`));
+    else this.fail(new Failure('WORKER_FAILED', `Concurrent requests exceeded their shared limit of ${limit}`));
   }
 
   #receive(message: WorkerMessage): void {

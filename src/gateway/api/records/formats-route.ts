@@ -18,6 +18,7 @@ export const FORMATS_ROUTE: Route = jsonRoute({
   query: FormatsQuery,
   response: TopicFormats,
   worker: 'read',
+  isBoundedByRecordSize: () => true,
   handle: async ({ caller, registry, params, query }) => {
     await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
     return await describeFormats(registry, params.topic, query);
