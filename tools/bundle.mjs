@@ -1,7 +1,7 @@
 // Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
-// dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs and dist/console/ are the
-// gateway's server script and browser application. The addon binaries are copied to dist/ as well. A release
-// build also includes type declarations.
+// dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs launches the gateway's
+// server, dist/gateway-program.js, and dist/console/ is its browser application. The addon binaries are
+// copied to dist/ as well. A release build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -42,17 +42,21 @@ const external = [
 ];
 
 /**
- * Modules that the bundle loads on first use to speed up startup, with the names imported from each. The
+ * Modules that the bundle loads on first use to speed up startup, and how the sources import each. The
  * sources use ordinary imports so that they also run unbundled. re2js has 2 MB of tables, and
  * node:child_process loads much of Node's network code.
  */
 const lazyImports = {
-  re2js: ['RE2JS'],
-  'ajv/dist/2019.js': ['default'],
-  'ajv-formats': ['default'],
-  'node-forge': ['default'],
-  'protobufjs/light.js': ['default'],
-  'node:child_process': ['default'],
+  re2js: 'named',
+  '@marcbachmann/cel-js': 'named',
+  '@marcbachmann/cel-js/evaluator': 'named',
+  avsc: 'default',
+  protobufjs: 'default',
+  'ajv/dist/2019.js': 'default',
+  'ajv-formats': 'default',
+  'node-forge': 'default',
+  'protobufjs/light.js': 'default',
+  'node:child_process': 'default',
 };
 
 /** Replaces each module in `lazyImports` with a proxy that calls `require`, which esbuild does not hoist. */
@@ -64,13 +68,14 @@ const lazyModules = {
       // The proxy's own `require` must resolve to the real module.
       namespace === 'lazy' ? undefined : { path, namespace: 'lazy', pluginData: resolveDir },
     );
-    onLoad({ filter, namespace: 'lazy' }, ({ path, pluginData: resolveDir }) => {
-      const names = lazyImports[path];
-      const proxy = (load) => `new Proxy({}, { get: (_, name) => ${load}[name] })`;
-      const contents = names.includes('default')
-        ? `module.exports = ${proxy(`require('${path}')`)};`
-        : names.map((name) => `export const ${name} = ${proxy(`require('${path}').${name}`)};`).join('\n');
-      return { contents, resolveDir };
+    onLoad({ filter, namespace: 'lazy' }, async ({ path, pluginData: resolveDir }) => {
+      const names = lazyImports[path] === 'named' ? Object.keys(await import(path)) : null;
+      const load = `(loaded ??= require('${path}'))`;
+      const exports =
+        names === null
+          ? `new Proxy({}, { get: (_, name) => ${load}[name] })`
+          : `{ ${names.map((name) => `get '${name}'() { return ${load}['${name}']; }`).join()} }`;
+      return { contents: `let loaded; module.exports = ${exports};`, resolveDir };
     });
   },
 };
@@ -152,7 +157,45 @@ function programOptions(root, define = {}) {
   };
 }
 
-/** The files that `bundleGateway` writes. They are loaded only if the gateway is enabled. */
+/**
+ * The options for a program that a launcher runs. It is a single script that evaluates to a function, because
+ * Node can create a V8 code cache after execution only for scripts.
+ */
+function launchedOptions(root, program) {
+  return {
+    ...programOptions(root),
+    outfile: join(root, 'dist', program),
+    banner: { js: '(function (exports, require, module, __filename, __dirname, odradekSaveCodeCache) {' },
+    footer: { js: '})' },
+  };
+}
+
+/** The launcher reads a program as Latin-1, which is faster. esbuild escapes strings but not regexes. */
+function escapeNonAscii(path) {
+  const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/[\u0080-\uffff]/g, escape));
+}
+
+function launcherOptions(root, minVersion, launcher, program) {
+  const hash = createHash('sha256').update(readFileSync(join(root, 'dist', program)));
+  const isModule = launcher.endsWith('.mjs');
+  return {
+    entryPoints: [join(root, 'src/io/process/launcher.ts')],
+    outfile: join(root, 'dist', launcher),
+    format: isModule ? 'esm' : 'cjs',
+    target: 'es2020',
+    minifySyntax: true,
+    banner: { js: '#!/usr/bin/env node' },
+    define: {
+      ...(!isModule && { 'import.meta.dirname': '__dirname' }),
+      ODRADEK_ENGINE: JSON.stringify(minVersion),
+      ODRADEK_PROGRAM: JSON.stringify(program),
+      ODRADEK_PROGRAM_ID: JSON.stringify(hash.digest('hex').slice(0, 16)),
+    },
+  };
+}
+
+/** The gateway's files in a single executable. They are loaded only if the gateway is enabled. */
 export const gatewayFiles = ['gateway.cjs', 'console/app.js', 'console/app.css'];
 
 /** Bundles the gateway's server script and the browser application into `directory`. */
@@ -160,9 +203,9 @@ function bundleGateway(build, options, directory) {
   const root = options.absWorkingDir;
   return [
     build({
+      outfile: join(directory, 'gateway.cjs'),
       ...options,
       entryPoints: [join(root, 'src/gateway/main.ts')],
-      outfile: join(directory, 'gateway.cjs'),
     }),
     build({
       bundle: true,
@@ -233,32 +276,15 @@ export async function bundle({ root, release = false, addons = [] }) {
         js: `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);${nodeVersionGuard(minVersion)}`,
       },
     }),
-    // A single script that evaluates to a function, because Node can create a V8 code cache after execution
-    // only for scripts.
-    build({
-      ...programOptions(root),
-      outfile: join(dist, 'program.js'),
-      banner: { js: '(function (exports, require, module, __filename, __dirname, odradekSaveCodeCache) {' },
-      footer: { js: '})' },
-    }),
-    ...bundleGateway(build, programOptions(root), dist),
+    build(launchedOptions(root, 'program.js')),
+    ...bundleGateway(build, launchedOptions(root, 'gateway-program.js'), dist),
   ]);
   const components = bundledComponents(root, built);
   writeFileSync(join(dist, 'licenses.txt'), licenseTexts(components));
   copyFileSync(join(root, 'tools/package/index.cjs'), join(dist, 'index.cjs'));
-  const program = createHash('sha256').update(readFileSync(join(dist, 'program.js')));
-  await build({
-    entryPoints: [join(root, 'src/io/process/launcher.ts')],
-    outfile: join(dist, 'odradek.mjs'),
-    format: 'esm',
-    target: 'es2020',
-    minifySyntax: true,
-    banner: { js: '#!/usr/bin/env node' },
-    define: {
-      ODRADEK_ENGINE: JSON.stringify(minVersion),
-      ODRADEK_PROGRAM_ID: JSON.stringify(program.digest('hex').slice(0, 16)),
-    },
-  });
+  for (const program of ['program.js', 'gateway-program.js']) escapeNonAscii(join(dist, program));
+  await build(launcherOptions(root, minVersion, 'odradek.mjs', 'program.js'));
+  await build(launcherOptions(root, minVersion, 'gateway.cjs', 'gateway-program.js'));
   chmodSync(join(dist, 'odradek.mjs'), 0o755);
   for (const path of addons) copyFileSync(path, join(dist, basename(path)));
   if (release) writeDeclarations({ root });

@@ -1,6 +1,7 @@
 // Tests the V8 code cache that the program keeps between runs. V8 crashes on corrupt cached code, so the
 // launcher must validate the cache and run correctly whatever the files contain.
 import assert from 'node:assert/strict';
+import { isAscii } from 'node:buffer';
 import {
   chmodSync,
   existsSync,
@@ -47,6 +48,11 @@ async function runBroker(): Promise<void> {
   await broker.start();
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
 }
+
+test('the programs are ASCII, because the launcher does not decode UTF-8', () => {
+  for (const name of ['program.js', 'gateway-program.js'])
+    assert.ok(isAscii(readFileSync(join(dirname(ODRADEK_PROGRAM), name))), name);
+});
 
 test('the CLI and the broker each write a separate code cache, which later runs leave unchanged', async () => {
   await runVersion();

@@ -192,11 +192,21 @@ test('a large request is denied before its body is sent', async () => {
 });
 
 test('a large request passes if its operation is allowed and only Describe is denied', async () => {
-  const acl = { principal: 'User:bob', host: '*', patternType: 'LITERAL', permission: 'ALLOW', operation: 'ALTER' };
+  const acl = {
+    principal: 'User:bob',
+    host: '*',
+    patternType: 'LITERAL',
+    permission: 'ALLOW',
+    operation: 'ALTER',
+  };
   const alter = { ...acl, resourceType: 'CLUSTER', resourceName: 'kafka-cluster' };
   const granted = [alter, { ...alter, permission: 'DENY', operation: 'DESCRIBE' }];
   assert.equal((await api('POST', '/acls', { acls: granted }, NODE)).status, 200);
-  const acls = Array.from({ length: 60 }, (_, i) => ({ ...acl, resourceType: 'TOPIC', resourceName: `${i}`.padEnd(200, 'x') }));
+  const acls = Array.from({ length: 60 }, (_, i) => ({
+    ...acl,
+    resourceType: 'TOPIC',
+    resourceName: `${i}`.padEnd(200, 'x'),
+  }));
   assert.equal((await api('POST', '/acls', { acls }, basicAuth('bob', 'bob'))).status, 200);
 });
 

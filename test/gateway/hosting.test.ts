@@ -93,7 +93,7 @@ test('the gateway survives shutdown signals, but does not keep its parent alive'
   for (const pid of pids) process.kill(pid, 'SIGTERM');
   await readPage();
   for (const pid of pids)
-    assert.deepEqual(procFile(pid, 'cmdline').split('\0').length, 4, 'only a script and a role');
+    assert.match(procFile(pid, 'cmdline').split('\0').slice(2).join(' '), /^(gateway|runRoute worker) $/);
   program.stdin?.end();
   assert.deepEqual(await once(program, 'exit'), [0, null]);
   await eventually('the gateway and its worker exit', () => !pids.some(isRunning), { timeoutMs: 10_000 });

@@ -5,7 +5,10 @@ import { Broker } from '../../src/index.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { IS_FULL } from '../harness/rounds.ts';
 
-test('a 63 MiB record is listed, shown and exported', { skip: !IS_FULL && 'runs in the soak', timeout: 300_000 }, async (t) => {
+test('a 63 MiB record is listed, shown and exported', {
+  skip: !IS_FULL && 'runs in the soak',
+  timeout: 300_000,
+}, async (t) => {
   const broker = await Broker.start({ topics: ['large'], settings: { 'message.max.bytes': 70_000_000 } });
   const gateway = await startTestGateway({ bootstrap: broker.bootstrapServers });
   t.after(() => gateway.close().finally(() => broker.close()));
@@ -13,9 +16,17 @@ test('a 63 MiB record is listed, shown and exported', { skip: !IS_FULL && 'runs 
   const values = ['a'.repeat(700_000), '語'.padEnd(63 * 2 ** 20, 'b'), 'c'];
   for (const value of values) await broker.produce('large', value);
   const path = '/topics/large/records';
-  const lines = String((await gateway.api('GET', `${path}/export`)).body).trimEnd().split('\n');
-  assert.deepEqual(lines.map((line, i) => JSON.parse(line).value === values[i]), [true, true, true]);
+  const lines = String((await gateway.api('GET', `${path}/export`)).body)
+    .trimEnd()
+    .split('\n');
+  assert.deepEqual(
+    lines.map((line, i) => JSON.parse(line).value === values[i]),
+    [true, true, true],
+  );
   assert.ok((await gateway.api('GET', `${path}/0/1`)).body.value.data === values[1]);
   assert.ok((await gateway.api('GET', `${path}/0/1/raw`)).body === values[1]);
-  assert.equal((await gateway.api('GET', `${path}?offset=1&limit=1`)).body.records[0].value.isTruncated, true);
+  assert.equal(
+    (await gateway.api('GET', `${path}?offset=1&limit=1`)).body.records[0].value.isTruncated,
+    true,
+  );
 });

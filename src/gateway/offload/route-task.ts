@@ -99,7 +99,12 @@ async function receiveBody(sizeBytes: number, call: Call): Promise<Buffer> {
   return body;
 }
 
-async function sendStream(body: StreamBody, progress: StreamProgress, call: Call, scope: RequestScope): Promise<void> {
+async function sendStream(
+  body: StreamBody,
+  progress: StreamProgress,
+  call: Call,
+  scope: RequestScope,
+): Promise<void> {
   const { chunks, close, ...head } = body;
   if (close !== undefined) scope.onClose(close);
   scope.signal.throwIfAborted();

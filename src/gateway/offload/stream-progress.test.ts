@@ -5,7 +5,10 @@ import { StreamProgress } from './stream-progress.ts';
 
 function resumeAfter(sent: string, chunks: readonly string[]): string {
   const progress = new StreamProgress(
-    { crc32c: (buffer, start, end, seed = 0) => (start === end ? seed : crc32(buffer.subarray(start, end), seed)) },
+    {
+      crc32c: (buffer, start, end, seed = 0) =>
+        start === end ? seed : crc32(buffer.subarray(start, end), seed),
+    },
     { sizeBytes: sent.length, crc: crc32(sent) },
   );
   const rest = chunks.map((chunk) => progress.advance(Buffer.from(chunk)));
@@ -14,7 +17,8 @@ function resumeAfter(sent: string, chunks: readonly string[]): string {
 }
 
 test('a stream resumes at any byte, unless what was sent has changed', () => {
-  for (let i = 0; i <= 6; i++) assert.equal(resumeAfter('abcdef'.slice(0, i), ['ab', 'cde', 'f']), 'abcdef'.slice(i));
+  for (let i = 0; i <= 6; i++)
+    assert.equal(resumeAfter('abcdef'.slice(0, i), ['ab', 'cde', 'f']), 'abcdef'.slice(i));
   for (const chunks of [['ax', 'cd'], ['abx'], ['ab'], []])
     assert.throws(() => resumeAfter('abc', chunks), { code: 'WORKER_FAILED' });
 });

@@ -41,5 +41,9 @@ export class StreamProgress {
 }
 
 function streamChanged(): ApiError {
-  return new ApiError(503, 'WORKER_FAILED', 'The response cannot be resumed, because its records have changed');
+  return new ApiError(
+    503,
+    'WORKER_FAILED',
+    'The response cannot be resumed, because its records have changed',
+  );
 }

@@ -94,7 +94,7 @@ export class WorkerPool<Tasks extends TaskTable> {
         const job = queue.take();
         if (job === undefined) break;
         try {
-          worker ??= this.#idleWorker(lane) ?? this.#spawn(lane);
+          worker ??= this.#idleWorker(lane) ?? this.#spawn(job);
           worker.start(job);
         } catch (error) {
           job.result.reject(error);
@@ -117,8 +117,8 @@ export class WorkerPool<Tasks extends TaskTable> {
     return idle.find((worker) => worker.lane === lane) ?? idle.find(({ hasLowPriority }) => !hasLowPriority);
   }
 
-  #spawn(lane: Lane): Worker {
-    const worker = new Worker(lane, { ...this.#options, ...lane.memory }, () => this.#dispatch());
+  #spawn(job: Job): Worker {
+    const worker = new Worker(job, { ...this.#options, ...job.lane.memory }, () => this.#dispatch());
     this.#workers.add(worker);
     void worker.exited.then(() => this.#workers.delete(worker));
     return worker;
@@ -147,16 +147,21 @@ export class WorkerPool<Tasks extends TaskTable> {
 
   /** Kills idle workers first, and then the largest. */
   #enforceTotalMemory(): void {
-    const workers = this.#live.filter(({ lane }) => lane.memory === undefined).sort(
-      (a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes,
-    );
+    const workers = this.#live
+      .filter(({ lane }) => lane.memory === undefined)
+      .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
     for (const worker of workers) {
       if (totalBytes <= this.#options.maxTotalBytes) return;
       totalBytes -= worker.memoryBytes;
       if (worker.isIdle) worker.stop();
       else
-        worker.fail(new WorkerMemoryError('WORKER_FAILED', 'The gateway has too little memory for this request next to the others'));
+        worker.fail(
+          new WorkerMemoryError(
+            'WORKER_FAILED',
+            'The gateway has too little memory for this request next to the others',
+          ),
+        );
     }
   }
 

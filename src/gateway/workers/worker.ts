@@ -64,18 +64,20 @@ export class Worker {
   #laneCpuMs: number | null = null;
 
   /** @param onChange called when a task or the process has ended */
-  constructor(lane: Lane, options: WorkerOptions, onChange: () => void) {
+  constructor({ lane, name }: Job, options: WorkerOptions, onChange: () => void) {
     this.lane = lane;
     this.#options = options;
     this.#onChange = onChange;
     this.#process = new Subprocess({
       ...options,
       role: 'worker',
+      firstTask: name,
       onMessage: (message) => this.#receive(message),
     });
     this.exited = this.#process.exited.then(({ isOutOfMemory, description }) => {
       if (isOutOfMemory) this.#exceedMemory(options.maxHeapBytes);
-      else this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped unexpectedly'), description);
+      else
+        this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped unexpectedly'), description);
     });
   }
 
@@ -158,7 +160,8 @@ export class Worker {
   #exceed(code: WorkerErrorCode, limit: string): void {
     const Failure = code === 'MEMORY_LIMIT_EXCEEDED' ? WorkerMemoryError : WorkerError;
     if (this.jobs.size === 1) this.fail(new Failure(code, `The request exceeded its limit of ${limit}`));
-    else this.fail(new Failure('WORKER_FAILED', `Concurrent requests exceeded their shared limit of ${limit}`));
+    else
+      this.fail(new Failure('WORKER_FAILED', `Concurrent requests exceeded their shared limit of ${limit}`));
   }
 
   #receive(message: WorkerMessage): void {

@@ -4,7 +4,7 @@
  *
  * It then runs the bundled program from the same directory, using the V8 code cache saved after the last
  * broker startup. Node's built-in compile cache only covers top-level module code; without this cache,
- * compiling functions takes a third of the startup time.
+ * compiling functions takes a third of the startup time. The gateway's processes start the same way.
  */
 import type * as Fs from 'node:fs';
 import type * as Vm from 'node:vm';
@@ -15,6 +15,7 @@ import type * as Vm from 'node:vm';
  */
 declare const ODRADEK_ENGINE: string;
 declare const ODRADEK_PROGRAM_ID: string;
+declare const ODRADEK_PROGRAM: 'program.js' | 'gateway-program.js';
 
 /**
  * The cached code is followed by its CRC-32. V8 only validates the header and crashes if the rest is corrupt.
@@ -30,7 +31,7 @@ const MAX_CACHE_FILES = 8;
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const [minMajor = 0, minMinor = 0] = ODRADEK_ENGINE.split('.').map(Number);
 if (major > minMajor || (major === minMajor && minor >= minMinor)) {
-  run(`${import.meta.dirname}/program.js`);
+  run(`${import.meta.dirname}/${ODRADEK_PROGRAM}`);
 } else {
   console.error(
     `odradek requires Node ${ODRADEK_ENGINE} or newer, but this is ${process.version} (${process.execPath})`,
@@ -51,7 +52,11 @@ function run(path: string): void {
   // Node's compile cache directory, which is specific to the version, flags and user. Undefined if caching is
   // disabled.
   const cacheDir = getCompileCacheDir();
-  const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
+  // The arguments of a gateway process determine which code it runs.
+  const id = [ODRADEK_PROGRAM_ID, ...(ODRADEK_PROGRAM === 'program.js' ? [] : process.argv.slice(2))].join(
+    '-',
+  );
+  const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${id}`;
   const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-cli`;
   const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });

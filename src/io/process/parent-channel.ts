@@ -1,4 +1,5 @@
 /** The child's end of a `Subprocess`. */
+import { saveCodeCache } from './code-cache.ts';
 
 export function subprocessRole(): string | undefined {
   return process.argv.at(-1);
@@ -23,9 +24,9 @@ export function residentBytes(): number {
   return process.memoryUsage.rss();
 }
 
-/** Node saves its compile cache on a normal exit, but a subprocess is killed. */
+/** Saves the program's code and the libraries'. Node would do so on exit, but a subprocess is killed. */
 export function saveCompileCache(): void {
-  process.getBuiltinModule('node:module').flushCompileCache();
+  saveCodeCache(() => process.getBuiltinModule('node:module').flushCompileCache());
 }
 
 function exitWithChildren(): void {

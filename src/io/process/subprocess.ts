@@ -2,7 +2,7 @@
 import childProcess, { type ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { findPackageFile } from '../node/package-files.ts';
 import { IS_SINGLE_EXECUTABLE } from '../node/single-executable.ts';
 
@@ -24,8 +24,10 @@ const NETWORK_FLAG =
 const PARENT_ONLY_OPTIONS = /(?<=^|\s)--(inspect[\w-]*|input-type|max-old-space-size-percentage)(=\S*)?/g;
 
 export interface SubprocessOptions<Incoming> {
-  /** The only argument. Other users can read a command line, so all data travels in messages. */
+  /** The last argument. Other users can read a command line, so all data travels in messages. */
   readonly role: 'gateway' | 'worker';
+  /** Processes with the same first task share a code cache. */
+  readonly firstTask?: string;
   /** Defaults to the gateway's entry point. */
   readonly script?: string | undefined;
   readonly maxHeapBytes: number;
@@ -52,10 +54,17 @@ export class Subprocess<Incoming, Outgoing extends object> {
   readonly #child: ChildProcess;
 
   /** @throws BrokerError if the script is missing from the installation */
-  constructor({ role, script = entryPoint(), maxHeapBytes, onMessage }: SubprocessOptions<Incoming>) {
+  constructor({
+    role,
+    firstTask,
+    script = entryPoint(),
+    maxHeapBytes,
+    onMessage,
+  }: SubprocessOptions<Incoming>) {
     // The gateway and its workers form a process group, which a terminal's Ctrl-C does not reach.
     const isGroupLeader = role === 'gateway';
-    const child = childProcess.spawn(process.execPath, [script, role], {
+    const args = firstTask === undefined ? [script, role] : [script, firstTask, role];
+    const child = childProcess.spawn(process.execPath, args, {
       env: environment(maxHeapBytes),
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       serialization: 'advanced',
@@ -78,9 +87,10 @@ export class Subprocess<Incoming, Outgoing extends object> {
   }
 
   setKeepsParentAlive(isEnabled: boolean): void {
+    // Bun's channel has neither method.
     for (const handle of [this.#child, this.#child.channel, this.#child.stderr as Socket | null])
-      if (isEnabled) handle?.ref();
-      else handle?.unref();
+      if (isEnabled) handle?.ref?.();
+      else handle?.unref?.();
   }
 
   /** Returns null without Linux's /proc, or if the process has exited. */
@@ -119,9 +129,7 @@ function entryPoint(): string {
 
 /** Flags go in NODE_OPTIONS, because a single executable accepts none on its command line. */
 function environment(maxHeapBytes: number): NodeJS.ProcessEnv {
-  const cacheDirectory = process.getBuiltinModule('node:module').getCompileCacheDir();
   return {
-    NODE_COMPILE_CACHE: cacheDirectory === undefined ? undefined : dirname(cacheDirectory),
     // With a fixed threshold, glibc returns large freed buffers to the system.
     MALLOC_MMAP_THRESHOLD_: String(256 * 1024),
     ...process.env,

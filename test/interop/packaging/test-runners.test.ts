@@ -23,10 +23,10 @@ for (const [name, command, args, success] of [
     'Jest, with CommonJS and no flags,',
     'node_modules/.bin/jest',
     ['jest.test.js'],
-    /Tests: +5 passed, 5 total/,
+    /Tests: +6 passed, 6 total/,
   ],
-  ['Vitest', 'node_modules/.bin/vitest', ['run', 'vitest'], /Tests +6 passed \(6\)/],
-  ['Bun', toolPath('bun'), ['test', './bun.test.mjs'], /4 pass\n 0 fail/],
+  ['Vitest', 'node_modules/.bin/vitest', ['run', 'vitest'], /Tests +7 passed \(7\)/],
+  ['Bun', toolPath('bun'), ['test', './bun.test.mjs'], /5 pass\n 0 fail/],
 ] as const) {
   test(`${name} runs brokers and clusters`, async () => {
     const { stdout, stderr } = await runIn(project, command, args, { NO_COLOR: '1' });

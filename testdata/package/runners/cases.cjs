@@ -50,6 +50,20 @@ module.exports = ({ test, expect, timers, Broker, BrokerError, Kafka }) => {
     }
   }, TIMEOUT_MS);
 
+  test('the console and the registry run in child processes', async () => {
+    const broker = await Broker.start({ topics: ['orders'], console: true, schemaRegistry: true });
+    await broker.produce('orders', 'one');
+    const page = await fetch(`${broker.consoleUrl}api/v1/topics/orders/records`);
+    expect(await page.json()).toMatchObject({ records: [{ value: { data: 'one' } }] });
+    const registered = await fetch(`${broker.schemaRegistryUrl}/subjects/orders-value/versions`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ schema: '"string"' }),
+    });
+    expect(await registered.json()).toMatchObject({ id: 1 });
+    await broker.close();
+  }, TIMEOUT_MS);
+
   if (timers === undefined) return;
   for (const io of ['addon', 'portable']) {
     test(`the broker keeps real time under fake timers, with odradek.io=${io}`, async () => {

@@ -74,7 +74,9 @@ const SEARCHING =
   `most, ${MAX_SCAN_BYTES / 1024 ** 3} GiB or ${MAX_SCAN_MS / 60_000} minutes. ${FILTERING} ${TRUNCATION} ` +
   concurrency(MAX_SCANS);
 
-const topicRoute = { tag: 'Records', params: TopicParams,
+const topicRoute = {
+  tag: 'Records',
+  params: TopicParams,
   // An expression can allocate any amount of memory.
   isBoundedByRecordSize: (query: object = {}): boolean => !('filter' in query || 'field' in query),
 };

@@ -38,15 +38,19 @@ export function decimalConversion(precision: number, scale: number, sizeBytes: n
   };
 }
 
+let contentType: avsc.Type | undefined;
+
 /** The content of a `big-decimal`, as Avro's Java library writes it. */
-const BIG_DECIMAL_CONTENT = avsc.Type.forSchema({
-  type: 'record',
-  name: 'BigDecimal',
-  fields: [
-    { name: 'bytes', type: 'bytes' },
-    { name: 'scale', type: 'int' },
-  ],
-});
+function bigDecimalContent(): avsc.Type {
+  return (contentType ??= avsc.Type.forSchema({
+    type: 'record',
+    name: 'BigDecimal',
+    fields: [
+      { name: 'bytes', type: 'bytes' },
+      { name: 'scale', type: 'int' },
+    ],
+  }));
+}
 
 export const BIG_DECIMAL: Conversion = {
   expected: 'a decimal',
@@ -58,7 +62,7 @@ export const BIG_DECIMAL: Conversion = {
   parse(json) {
     const decimal = parseDecimal(json);
     if (decimal === null) return undefined;
-    return BIG_DECIMAL_CONTENT.toBuffer({
+    return bigDecimalContent().toBuffer({
       bytes: writeUnscaled(decimal.unscaled, null),
       scale: decimal.scale,
     });
@@ -73,7 +77,7 @@ export function resemblesNumber(text: string): boolean {
 
 function readBigDecimal(content: Buffer): Decimal | null {
   try {
-    const { bytes, scale } = BIG_DECIMAL_CONTENT.fromBuffer(content) as { bytes: Buffer; scale: number };
+    const { bytes, scale } = bigDecimalContent().fromBuffer(content) as { bytes: Buffer; scale: number };
     const unscaled = readUnscaled(bytes);
     return unscaled === null || (scale | 0) !== scale ? null : { unscaled, scale };
   } catch {
