@@ -11,7 +11,8 @@ test('a 63 MiB record is listed, shown and exported', {
 }, async (t) => {
   const broker = await Broker.start({ topics: ['large'], settings: { 'message.max.bytes': 70_000_000 } });
   const gateway = await startTestGateway({ bootstrap: broker.bootstrapServers });
-  t.after(() => gateway.close().finally(() => broker.close()));
+  t.after(() => gateway.close());
+  t.after(() => broker.close());
   // The export has sent the first record when its worker fails. One wide character doubles a string's size.
   const values = ['a'.repeat(700_000), '語'.padEnd(63 * 2 ** 20, 'b'), 'c'];
   for (const value of values) await broker.produce('large', value);
