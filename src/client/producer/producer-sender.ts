@@ -63,7 +63,6 @@ interface QueuedBatch {
 const REJECTED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.CONCURRENT_TRANSACTIONS,
-  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
 ]);
 
 const LAST_VERSION_WITH_TOPIC_NAMES = 12;
@@ -308,7 +307,13 @@ export class ProducerSender {
     // A sequence error is retried if its cause is known: an earlier batch is missing, or the producer ID is
     // about to be replaced. In both cases a later attempt will have the expected sequence.
     const isKnownGap = queue.hasGapBefore(batch) || this.#identity.invalidated;
-    if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && isKnownGap) || isRetriable(errorCode)) {
+    if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && isKnownGap) {
+      queue.lastFailure ??= errorName(errorCode);
+      // The batch already waits for the gap to close. A backoff of its own would delay every split.
+      queue.requeue(batch, 0, false);
+      return;
+    }
+    if (isRetriable(errorCode)) {
       queue.lastFailure =
         errorCode === ErrorCode.NOT_ENOUGH_REPLICAS ||
         errorCode === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND

@@ -193,6 +193,17 @@ test('splits oversized batches without losing, duplicating or reordering records
   );
 });
 
+test('the batches behind a split one do not spend the delivery timeout on backoffs', () => {
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { deliveryTimeoutMs: 15_000 });
+  limitBatchSize(fixture, 300);
+  const values = numbers(2000).map((number, i) => number.padEnd(i % 4 === 0 ? 225 : 10));
+  for (const value of values) producer.produce({ topic: 't', partition: 0, value }, () => {});
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  assert.equal(valuesIn(fixture).length, values.length);
+  assert.deepEqual(valuesIn(fixture), values);
+});
+
 test('an oversized record fails without the other records of its batch', () => {
   for (const idempotent of [true, false]) {
     const fixture = createClientFixture();
