@@ -73,6 +73,18 @@ test('a stall survives an offline leader, and a wait that began unobserved is a 
   assert.equal(await timeline.after(300, 6, 9), 'possibly-stalled ≥0');
 });
 
+test('a share partition whose lag is not reported can stall after it has moved', async () => {
+  const { clock, tracker } = new Timeline();
+  const waits: (number | undefined)[] = [];
+  for (const offset of [5, 6, 6]) {
+    const backlogs = [{ ...PARTITION, committedOffset: offset, offset, endOffset: 9 }];
+    const [seen] = await tracker.observe({ backlogs, unavailable: [PARTITION] }, findNothing, true);
+    waits.push(seen?.waitingMs);
+    clock.runFor(60_000);
+  }
+  assert.deepEqual(waits, [0, 0, 60_000]);
+});
+
 test('only the largest backlogs are tracked', async () => {
   const { tracker } = new Timeline();
   const backlogs = Array.from({ length: MAX_TRACKED_PARTITIONS + 1 }, (_, partition) => ({

@@ -74,7 +74,9 @@ export class StallTracker {
       this.#update(backlog, found.get(partitionKeyOf(backlog)), nowMs),
     );
     // A leader election must not restart the wait.
-    const retained = unavailable.flatMap((entry) => this.#observations.get(partitionKeyOf(entry)) ?? []);
+    const unobserved = new Set(unavailable.map(partitionKeyOf));
+    for (const backlog of tracked) unobserved.delete(partitionKeyOf(backlog));
+    const retained = [...unobserved].flatMap((key) => this.#observations.get(key) ?? []);
     this.#observations = new Map(
       [...observed, ...retained]
         .slice(0, MAX_TRACKED_PARTITIONS)
