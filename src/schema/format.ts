@@ -8,6 +8,9 @@ export const MAX_SCHEMA_BYTES = 1_000_000;
 /** Maximum nesting depth of a schema, and of a value that is encoded or decoded with it. */
 export const MAX_SCHEMA_DEPTH = 100;
 
+/** The JSON member with the fields of a Protobuf message that its schema does not define, in base64. */
+export const UNKNOWN_FIELDS = '@unknown';
+
 /** A schema's reference to a version of another subject. */
 export interface SchemaReference {
   /** The Avro type name, Protobuf import path or JSON Schema `$ref` that the reference resolves. */
@@ -33,6 +36,8 @@ export interface ValueOptions {
    * undefined, `encode` accepts both views and rejects a decimal that they would read differently.
    */
   readonly logicalTypes?: boolean | undefined;
+  /** Extends that rejection to strings such as "2", which otherwise count as bytes (0.50 at scale 2). */
+  readonly strictDecimals?: boolean | undefined;
   /**
    * The Protobuf message to encode, by default the first one in the file. Decoding uses it only if the
    * indexes are ambiguous.

@@ -28,16 +28,16 @@ export function encodeValue(
   type: AvroType,
   wire: WireType,
   text: string,
-  { logicalTypes, onWarning }: ValueOptions,
+  { logicalTypes, strictDecimals, onWarning }: ValueOptions,
 ): Buffer {
   // Every level may have a union wrapper.
   const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1 });
   const root = { depth: 0, isDefault: false };
-  const first = new Converter(wire, valueBudget(text.length), logicalTypes);
+  const first = new Converter(wire, valueBudget(text.length), { logicalTypes, strictDecimals });
   let value = first.convert(type, json, root);
   if (!(value instanceof Mismatch) && first.warning !== null) onWarning?.(first.warning);
   if (value instanceof Mismatch && logicalTypes === undefined && !first.hasAmbiguousDecimal) {
-    const second = new Converter(wire, valueBudget(text.length), true);
+    const second = new Converter(wire, valueBudget(text.length), { logicalTypes: true });
     const logical = second.convert(type, json, root);
     // If both fail, the value was probably meant for the view that got further.
     if (!(logical instanceof Mismatch) || second.visitedValues >= first.visitedValues) value = logical;
@@ -73,11 +73,13 @@ class Converter {
   hasAmbiguousDecimal = false;
   warning: string | null = null;
   readonly #logicalTypes: boolean | undefined;
+  readonly #strictDecimals: boolean;
   readonly #wire: WireType;
   readonly #budget: Budget;
   #defaultCharacters = 0;
 
-  constructor(wire: WireType, budget: Budget, logicalTypes: boolean | undefined) {
+  constructor(wire: WireType, budget: Budget, { logicalTypes, strictDecimals = false }: ValueOptions) {
+    this.#strictDecimals = strictDecimals;
     this.#logicalTypes = logicalTypes;
     this.#wire = wire;
     this.#budget = budget;
@@ -105,7 +107,7 @@ class Converter {
     if (this.#logicalTypes === undefined && resemblesNumber(text)) {
       const remedy =
         'write it as a JSON number, or turn logical types on or off (logicalTypes, --logical-types)';
-      if (text.length >= MIN_REJECTED_DECIMAL_LENGTH) {
+      if (this.#strictDecimals || text.length >= MIN_REJECTED_DECIMAL_LENGTH) {
         this.hasAmbiguousDecimal = true;
         return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);
       }

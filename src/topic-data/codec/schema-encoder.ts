@@ -16,6 +16,7 @@ export interface EncoderSpec {
   readonly version?: VersionSelector | undefined;
   readonly messageName?: string | undefined;
   readonly logicalTypes?: boolean | undefined;
+  readonly strictDecimals?: boolean | undefined;
 }
 
 export interface Encoder {

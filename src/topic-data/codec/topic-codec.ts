@@ -113,6 +113,7 @@ export class TopicCodec {
       messageName: spec.messageName ?? this.#options[`${part}Message`],
       logicalTypes: spec.logicalTypes ?? this.#options.logicalTypes,
       onWarning: (message) => this.#warn(message),
+      strictDecimals: spec.strictDecimals,
     };
     const key = JSON.stringify(selection);
     const cached = this.#encoders.get(key);

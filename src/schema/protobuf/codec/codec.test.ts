@@ -112,9 +112,19 @@ test('groups, extensions and edition features determine the encoding', () => {
   }
 });
 
-test('decoding skips unknown fields, merges messages and keeps the last member of a oneof', () => {
+test('decoding merges messages and keeps the last member of a oneof', () => {
   const schema = proto3('message M { M m = 1; repeated int32 r = 2; oneof o { int32 a = 3; int32 b = 4; } }');
-  assert.equal(decodeHex(schema, '007801' + '0a0410011805' + '0a051201022006'), '{"m":{"r":[1,2],"b":6}}');
+  assert.equal(decodeHex(schema, '00' + '0a0410011805' + '0a051201022006'), '{"m":{"r":[1,2],"b":6}}');
+});
+
+test('unknown fields survive an edit at every level', () => {
+  const schema = proto3('message M { M m = 1; int32 a = 2; }');
+  const json = decodeHex(schema, '00' + '0a027801' + '7802' + '1005' + '73080174');
+  assert.equal(json, '{"m":{"@unknown":"eAE="},"a":5,"@unknown":"eAJzCAF0"}');
+  assert.equal(schema.encode(json.replace(':5', ':6')).toString('hex'), '000a0278011006780273080174');
+  // Truncated, the known field 2, and not base64.
+  for (const bytes of ['eA==', 'EAU=', '?'])
+    assert.throws(() => schema.encode(`{"m":{"@unknown":"${bytes}"}}`), /\$\.m\.@unknown/);
 });
 
 test('message indexes select the message', () => {

@@ -1,7 +1,7 @@
 /**
  * Builds a message from the proto3 JSON mapping. Errors name the path of the offending field, as in `$.a[0]`.
  */
-import { invalidValue, MAX_SCHEMA_DEPTH, type SchemaError } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH, type SchemaError, UNKNOWN_FIELDS } from '../../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../../json-tree.ts';
 import type { Pool } from '../pool.ts';
 import { resolveExtension } from '../scopes.ts';
@@ -17,7 +17,7 @@ import {
 import { Message, type Value } from './message.ts';
 import { parseDuration, parseTimestamp } from './time.ts';
 import { jsonFormOf, typeNameInUrl } from './well-known.ts';
-import { encodeMessage, MAX_MESSAGES } from './wire.ts';
+import { encodeMessage, MAX_MESSAGES, WireDecoder } from './wire.ts';
 
 const DECIMAL = /^(-?)(\d{1,400})(?:\.(\d{1,400}))?(?:[eE]([+-]?\d{1,3}))?$/;
 const BASE64 = /^[\w+/-]*={0,2}$/;
@@ -60,6 +60,10 @@ class JsonReader {
     for (const [key, json] of members) {
       const field =
         type.fieldsByJsonName.get(key) ?? type.fieldsByName.get(key) ?? this.#extension(type, key);
+      if (field === null && key === UNKNOWN_FIELDS) {
+        message.trailer = this.#unknownFields(type, json, `${path}.${key}`);
+        continue;
+      }
       if (field === null) throw invalidValue(`${path}: ${type.fullName} has no field ${excerpt(key)}`);
       const form = field.isRepeated ? undefined : jsonFormOf(field.type);
       if (json === null && form !== 'value' && form !== 'null') continue;
@@ -74,6 +78,18 @@ class JsonReader {
       }
     }
     return message;
+  }
+
+  /** A known field among them would override the one in the JSON. */
+  #unknownFields(type: MessageType, json: Json, path: string): Buffer {
+    const bytes = scalar('bytes', json);
+    try {
+      if (Buffer.isBuffer(bytes) && new WireDecoder(this.#pool).decode(type, bytes).values.size === 0)
+        return bytes;
+    } catch {
+      // protobufjs reports malformed input with plain errors.
+    }
+    throw mismatch(path, `fields that ${type.fullName} does not define, in base64`, json);
   }
 
   #extension(type: MessageType, key: string): Field | null {

@@ -95,7 +95,7 @@ function fits(pool: Pool, type: MessageType, body: Buffer): boolean {
   const decoder = new WireDecoder(pool);
   try {
     decoder.decode(type, body);
-    return !decoder.hasSkippedFields;
+    return decoder.unknownFields.size === 0;
   } catch {
     // protobufjs reports malformed input with plain errors.
     return false;

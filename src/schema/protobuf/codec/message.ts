@@ -9,6 +9,8 @@ export class Message {
   readonly type: MessageType;
   /** A singular field has one value, and a map is a list of entry messages. */
   readonly values = new Map<Field, Value[]>();
+  /** Encoded fields to write after `values`. */
+  trailer: Buffer | null = null;
 
   constructor(type: MessageType) {
     this.type = type;

@@ -1,5 +1,5 @@
 /** Decodes a message into the proto3 JSON mapping. */
-import { invalidValue, MAX_SCHEMA_DEPTH } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH, UNKNOWN_FIELDS } from '../../format.ts';
 import type { Pool } from '../pool.ts';
 import { defaultJsonName } from '../syntax/ast.ts';
 import { type Field, type FieldType, type MessageType, mapFields } from '../types.ts';
@@ -42,9 +42,12 @@ class JsonPrinter {
     if (special !== null) json = typeMember === undefined ? special : `{${typeMember},"value":${special}}`;
     else {
       const entries = this.#printsDefaults ? entriesWithDefaults(message) : message.entries();
-      const members = join(entries, ([field, values]) => {
+      let members = join(entries, ([field, values]) => {
         return `${JSON.stringify(field.jsonName)}:${this.#field(field, values)}`;
       });
+      const unknown = this.#decoder.unknownFields.get(message);
+      if (unknown !== undefined)
+        members += `${members && ','}"${UNKNOWN_FIELDS}":"${Buffer.concat(unknown).toString('base64')}"`;
       json =
         typeMember === undefined ? `{${members}}` : `{${typeMember}${members === '' ? '' : ','}${members}}`;
     }

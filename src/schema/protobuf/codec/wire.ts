@@ -22,9 +22,10 @@ const ITEM_END = 8 + END_GROUP;
 const ITEM_NUMBER = 16 + VARINT;
 const ITEM_BYTES = 24 + LENGTH_DELIMITED;
 
-/** Decodes the messages of one record. Unknown fields are skipped. */
+/** Decodes the messages of one record. */
 export class WireDecoder {
-  hasSkippedFields = false;
+  /** The fields that a message's type does not define, with their tags. */
+  readonly unknownFields = new Map<Message, Uint8Array[]>();
   readonly #pool: Pool;
   readonly #maxDepth: number;
   /** The member that each oneof of a message has set. A merged message is read in several parts. */
@@ -49,6 +50,7 @@ export class WireDecoder {
     if (++this.#messageCount > MAX_MESSAGES)
       throw invalidValue(`The value has more than ${MAX_MESSAGES} messages`);
     while (reader.pos < reader.len) {
+      const start = reader.pos;
       const tag = reader.tag();
       const number = tag >>> 3;
       const wireType = tag & 7;
@@ -67,17 +69,17 @@ export class WireDecoder {
         while (reader.pos < reader.len) message.add(field, this.#readValue(reader, message, field, depth));
         reader.len = outerEnd;
       } else if (tag === ITEM_START && isMessageSet(message.type.node)) {
-        this.#readItem(reader, message, depth);
+        this.#readItem(reader, message, depth, start);
       } else {
         reader.skipType(wireType, 0, number);
-        this.hasSkippedFields = true;
+        this.#keepUnknown(reader, message, start);
       }
     }
     if (group !== null) throw invalidValue(`Group ${message.type.fullName} has no end tag`);
   }
 
   /** The extension's bytes may precede its number. */
-  #readItem(reader: Reader, messageSet: Message, depth: number): void {
+  #readItem(reader: Reader, messageSet: Message, depth: number, start: number): void {
     let field: Field | undefined;
     let bytesPosition: number | undefined;
     for (let tag = reader.tag(); tag !== ITEM_END; tag = reader.tag()) {
@@ -86,13 +88,19 @@ export class WireDecoder {
       else reader.skipType(tag & 7, 0, tag >>> 3);
     }
     if (field === undefined || !isItem(field) || bytesPosition === undefined) {
-      this.hasSkippedFields = true;
+      this.#keepUnknown(reader, messageSet, start);
       return;
     }
     const end = reader.pos;
     reader.pos = bytesPosition;
     messageSet.add(field, this.#readValue(reader, messageSet, field, depth));
     reader.pos = end;
+  }
+
+  #keepUnknown(reader: Reader, message: Message, start: number): void {
+    const unknown = this.unknownFields.get(message) ?? [];
+    this.unknownFields.set(message, unknown);
+    unknown.push(reader.buf.subarray(start, reader.pos));
   }
 
   #readValue(reader: Reader, parent: Message, field: Field, depth: number): Value {
@@ -166,6 +174,7 @@ function writeFields(writer: Writer, message: Message): void {
     }
     if (field.isPacked) writer.ldelim();
   }
+  if (message.trailer !== null) writer.raw(message.trailer);
 }
 
 function writeScalar(writer: Writer, kind: FieldType['kind'], value: Exclude<Value, Message>): Writer {
