@@ -136,6 +136,27 @@ test('a stopped copy reports what it wrote, and resumes without gaps or duplicat
   });
 });
 
+test('after a lost connection, the last progress event has the written offsets and a cursor', async () => {
+  await createWith('dropped', ['x'.repeat(1000), ...numbers(500)]);
+  await fixture.createTopic('dropped-head', 1, { 'max.message.bytes': '500' });
+  await fixture.createTopic('dropped-tail', 1);
+  const range = { topic: 'dropped' };
+  const { body } = await post('replays', { range, to: 'dropped-head', recordsPerSecond: 20 });
+  const stream = Readable.from(body ?? []);
+  let last: ReplayEvent | undefined;
+  for await (const line of createInterface(stream)) {
+    last = ReplayEvent.parse(JSON.parse(line));
+    if (last.type === 'progress' && last.records > 0) break;
+  }
+  stream.destroy();
+  assert.ok(last?.type === 'progress');
+  const { records, ranges, failed } = last;
+  assert.deepEqual([failed, ranges.length, ranges[0]?.endOffset], [1, 1, String(records)]);
+  await resume({ range, to: 'dropped-tail' }, last);
+  assert.deepEqual((await valuesIn('dropped-head')).slice(0, records), numbers(records));
+  assert.deepEqual(await valuesIn('dropped-tail'), ['x'.repeat(1000), ...numbers(500).slice(records)]);
+});
+
 test('resuming retries the failed records and not those with an unknown outcome', async () => {
   // The first is rejected before it is sent, and the second by the broker.
   const large = ['x'.repeat(1000), 'y'.repeat(432)] as const;
@@ -192,6 +213,9 @@ test('every export format imports with the original bytes', async () => {
     value: { encoding: 'schema', data, logicalTypes: true },
   }));
   await fixture.api.ok(ProduceResponse, 'POST /topics/exported/records', { records });
+  const storedKey = (await broker.records('exported'))[0]?.key ?? assert.fail();
+  // The schema has no field 15.
+  await fixture.write('exported', [{ key: Buffer.concat([storedKey, Buffer.of(0x78, 1)]), value: null }]);
   const plain = [null, '', '=1+1', "'=1", '-5', 'a,"b"\r\n\nc ', '{"n":1.0}', 'é', Buffer.of(0xff)];
   await fixture.write(
     'exported',
@@ -208,10 +232,13 @@ test('every export format imports with the original bytes', async () => {
     const to = `imported-${i}`;
     await fixture.createTopic(to, 2);
     const report = await run({
-      file: { base64: (await exportOf('exported', `format=${format}`)).toString('base64') },
+      file: {
+        base64: (await exportOf('exported', `format=${format}`)).toString('base64'),
+        logicalTypes: false,
+      },
       to,
     });
-    assert.equal(report.written, 12);
+    assert.equal(report.written, 13);
     assert.equal(await contentOf(to), await contentOf('exported'), format);
   }
   const { warnings } = await preview({
@@ -221,6 +248,27 @@ test('every export format imports with the original bytes', async () => {
   assert.match(JSON.stringify(warnings), /in seconds.*has a value schema/);
 });
 
+test('an edit or import rejects an ambiguous decimal, and an edit warns if it changes other bytes', async () => {
+  await fixture.createTopic('prices', 1);
+  await jsonClient(fixture.gateway.registryUrl)('POST', '/subjects/prices-value/versions', {
+    schema: JSON.stringify({ type: 'bytes', logicalType: 'decimal', precision: 9, scale: 2 }),
+  });
+  const value = (data: string) => ({ encoding: 'schema', data }) as const;
+  await fixture.api.ok(ProduceResponse, 'POST /topics/prices/records', {
+    records: ['\x01', '\0\x01'].map((bytes) => ({ value: value(JSON.stringify(bytes)) })),
+  });
+  const edit = (offset: string, data: string): ReplayRequestInput => ({
+    record: { topic: 'prices', partition: 0, offset, value: value(data) },
+  });
+  await fixture.api.fails(/^422 .*a decimal or its bytes/, 'POST /replays', edit('0', '"12"'));
+  await fixture.api.fails(/^400 .*Line 1, .*a decimal or its bytes/, 'POST /replays', {
+    file: { base64: btoa('{"value":"12"}'), useLatestSchema: ['value'] },
+    to: 'prices',
+  });
+  assert.deepEqual((await preview(edit('0', '12'))).warnings, []);
+  assert.match(JSON.stringify((await preview(edit('1', '12'))).warnings), /different bytes/);
+});
+
 test('an invalid file, filter or cursor writes nothing', async () => {
   await fixture.createTopic('untouched', 1);
   const file = (line: string): object => ({ file: { base64: btoa(`{"value":"a"}\n${line}`) } });
@@ -228,6 +276,7 @@ test('an invalid file, filter or cursor writes nothing', async () => {
     [file('{"value":oops}'), /^400 INVALID_FILE: Line 2, column 10: /],
     [file('{"valueSchemaId":999,"value":1}'), /^400 INVALID_FILE: Line 2, column 22: /],
     [file('{"value":"b","partition":1}'), /^400 INVALID_FILE: Line 2, .*no partition 1/],
+    [file(`{"value":"b","timestampMs":${Date.now() * 1000}}`), /^400 INVALID_FILE: Line 2, .*after.max.ms/],
     [{ ...file(''), cursor: 'file-0,0:1-2' }, /^409 SOURCE_CHANGED/],
     [{ range: { topic: 'untouched', filter: 'value ==' } }, /^400 INVALID_FILTER/],
     [{ range: { topic: 'untouched', fliter: 'false' } }, /^400 INVALID_REQUEST/],
@@ -260,7 +309,7 @@ test('dead letters return to their source partition without their dead-letter he
       headers: [
         TRACE,
         ...springHeaders('kafka_dlt-', 'jobs', 2, 7),
-        ...springHeaders('kafka_dlt-', 'retry', 0, 1),
+        ...springHeaders('kafka_dlt-', 'jobs-retry-1000', 0, 1),
       ],
     },
     {
@@ -275,10 +324,7 @@ test('dead letters return to their source partition without their dead-letter he
   ]);
   const request = { deadLetters: { topic: 'dlq' } };
   const previewed = await preview(request);
-  assert.match(
-    JSON.stringify(previewed.warnings),
-    /without headers.*several source topics.*same source offset/,
-  );
+  assert.match(JSON.stringify(previewed.warnings), /without headers.*same source offset/);
   const report = await resume(request, previewed);
   assert.deepEqual(problemsOf(report), [
     'failed 10-11',
@@ -297,6 +343,34 @@ test('dead letters return to their source partition without their dead-letter he
     ),
     ['referenced,trace', 'copied,trace', 'only the copy', 'connect,trace', 'spring,trace', 'retried'],
   );
+});
+
+test('a dead letter that names unrelated source topics needs a destination', async () => {
+  for (const topic of ['carts', 'payments', 'payments-dlt']) await fixture.createTopic(topic, 3);
+  const forwarded = springHeaders('kafka_dlt-', 'carts', 1, 7);
+  await fixture.write(
+    'payments-dlt',
+    [
+      [...forwarded, ...springHeaders('kafka_dlt-', 'payments', 2, 0)],
+      [...forwarded, ...textHeaders('__connect.errors.', { topic: 'payments', partition: 2 })],
+      [...springHeaders('kafka_dlt-', 'payments', 0, 3), ...springHeaders('kafka_dlt-', 'payments', 2, 4)],
+      // Without `appendOriginalHeaders`, Spring leaves forwarded headers as they are.
+      forwarded,
+    ].map((headers, i) => ({ partition: 0, value: String(i), headers })),
+  );
+  const deadLetters = { topic: 'payments-dlt' };
+  const previewed = await preview({ deadLetters });
+  assert.deepEqual(problemsOf(previewed), ['skipped 0-2']);
+  assert.match(JSON.stringify(previewed.warnings), /name carts, but .* named after payments/);
+  await run({ deadLetters: { ...deadLetters, endOffset: '3' }, to: 'payments' });
+  assert.deepEqual(valuesOf(await fixture.readAll('payments', 'partition=2')), numbers(3));
+
+  // A share group failed on a record that was a dead letter already.
+  await fixture.createTopic('second-dlq', 1);
+  const headers = textHeaders('__dlq.errors.', { topic: 'payments-dlt', partition: 0, offset: 3 });
+  await fixture.write('second-dlq', [{ value: null, headers }]);
+  const { samples } = await preview({ deadLetters: { topic: 'second-dlq' } });
+  assert.equal(samples[0]?.headers.length, forwarded.length);
 });
 
 test('a preview requires Read on the source and Write on the destination, and nothing else', async (t) => {
@@ -322,6 +396,22 @@ test('a produce request splits its batches to fit max.message.bytes', async () =
     records: numbers(200).map((value) => ({ value })),
   });
   assert.deepEqual(await valuesIn('small-batches'), numbers(200));
+});
+
+test('a transaction whose batches are split commits each record once', async () => {
+  await fixture.createTopic('split-transactions', 1, { 'max.message.bytes': '300' });
+  const producer = fixture.producer({ transactionalId: 'split' });
+  for (const end of ['abort', 'commit'] as const) {
+    await producer.begin();
+    await Promise.all(numbers(100).map((value) => producer.send({ topic: 'split-transactions', value })));
+    await producer[end]();
+  }
+  await eventually(
+    'the commit is visible',
+    async () => (await valuesIn('split-transactions')).length > 0,
+    WAIT,
+  );
+  assert.deepEqual(await valuesIn('split-transactions'), numbers(100));
 });
 
 test('a produce request that is queued or being retried is dropped when its client disconnects', async (t) => {

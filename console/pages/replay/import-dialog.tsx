@@ -3,12 +3,17 @@ import { useMemo, useState } from 'preact/hooks';
 import type { TopicFormats } from '../../../src/gateway/api/records/payload-model.ts';
 import type { MAX_IMPORT_BYTES } from '../../../src/gateway/api/replay/model.ts';
 import { useQuery } from '../../ui/data/query.ts';
-import { Checkbox, Field, TextField } from '../../ui/form.tsx';
+import { Checkbox, Field, Select, TextField } from '../../ui/form.tsx';
 import { formatBytes } from '../../ui/format.ts';
 import { ReplayDialog } from './replay-dialog.tsx';
 
 const MAX_FILE_BYTES: typeof MAX_IMPORT_BYTES = 16_777_216;
 const ENCODINGS = ['utf-8', 'windows-1252', 'windows-1250', 'windows-1251', 'shift_jis', 'gb18030'];
+const VIEWS = [
+  { value: '', label: 'Automatic' },
+  { value: 'on', label: 'On: decimals are numbers' },
+  { value: 'off', label: 'Off: decimals are bytes' },
+] as const;
 const PARTS = ['key', 'value'] as const;
 
 interface ImportDialogProps {
@@ -19,6 +24,7 @@ interface ImportDialogProps {
 export function ImportDialog({ topic, onClose }: ImportDialogProps): VNode {
   const [choice, setChoice] = useState<{ readonly id: number; readonly file?: File | undefined }>({ id: 0 });
   const [encoding, setEncoding] = useState('');
+  const [view, setView] = useState<(typeof VIEWS)[number]['value']>('');
   const [usesSchema, setUsesSchema] = useState({ key: false, value: false });
   const formats = useQuery<TopicFormats>(`topics/${encodeURIComponent(topic)}/formats`).data;
   const { data: base64, error } = useQuery(choice.file ? String(choice.id) : null, {
@@ -27,8 +33,9 @@ export function ImportDialog({ topic, onClose }: ImportDialogProps): VNode {
   const source = useMemo(() => {
     if (base64 === undefined) return null;
     const useLatestSchema = PARTS.filter((part) => usesSchema[part]);
-    return { file: { base64, encoding: encoding || undefined, useLatestSchema } };
-  }, [base64, encoding, usesSchema]);
+    const logicalTypes = view === '' ? undefined : view === 'on';
+    return { file: { base64, encoding: encoding || undefined, useLatestSchema, logicalTypes } };
+  }, [base64, encoding, usesSchema, view]);
   return (
     <ReplayDialog
       title="Import records"
@@ -59,6 +66,7 @@ export function ImportDialog({ topic, onClose }: ImportDialogProps): VNode {
           suggestions={ENCODINGS}
           onChange={setEncoding}
         />
+        <Select label="Avro logical types" value={view} options={VIEWS} onChange={setView} />
       </div>
       {PARTS.filter((part) => formats?.[part].schema).map((part) => (
         <Checkbox

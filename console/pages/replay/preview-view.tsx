@@ -7,7 +7,7 @@ import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { PayloadPreview } from '../records/payload-preview.tsx';
 import { ProblemsView } from './problems-view.tsx';
-import type { PreviewState } from './use-replay.ts';
+import type { PreviewState } from './use-preview.ts';
 
 const COLUMNS: readonly Column<ReplaySample>[] = [
   { id: 'topic', header: 'Destination', width: '20%', cell: ({ topic }) => topic },

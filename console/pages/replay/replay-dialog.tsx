@@ -9,7 +9,8 @@ import { formatCount, formatInt } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
 import { PreviewView } from './preview-view.tsx';
 import { ReportView } from './report-view.tsx';
-import { type Run, usePreview, useRun } from './use-replay.ts';
+import { type RunState, useRun } from './run.ts';
+import { usePreview } from './use-preview.ts';
 import { type WriteOptions, WriteOptionFields } from './write-options.tsx';
 import './replay.css';
 
@@ -31,30 +32,34 @@ export function ReplayDialog({ title, verb, source, defaults, onClose, children 
     () => (source && (options.to || source.deadLetters) ? { ...source, ...options } : null),
     [source, options],
   );
-  const previewState = usePreview(request);
-  const run = useRun();
-  const count = previewState.preview?.records ?? 0;
-  const isFile = source?.file !== undefined;
-  const hasStarted = run.isRunning === true || run.isOutcomeUnknown === true || run.reports.length > 0;
-  const cursor = run.isOutcomeUnknown ? null : (run.reports.at(-1) ?? previewState.preview)?.cursor;
+  const run = useRun(`${title}/${defaults.to}`);
+  const state = run.state.value;
+  const { isRunning, isStopping, reports, error } = state;
+  const hasStarted = isRunning === true || reports.length > 0;
+  const previewState = usePreview(hasStarted ? null : request);
+  const count = hasStarted ? state.total : (previewState.preview?.records ?? 0);
+  const body = hasStarted ? state.request : request;
+  const isFile = body?.file !== undefined;
+  const cursor = (reports.at(-1) ?? previewState.preview)?.cursor;
   const start = (): void => {
-    if (request && cursor) run.start({ ...request, cursor });
+    if (body && cursor) void run.start({ ...body, cursor }, count);
   };
   const close = (): void => {
-    if (!run.isRunning) return onClose(hasStarted);
+    run.isDismissed = !isRunning;
+    if (!isRunning) return onClose(hasStarted);
     run.stop();
     // The browser has closed the dialog, so a new one shows the report.
     setGeneration(generation + 1);
   };
   const footer = (
     <>
-      {run.error && !run.isOutcomeUnknown && <Notice tone="danger">{run.error}</Notice>}
-      <Button busy={run.isRunning && run.isStopping} onClick={run.isRunning ? run.stop : close}>
-        {run.isRunning ? 'Stop' : hasStarted ? 'Done' : 'Cancel'}
+      {error && <Notice tone="danger">{error}</Notice>}
+      <Button busy={isRunning && isStopping} onClick={isRunning ? () => run.stop() : close}>
+        {isRunning ? 'Stop' : hasStarted ? 'Done' : 'Cancel'}
       </Button>
-      {(!hasStarted || cursor) && (
-        <Button variant="primary" busy={run.isRunning} disabled={count === 0} onClick={start}>
-          {run.reports.length > 0 ? 'Resume' : count === 0 ? verb : `${verb} ${formatCount(count, 'record')}`}
+      {cursor !== null && (
+        <Button variant="primary" busy={isRunning} disabled={count === 0} onClick={start}>
+          {reports.length > 0 ? 'Resume' : count === 0 ? verb : `${verb} ${formatCount(count, 'record')}`}
         </Button>
       )}
     </>
@@ -62,7 +67,7 @@ export function ReplayDialog({ title, verb, source, defaults, onClose, children 
   return (
     <Dialog key={generation} title={title} wide footer={footer} onClose={close}>
       {hasStarted ? (
-        <RunView run={run} total={count} isFile={isFile} />
+        <RunView {...state} isFile={isFile} />
       ) : (
         <>
           {children}
@@ -76,22 +81,15 @@ export function ReplayDialog({ title, verb, source, defaults, onClose, children 
   );
 }
 
-interface RunViewProps {
-  readonly run: Run;
-  readonly total: number;
-  readonly isFile: boolean;
-}
-
-function RunView({ run, total, isFile }: RunViewProps): VNode {
-  const written = run.reports.reduce((sum, report) => sum + report.written, run.written ?? 0);
-  if (run.isOutcomeUnknown)
-    return (
-      <Notice tone="danger">
-        {run.error} The replay ended without a report after writing at least {formatCount(written, 'record')}.
-        Check the destination before you run it again.
-      </Notice>
-    );
-  if (!run.isRunning) return <ReportView reports={run.reports} isFile={isFile} />;
+function RunView({
+  reports,
+  checkpoint,
+  total,
+  isRunning,
+  isFile,
+}: RunState & { readonly isFile: boolean }): VNode {
+  if (!isRunning) return <ReportView reports={reports} isFile={isFile} />;
+  const written = reports.reduce((sum, report) => sum + report.written, checkpoint?.records ?? 0);
   return (
     <>
       <p>

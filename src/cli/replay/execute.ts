@@ -4,9 +4,9 @@ import { pluralize } from '../../base/units.ts';
 import { exitAfterOutput } from '../../io/process/output.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import { TopicDataError } from '../../topic-data/topic-data-error.ts';
-import { openReplay, type ReplayJob } from '../../topic-data/write/replay.ts';
+import { openReplay, type Replay, type ReplayJob } from '../../topic-data/write/replay.ts';
 import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
-import type { ReplayReport } from '../../topic-data/write/replay/run.ts';
+import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
 import type { SourceOptions } from '../../topic-data/write/sources/context.ts';
 import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
@@ -15,7 +15,7 @@ import type { DecodingFlags } from '../schemas/codec-options.ts';
 import { onDemandCodec } from '../schemas/on-demand-codec.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { formatPreview, formatReport, toSample } from './output.ts';
+import { formatCheckpoint, formatPreview, formatReport, toSample } from './output.ts';
 
 export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<SourceOptions, 'cursor'> {
   readonly to?: string;
@@ -44,36 +44,47 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
       const previewing = replay.preview((record) =>
         toSample(record, codecOf(job.kind === 'range' ? job.topic : record.topic)),
       );
-      for await (const preview of withProgress(previewing, 'found')) {
+      for await (const preview of previewing) {
+        if (preview.type === 'progress') {
+          printProgress(preview, 'found');
+          continue;
+        }
         const text = formatPreview(preview, isFile).join('\n');
         if (flags.dryRun === true) return session.out(session.json ? JSON.stringify(preview) : text);
         session.note(`${text}\n`);
         if (!(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`))) return;
       }
-      const shutdown = new ShutdownSignal(() =>
-        session.note('odradek: exited without a report; check the destination'),
-      );
-      shutdown.abortSignal.addEventListener('abort', () => stop.abort());
-      for await (const report of withProgress(replay.run(), 'written')) {
-        printReport(session, report, isFile);
-        if (report.outcome === 'canceled') await exitAfterOutput(shutdown.exitCode);
-      }
+      await runReplay(session, replay, stop, isFile);
     } finally {
       replay.close();
     }
   });
 }
 
-/** Shows the progress events and yields the result. */
-async function* withProgress<Result extends { readonly type: 'preview' | 'report' }>(
-  events: AsyncIterable<ReplayProgress | Result>,
-  verb: string,
-): AsyncGenerator<Result, void, void> {
-  for await (const event of events) {
-    if (event.type === 'progress')
-      showProgress(`${event.records} records ${verb} (${Math.floor(100 * event.fractionRead)} %)`);
-    else yield event;
+async function runReplay(
+  session: Session,
+  replay: Replay,
+  stop: AbortController,
+  isFile: boolean,
+): Promise<void> {
+  let checkpoint: ReplayCheckpoint | null = null;
+  const shutdown = new ShutdownSignal(() => {
+    if (checkpoint !== null) session.note(formatCheckpoint(checkpoint).join('\n'));
+  });
+  shutdown.abortSignal.addEventListener('abort', () => stop.abort());
+  for await (const event of replay.run()) {
+    checkpoint = event.type === 'progress' ? event : null;
+    if (event.type === 'progress') {
+      printProgress(event, 'written');
+      continue;
+    }
+    printReport(session, event, isFile);
+    if (event.outcome === 'canceled') await exitAfterOutput(shutdown.exitCode);
   }
+}
+
+function printProgress({ records, fractionRead }: ReplayProgress, verb: string): void {
+  showProgress(`${records} records ${verb} (${Math.floor(100 * fractionRead)} %)`);
 }
 
 function printReport(session: Session, report: ReplayReport, isFile: boolean): void {

@@ -5,7 +5,7 @@ import type { Part } from '../../topic-data/codec/formats.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import { describeOmission } from '../../topic-data/scan/omissions.ts';
 import type { ReplayPreview } from '../../topic-data/write/replay/preview.ts';
-import type { ReplayReport } from '../../topic-data/write/replay/run.ts';
+import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
 import type { OutgoingRecord, SourceRange } from '../../topic-data/write/replay/source.ts';
 import { formatTable } from '../output/table.ts';
 
@@ -56,14 +56,25 @@ export function formatReport(report: ReplayReport, isFile: boolean): string[] {
     summary.push('Unknown records may have been written and are not retried; check the destination.');
   if (cursor !== null)
     summary.push(`To write the remaining records, repeat the command with --resume ${cursor}`);
-  return joinSections([
-    table(
-      ['TOPIC', 'PARTITION', 'OFFSETS', 'RECORDS'],
-      ranges.map((range) => [range.topic, range.partition, formatOffsets(range), range.records]),
-    ),
-    formatUnwritten(report, isFile),
-    summary,
-  ]);
+  return joinSections([formatRanges(ranges), formatUnwritten(report, isFile), summary]);
+}
+
+export function formatCheckpoint({ records, failed, skipped, ranges, cursor }: ReplayCheckpoint): string[] {
+  const summary = [
+    `Exited after writing at least ${pluralize(records, 'record')}${formatCounts({ failed, skipped })}.`,
+  ];
+  if (cursor !== null)
+    summary.push(
+      `To continue, possibly duplicating later records, repeat the command with --resume ${cursor}`,
+    );
+  return joinSections([formatRanges(ranges), summary]);
+}
+
+function formatRanges(ranges: ReplayReport['ranges']): string[] {
+  return table(
+    ['TOPIC', 'PARTITION', 'OFFSETS', 'RECORDS'],
+    ranges.map((range) => [range.topic, range.partition, formatOffsets(range), range.records]),
+  );
 }
 
 function formatUnwritten(

@@ -11,7 +11,7 @@ import {
   type ReplayProgress,
   type SampleRenderer,
 } from './replay/preview.ts';
-import { type ReplayReport, ReplayRun } from './replay/run.ts';
+import { type ReplayCheckpoint, type ReplayReport, ReplayRun } from './replay/run.ts';
 import type { ReplaySource } from './replay/source.ts';
 import type { SourceContext, SourceOptions } from './sources/context.ts';
 import { type DeadLetterReplay, openDeadLetters } from './sources/dead-letter-source.ts';
@@ -30,6 +30,8 @@ export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
   readonly ports: ClientPorts;
   readonly clientOptions: ClientOptions;
   readonly admin: Admin;
+  /** Defaults to the brokers' setting. */
+  readonly registryTopic?: string | undefined;
   /** How long a read or a write is retried. */
   readonly timeoutMs: number;
   /** Stops reading. A run still awaits the records that it has sent, and reports. */
@@ -38,7 +40,7 @@ export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
 
 export interface Replay {
   preview<Sample>(render: SampleRenderer<Sample>): AsyncIterable<ReplayProgress | ReplayPreview<Sample>>;
-  run(): AsyncIterable<ReplayProgress | ReplayReport>;
+  run(): AsyncIterable<ReplayCheckpoint | ReplayReport>;
   /** Drops the records that have not been sent. */
   close(): void;
 }
@@ -53,7 +55,7 @@ export async function openReplay(
   const { compression, recordsPerSecond = Number.POSITIVE_INFINITY } = options;
   const { clock } = ports;
   const cluster = new Cluster(ports, clientOptions);
-  const destinations = new Destinations(cluster, admin, compression !== 0);
+  const destinations = new Destinations(cluster, admin, compression !== 0, clients.registryTopic);
   const context: SourceContext = {
     options,
     ports,

@@ -56,7 +56,7 @@ async function losingCompaction(
 }
 
 /** @param names null for all topics */
-async function registryTopics(
+export async function registryTopics(
   admin: Admin,
   names: readonly string[] | null,
   knownTopic: string | undefined,

@@ -74,7 +74,7 @@ export const ReplayRequest = z
       .string()
       .max(MAX_CURSOR_LENGTH)
       .optional()
-      .describe('From a preview or a report. Send the other fields again, unchanged.'),
+      .describe('From a preview, a progress event or a report. Send the other fields again, unchanged.'),
   })
   .describe('Has exactly one of `record`, `range`, `deadLetters` and `file`');
 export type ReplayRequest = z.infer<typeof ReplayRequest>;
@@ -150,6 +150,19 @@ export const ReplayReport = z.object({
 });
 export type ReplayReport = z.infer<typeof ReplayReport>;
 
+export const ReplayCheckpoint = ReplayReport.pick({
+  failed: true,
+  skipped: true,
+  omitted: true,
+  cursor: true,
+})
+  .extend({
+    ...ReplayProgress.shape,
+    ranges: z.array(WrittenRange).describe("One for each partition, which may span other producers' records"),
+  })
+  .describe('Replaces a lost report. Resuming from it repeats any records that were written after it.');
+export type ReplayCheckpoint = z.infer<typeof ReplayCheckpoint>;
+
 export const ReplayStarted = z.object({
   type: z.literal('started'),
   streamId: z.string().describe('`POST /streams/{id}/stop` cancels the run'),
@@ -163,5 +176,5 @@ export const ReplayPreviewEvent = z.discriminatedUnion('type', [
 ]);
 export type ReplayPreviewEvent = z.infer<typeof ReplayPreviewEvent>;
 
-export const ReplayEvent = z.discriminatedUnion('type', [ReplayStarted, ReplayProgress, ReplayReport]);
+export const ReplayEvent = z.discriminatedUnion('type', [ReplayStarted, ReplayCheckpoint, ReplayReport]);
 export type ReplayEvent = z.infer<typeof ReplayEvent>;

@@ -36,7 +36,7 @@ export const REPLAY_ROUTES: readonly Route[] = [
     description:
       `Produces idempotently with \`acks=all\` to at most ${MAX_DESTINATIONS} existing topics. The last ` +
       'line is a `report`, also after a failure, so check its `outcome`. To cancel, stop the stream that ' +
-      'the first line names. Disconnecting also ends the run, but loses the report.',
+      'the first line names. Disconnecting also ends the run; resume from the last `progress` line.',
     isStoppable: true,
     worker: 'write',
     item: ReplayEvent,

@@ -29,6 +29,7 @@ export async function openReplayStream(
       ports: caller.ports,
       clientOptions: { ...caller.clientOptions, requestTimeoutMs: CLUSTER_TIMEOUT_MS },
       admin: caller.admin,
+      registryTopic: context.config.registry?.topic,
       timeoutMs: DELIVERY_TIMEOUT_MS,
       stopSignal: AbortSignal.any([signal, stop.signal]),
       codecOf: (topic, options) =>
@@ -50,8 +51,9 @@ export async function* previewLines(replay: Replay, context: ReplayContext): Lin
 export async function* runLines(replay: Replay, { stop }: ReplayContext): Lines {
   yield line({ type: 'started', streamId: stop.id });
   for await (const event of replay.run()) {
-    if (event.type === 'progress') yield line(event);
-    else yield line({ ...event, ...unwrittenOf(event), ranges: event.ranges.map(withInt64Offsets) });
+    const ranges = event.ranges.map(withInt64Offsets);
+    if (event.type === 'progress') yield line({ ...event, ranges, omitted: omittedOf(event.omitted) });
+    else yield line({ ...event, ranges, ...unwrittenOf(event) });
   }
 }
 

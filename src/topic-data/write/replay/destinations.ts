@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { isAllowedOnTopic } from '../../../client/admin/safety/authorization.ts';
+import { registryTopics } from '../../../client/admin/safety/registry-topic.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { describeTopic } from '../../scan/topic-reader.ts';
@@ -16,6 +17,10 @@ export interface Destination {
   readonly partitionCount: number;
   readonly maxMessageBytes: number;
   readonly isCompacted: boolean;
+  /** Whether the topic holds the state of the cluster or the schema registry. */
+  readonly isInternal: boolean;
+  /** How far a timestamp may be before or after the broker's time. */
+  readonly maxTimestampSkewMs: Readonly<Record<'before' | 'after', number>>;
   /** Retention deletes records that were produced with an earlier timestamp. */
   readonly retainedSinceMs: number;
 }
@@ -35,12 +40,14 @@ export class Destinations {
   readonly #cluster: Cluster;
   readonly #admin: Admin;
   readonly #isCompressed: boolean;
+  readonly #registryTopic: string | undefined;
   readonly #byTopic = new Map<string, Destination | ClientError>();
 
-  constructor(cluster: Cluster, admin: Admin, isCompressed: boolean) {
+  constructor(cluster: Cluster, admin: Admin, isCompressed: boolean, registryTopic: string | undefined) {
     this.#cluster = cluster;
     this.#admin = admin;
     this.#isCompressed = isCompressed;
+    this.#registryTopic = registryTopic;
   }
 
   /** Returns an error if the topic is missing or may not be written to. */
@@ -76,6 +83,11 @@ export class Destinations {
     if (isCompacted && record.key === null) return `Topic ${topic} is compacted and requires a key`;
     if (!this.#isCompressed && minBatchBytes(record) > maxMessageBytes)
       return `Without compression, the record exceeds max.message.bytes of ${topic} (${maxMessageBytes})`;
+    const { timestampMs = -1 } = record;
+    const skewMs = timestampMs === -1 ? 0 : timestampMs - this.#cluster.ports.clock.wallMs();
+    const side = skewMs < 0 ? 'before' : 'after';
+    if (Math.abs(skewMs) > destination.maxTimestampSkewMs[side])
+      return `The timestamp exceeds message.timestamp.${side}.max.ms of ${topic}; write the current time instead`;
     return null;
   }
 
@@ -89,27 +101,33 @@ export class Destinations {
     const configs = new Map(described?.configs.map(({ name, value }) => [name, value]));
     const policy = configs.get('cleanup.policy') ?? '';
     const retentionMs = Number(configs.get('retention.ms') ?? -1);
-    const expires =
-      policy.includes('delete') && retentionMs >= 0 && configs.get('message.timestamp.type') === 'CreateTime';
+    const isCreateTime = configs.get('message.timestamp.type') === 'CreateTime';
+    const expires = policy.includes('delete') && retentionMs >= 0 && isCreateTime;
+    const maxSkewMs = (side: string): number =>
+      Number((isCreateTime ? configs.get(`message.timestamp.${side}.max.ms`) : null) ?? Infinity);
+    const isRegistry =
+      policy !== 'delete' && (await registryTopics(this.#admin, [topic], this.#registryTopic)).length > 0;
     return {
       topic,
       partitionCount: partitions.length,
       maxMessageBytes: Number(configs.get('max.message.bytes') ?? Number.POSITIVE_INFINITY),
       isCompacted: policy.includes('compact'),
+      isInternal: isRegistry || isSystemTopic(topic),
+      maxTimestampSkewMs: { before: maxSkewMs('before'), after: maxSkewMs('after') },
       retainedSinceMs: expires ? this.#cluster.ports.clock.wallMs() - retentionMs : Number.NEGATIVE_INFINITY,
     };
   }
 }
 
-/** Whether the topic holds the state of the cluster or the schema registry. */
+/** Whether the name alone shows that a topic is internal. */
 export function isSystemTopic(topic: string): boolean {
   return topic.startsWith('__') || topic === '_schemas';
 }
 
 export function warningsFor(record: OutgoingRecord, destination: Destination): string[] {
-  const { topic, isCompacted, retainedSinceMs } = destination;
+  const { topic, isCompacted, isInternal, retainedSinceMs } = destination;
   const warnings: string[] = [];
-  if (isSystemTopic(topic)) warnings.push(`${topic} is an internal topic, and writing to it can corrupt it`);
+  if (isInternal) warnings.push(`${topic} is an internal topic, and writing to it can corrupt it`);
   if (record.value === null)
     warnings.push(isCompacted ? `A null value deletes its key from ${topic}` : 'The value is null');
   else if (isCompacted) warnings.push(`${topic} is compacted, so a record replaces its key's current value`);

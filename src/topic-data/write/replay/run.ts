@@ -46,6 +46,13 @@ export interface ReplayReport {
   readonly cursor: string | null;
 }
 
+/**
+ * Stands in for a report that is lost. It is exact when it is created, but the run continues, so its cursor
+ * can select records that were written later. Each of its ranges spans all writes to one partition.
+ */
+export type ReplayCheckpoint = ReplayProgress &
+  Pick<ReplayReport, 'failed' | 'skipped' | 'ranges' | 'omitted' | 'cursor'>;
+
 export interface RunOptions {
   readonly source: ReplaySource;
   readonly destinations: Destinations;
@@ -80,7 +87,7 @@ export class ReplayRun {
   }
 
   /** Always ends with a report. A programming error is thrown after it. */
-  async *events(): AsyncGenerator<ReplayProgress | ReplayReport, void, void> {
+  async *events(): AsyncGenerator<ReplayCheckpoint | ReplayReport, void, void> {
     const pass = this.#options.source.read();
     try {
       yield* this.#writeAll(pass);
@@ -94,15 +101,17 @@ export class ReplayRun {
     if (this.#error !== null && !isOperationalError(this.#error)) throw this.#error;
   }
 
-  async *#writeAll(pass: SourcePass): AsyncGenerator<ReplayProgress, void, void> {
+  async *#writeAll(pass: SourcePass): AsyncGenerator<ReplayCheckpoint, void, void> {
     const { clock, stopSignal } = this.#options;
-    let progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    let progressAtMs = clock.monotonicMs();
     for await (const item of pass.items) {
-      const nowMs = clock.monotonicMs();
-      if (nowMs >= progressAtMs) {
-        yield { type: 'progress', records: this.#written.count, fractionRead: pass.fractionRead() };
+      if (clock.monotonicMs() >= progressAtMs) {
+        await this.#settleWindow();
+        if (this.#error !== null) return;
+        yield this.#checkpoint(pass);
         progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
       }
+      const nowMs = clock.monotonicMs();
       if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
       if (this.#window.length >= MAX_WINDOW_RECORDS || this.#windowBytes >= MAX_WINDOW_BYTES)
         await this.#settleWindow();
@@ -154,17 +163,36 @@ export class ReplayRun {
     this.#windowBytes = 0;
   }
 
-  #report(pass: SourcePass): ReplayReport {
+  #checkpoint(pass: SourcePass): ReplayCheckpoint {
+    return {
+      type: 'progress',
+      records: this.#written.count,
+      fractionRead: pass.fractionRead(),
+      failed: this.#failed.count,
+      skipped: this.#skipped.count,
+      ranges: this.#written.spans(),
+      omitted: pass.omitted(),
+      cursor: this.#cursor(),
+    };
+  }
+
+  /** The window must be settled. */
+  #cursor(): string | null {
     const { source } = this.#options;
     const unread = (this.#isSourceRead ? [] : source.ranges).flatMap((range) => {
       const startOffset = Math.max(range.startOffset, this.#positions.get(range.partition) ?? 0);
       return startOffset < range.endOffset ? [{ ...range, startOffset }] : [];
     });
     const remaining = [...this.#failed.listed, ...unread];
+    return remaining.length === 0 ? null : encodeReplayCursor(source.id, remaining);
+  }
+
+  #report(pass: SourcePass): ReplayReport {
+    const cursor = this.#cursor();
     const hasFailed = this.#error !== null || this.#failed.count > 0;
     return {
       type: 'report',
-      outcome: hasFailed ? 'failed' : unread.length > 0 ? 'canceled' : 'complete',
+      outcome: hasFailed ? 'failed' : cursor === null ? 'complete' : 'canceled',
       error: this.#error && describeError(this.#error),
       written: this.#written.count,
       failed: this.#failed.count,
@@ -173,7 +201,7 @@ export class ReplayRun {
       ranges: this.#written.list(),
       problems: [...this.#unknown.listed, ...this.#failed.listed, ...this.#skipped.listed],
       omitted: pass.omitted(),
-      cursor: remaining.length === 0 ? null : encodeReplayCursor(source.id, remaining),
+      cursor,
     };
   }
 }

@@ -33,4 +33,17 @@ export class WrittenRanges {
   list(): WrittenRange[] {
     return this.#ranges.toSorted((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition);
   }
+
+  /** Returns one range for each partition, which may include the records of other producers. */
+  spans(): WrittenRange[] {
+    const spans: WrittenRange[] = [];
+    for (const range of this.list()) {
+      const last = spans.at(-1);
+      if (last?.topic === range.topic && last.partition === range.partition) {
+        last.endOffset = range.endOffset;
+        last.records += range.records;
+      } else spans.push({ ...range });
+    }
+    return spans;
+  }
 }

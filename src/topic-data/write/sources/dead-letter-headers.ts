@@ -23,34 +23,45 @@ export interface DeadLetterOrigin {
   /** Null if the header is missing or malformed. */
   readonly partition: number | null;
   readonly offset: number | null;
-  /** Whether the record failed again in another topic. */
-  readonly hasOtherTopics: boolean;
 }
 
+/** Spring's default suffixes of retry topics: `-retry`, or with an index, a delay or both. */
+const RETRY_SUFFIX = /-retry(?:-\d+){0,2}$/;
+
 /**
- * Connect and Spring append their headers on every failure, so the first occurrence is the original source
- * and later ones are retry topics. Returns null if no header names a topic.
+ * Returns the latest failure in each topic, in the order of those failures. Connect and Spring append their
+ * headers every time, and applications forward them, so an earlier topic may have held a different record.
  */
-export function findOrigin(headers: readonly Header[]): DeadLetterOrigin | null {
-  const [first, ...later] = headers.flatMap(({ key, value }) => {
+export function findOrigins(headers: readonly Header[]): DeadLetterOrigin[] {
+  const byName = Map.groupBy(headers, ({ key }) => key);
+  const occurrences = new Map<DeadLetterPrefix, number>();
+  const origins = new Map<string, DeadLetterOrigin>();
+  for (const { key, value } of headers) {
     const prefix = DEAD_LETTER_PREFIXES.find((candidate) => key === `${candidate}topic`);
-    return prefix === undefined || value === null ? [] : [{ prefix, topic: value.toString() }];
-  });
-  if (first === undefined) return null;
-  const convention = DEAD_LETTER_CONVENTIONS[first.prefix];
-  const readNumber = (name: string, sizeBytes: 4 | 8): number | null => {
-    const bytes = headers.find(({ key }) => key === first.prefix + name)?.value;
-    if (!bytes) return null;
-    const number = convention === 'spring' ? readBigEndian(bytes, sizeBytes) : readDecimal(bytes);
-    return Number.isSafeInteger(number) && number >= 0 ? number : null;
-  };
-  return {
-    convention,
-    topic: first.topic,
-    partition: readNumber('partition', 4),
-    offset: readNumber('offset', 8),
-    hasOtherTopics: later.some(({ topic }) => topic !== first.topic),
-  };
+    if (prefix === undefined) continue;
+    const index = occurrences.get(prefix) ?? 0;
+    occurrences.set(prefix, index + 1);
+    if (value === null) continue;
+    const convention = DEAD_LETTER_CONVENTIONS[prefix];
+    const readNumber = (name: string, sizeBytes: 4 | 8): number | null => {
+      const all = byName.get(prefix + name) ?? [];
+      const bytes = all[index]?.value;
+      if (!bytes || all.length !== byName.get(key)?.length) return null;
+      const number = convention === 'spring' ? readBigEndian(bytes, sizeBytes) : readDecimal(bytes);
+      return Number.isSafeInteger(number) && number >= 0 ? number : null;
+    };
+    const topic = value.toString();
+    const retried = topic.replace(RETRY_SUFFIX, '');
+    if (convention === 'spring' && retried !== topic && origins.has(retried)) continue;
+    origins.delete(topic);
+    origins.set(topic, {
+      convention,
+      topic,
+      partition: readNumber('partition', 4),
+      offset: readNumber('offset', 8),
+    });
+  }
+  return [...origins.values()];
 }
 
 export function stripDeadLetterHeaders(headers: readonly Header[]): Header[] {

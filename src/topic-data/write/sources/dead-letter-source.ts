@@ -3,7 +3,7 @@ import { ClientError } from '../../../client/client-error.ts';
 import { isSystemTopic } from '../replay/destinations.ts';
 import type { Conversion, ReplaySource } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
-import { type DeadLetterOrigin, findOrigin, stripDeadLetterHeaders } from './dead-letter-headers.ts';
+import { type DeadLetterOrigin, findOrigins, stripDeadLetterHeaders } from './dead-letter-headers.ts';
 import { OriginalRecords } from './original-records.ts';
 import { openRange, type Selection } from './range-source.ts';
 import { type StoredRecord, toOutgoingRecord } from './stored-record.ts';
@@ -17,6 +17,8 @@ export interface DeadLetterReplay {
 }
 
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
+/** Spring's default names. */
+const DEAD_LETTER_TOPIC = /^(.+)(?:-dlt|\.DLT)$/;
 /** Duplicates are detected among this many dead letters. */
 const MAX_TRACKED_ORIGINS = 20_000;
 /** How far a producer's clock may be ahead of the broker's. */
@@ -48,11 +50,16 @@ class DeadLetterRouter {
 
   async convert(letter: StoredRecord): Promise<Conversion> {
     const { to } = this.#replay;
-    const origin = findOrigin(letter.headers);
+    const origins = findOrigins(letter.headers);
+    const origin = origins.find((each) => each.topic === to) ?? origins.at(-1) ?? null;
     const topic = to ?? origin?.topic;
     if (topic === undefined) return { skipReason: 'No header names the source topic' };
     if (!TOPIC_NAME.test(origin?.topic ?? topic))
       return { skipReason: 'The header of the source topic is not a valid topic name' };
+    if (to === undefined && origins.length > 1)
+      return {
+        skipReason: `The headers name several source topics, the last being ${topic}; choose a destination`,
+      };
     // Any producer to the dead-letter topic can set these headers.
     if (origin !== null && isSystemTopic(origin.topic))
       return { skipReason: `The source is the internal topic ${origin.topic}` };
@@ -63,8 +70,7 @@ class DeadLetterRouter {
     const restored =
       origin?.convention === 'share-group' ? await this.#restore(letter, origin, warnings) : letter;
     if (typeof restored === 'string') return { skipReason: restored };
-    if (origin?.hasOtherTopics && to === undefined)
-      warnings.push('The headers name several source topics; the first one is used');
+    if (to === undefined && origin?.convention === 'spring') warnings.push(...(await this.#checkName(topic)));
     if (origin !== null && this.#isDuplicate(origin))
       warnings.push('An earlier dead letter has the same source offset; both are written');
 
@@ -72,6 +78,8 @@ class DeadLetterRouter {
     const found = await destinations.find(topic);
     // Such a record fails instead of being skipped, so that resuming retries it.
     if (found instanceof ClientError) return { record: { ...restored, topic } };
+    if (found.isInternal && to === undefined)
+      return { skipReason: `The source is the internal topic ${topic}` };
     const partition = origin?.partition ?? null;
     const hasPartition = partition !== null && partition < found.partitionCount;
     const keepsPartition = (options.partitioning ?? (topic === origin?.topic ? 'keep' : 'key')) === 'keep';
@@ -81,7 +89,7 @@ class DeadLetterRouter {
       {
         ...restored,
         partition: partition ?? letter.partition,
-        headers: stripDeadLetterHeaders(restored.headers),
+        headers: restored === letter ? stripDeadLetterHeaders(letter.headers) : restored.headers,
       },
       found,
       {
@@ -116,6 +124,13 @@ class DeadLetterRouter {
       return original;
     warnings.push('The original record is unavailable, so its copy is written without headers');
     return letter;
+  }
+
+  /** Without `appendOriginalHeaders`, Spring keeps headers that were forwarded from another topic's record. */
+  async #checkName(source: string): Promise<string[]> {
+    const named = DEAD_LETTER_TOPIC.exec(this.#replay.topic)?.[1] ?? source;
+    if (named === source || (await this.#context.destinations.find(named)) instanceof ClientError) return [];
+    return [`The headers name ${source}, but the dead-letter topic is named after ${named}`];
   }
 
   #isDuplicate({ topic, partition, offset }: DeadLetterOrigin): boolean {

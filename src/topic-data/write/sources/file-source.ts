@@ -19,7 +19,7 @@ import type { SourceContext } from './context.ts';
 export interface FileImport {
   readonly kind: 'file';
   readonly to: string;
-  /** Called once for each pass over the file. */
+  /** Called once for each pass over the file. The same contents must yield the same chunks. */
   readonly read: () => AsyncIterable<Buffer> | Iterable<Buffer>;
   /** Assumed if there is no byte order mark. Null means UTF-8. */
   readonly textEncoding: string | null;
@@ -30,6 +30,7 @@ interface ImportDestination extends Destination {
   readonly hasValueSchema: boolean;
 }
 
+const STRICT = { strictDecimals: true } as const;
 const END_OF_1970_MS = Date.UTC(1971, 0);
 
 /**
@@ -45,26 +46,21 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   const newPass = (): FilePass => new FilePass(file, context, destination, codec);
   const validation = newPass();
   let lastLine = 0;
-  for await (const item of validation.items(null)) lastLine = item?.offset ?? lastLine;
+  for await (const item of validation.items(null, null)) lastLine = item?.offset ?? lastLine;
   if (lastLine === 0) throw new TopicDataError('invalid', 'INVALID_FILE', 'The file contains no records');
-  const id = `file-${validation.checksum.toString(16)}`;
+  const id = `file-${validation.checksums.at(-1)?.toString(16)}`;
   const { cursor } = context.options;
   const ranges =
     cursor === undefined
       ? [{ partition: 0, startOffset: 1, endOffset: lastLine + 1 }]
       : decodeReplayCursor(id, cursor);
-  async function* readUnmodified(pass: FilePass): AsyncGenerator<SourceItem | null, void, void> {
-    yield* pass.items(ranges);
-    if (pass.checksum !== validation.checksum)
-      throw new TopicDataError('conflict', 'SOURCE_CHANGED', 'The file was modified during the import');
-  }
   return {
     id,
     ranges,
     read() {
       const pass = newPass();
       return {
-        items: readUnmodified(pass),
+        items: pass.items(ranges, validation.checksums),
         fractionRead: () => Math.min(1, pass.line / lastLine),
         omitted: () => [],
       };
@@ -73,8 +69,8 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
 }
 
 class FilePass {
-  /** Of the bytes read so far. */
-  checksum = 0;
+  /** Of the bytes up to the end of each chunk. */
+  readonly checksums: number[] = [];
   line = 0;
   readonly #file: FileImport;
   readonly #context: SourceContext;
@@ -102,19 +98,28 @@ class FilePass {
     );
   }
 
-  /** @param ranges null for every line */
-  async *items(ranges: readonly SourceRange[] | null): AsyncGenerator<SourceItem | null, void, void> {
+  /**
+   * @param ranges null for every line
+   * @param validated the checksums of an earlier pass. No record of a chunk that differs is returned.
+   */
+  async *items(
+    ranges: readonly SourceRange[] | null,
+    validated: readonly number[] | null,
+  ): AsyncGenerator<SourceItem | null, void, void> {
     const { ports, signal } = this.#context;
     const isSelected = ranges && rangeMatcher(ranges);
     const pacer = new Pacer(ports.clock);
     try {
-      for await (const records of this.#parseChunks()) {
+      for await (const records of this.#parseChunks(validated)) {
         for (const { record, lineNumber } of records) {
           this.line = lineNumber as number;
           if (pacer.isDue) await pacer.pause();
           if (signal.aborted) throw new ClientError('CLOSED', 'The import was canceled');
           if (isSelected?.({ partition: 0, offset: this.line }) === false) yield null;
-          else yield await this.#toItem(record.encodings ? await encodeRecord(record, this.#codec) : record);
+          else
+            yield await this.#toItem(
+              record.encodings ? await encodeRecord(record, this.#codec, STRICT) : record,
+            );
         }
       }
     } catch (error) {
@@ -128,19 +133,27 @@ class FilePass {
     }
   }
 
-  async *#parseChunks(): AsyncGenerator<Iterable<InputRecord>, void, void> {
+  async *#parseChunks(
+    validated: readonly number[] | null,
+  ): AsyncGenerator<Iterable<InputRecord>, void, void> {
+    const { checksums } = this;
+    const modified = (): Error =>
+      new TopicDataError('conflict', 'SOURCE_CHANGED', 'The file was modified during the import');
     for await (const chunk of this.#file.read()) {
-      this.checksum = this.#context.ports.compute.crc32c(chunk, 0, chunk.length, this.checksum);
+      const checksum = this.#context.ports.compute.crc32c(chunk, 0, chunk.length, checksums.at(-1) ?? 0);
+      if (validated !== null && checksum !== validated[checksums.length]) throw modified();
+      checksums.push(checksum);
       yield this.#reader.push(chunk);
     }
+    if (validated !== null && checksums.length < validated.length) throw modified();
     yield this.#reader.end();
   }
 
   async #toItem(record: OutgoingRecord): Promise<SourceItem> {
     const { destinations, options } = this.#context;
-    const rejection = await destinations.rejectionOf(record);
-    if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
     const outgoing = options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record;
+    const rejection = await destinations.rejectionOf(outgoing);
+    if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
     return { partition: 0, offset: this.line, record: outgoing, warnings: this.#warningsFor(outgoing) };
   }
 

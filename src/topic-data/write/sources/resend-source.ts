@@ -1,11 +1,12 @@
 /** Resends one record. The parts that are not edited keep their bytes. */
-import { SchemaError } from '../../../schema/format.ts';
+import { attempt, SchemaError, UNKNOWN_FIELDS } from '../../../schema/format.ts';
 import { PLAIN_FORMATS } from '../../codec/format-names.ts';
-import type { Part } from '../../codec/formats.ts';
+import type { Part, SchemaIdentity } from '../../codec/formats.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { readRecordAt } from '../../scan/single-record.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
+import { PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
 import type { Header, ReplaySource, SourceItem, SourcePosition } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
@@ -40,6 +41,7 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
     partition,
     offset,
     record: toOutgoingRecord(edited, destination, { partitioning, timestamps }),
+    warnings: await lossWarnings(original, resend, context.codecOf(topic).withLogicalTypes()),
   };
   const id = `topic-${reader.topicId}`;
   const ranges =
@@ -65,7 +67,10 @@ async function applyEdits(
     const codec = context.codecOf(resend.topic);
     try {
       const spec = edit.encoding ?? (await encodingOf(original, part, codec));
-      return (await codec.encoder(part, spec, headers)).encode(edit.text, headers);
+      return (await codec.encoder(part, { ...spec, strictDecimals: true }, headers)).encode(
+        edit.text,
+        headers,
+      );
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
       throw new TopicDataError('unprocessable', error.code, `Cannot encode the ${part}: ${error.message}`);
@@ -80,17 +85,38 @@ async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec)
   if (plain !== undefined) return { encoding: plain };
   const decoded = await codec.decode(original, part);
   if (decoded?.failure?.kind === 'registry') throw decoded.failure.cause;
-  if (decoded?.schema) {
-    const { id, context, messageName } = decoded.schema;
-    return {
-      encoding: 'schema',
-      schemaId: id ?? undefined,
-      schemaContext: context ?? '.',
-      messageName: messageName ?? undefined,
-    };
-  }
+  if (decoded?.schema) return specOf(decoded.schema);
   if (format === 'schema') return { encoding: 'schema' };
   if (decoded?.encoding !== 'base64') return { encoding: 'text' };
   const message = `The original ${part} is binary; specify the format of the new one`;
   throw new TopicDataError('invalid', 'INVALID_REQUEST', message);
+}
+
+/** Says what the edits change that a comparison of the decoded fields would not show. */
+async function lossWarnings(original: StoredRecord, resend: Resend, codec: TopicCodec): Promise<string[]> {
+  const warnings: string[] = [];
+  const countUnknown = (text: string): number => text.split(`"${UNKNOWN_FIELDS}"`).length - 1;
+  for (const part of PARTS) {
+    const edit = resend[part];
+    const decoded = edit && (await codec.decode(original, part));
+    if (!edit || !decoded?.schema || decoded.failure !== null) continue;
+    if (decoded.encoding === 'protobuf' && countUnknown(edit.text) < countUnknown(decoded.text))
+      warnings.push(
+        `The edit drops fields of the ${part} that its schema does not define ("${UNKNOWN_FIELDS}")`,
+      );
+    const encoder = await codec.encoder(part, specOf(decoded.schema), original.headers);
+    const bytes = attempt(() => encoder.encode(decoded.text, original.headers));
+    if (bytes instanceof SchemaError || original[part]?.equals(bytes) !== true)
+      warnings.push(`Even without the edit, the ${part} encodes to different bytes than its producer wrote`);
+  }
+  return warnings;
+}
+
+function specOf({ id, context, messageName }: SchemaIdentity): EncoderSpec {
+  return {
+    encoding: 'schema',
+    schemaId: id ?? undefined,
+    schemaContext: context ?? '.',
+    messageName: messageName ?? undefined,
+  };
 }

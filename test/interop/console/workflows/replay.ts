@@ -99,13 +99,11 @@ async function importAndCopy(fixture: ConsoleFixture): Promise<void> {
   const { page, api, goto, checkPage } = fixture;
   const dialog = page.getByRole('dialog');
   const upload = (rows: readonly string[]): Promise<void> =>
-    dialog
-      .getByLabel('File')
-      .setInputFiles({
-        name: 'cities.csv',
-        mimeType: 'text/csv',
-        buffer: Buffer.from(['key;value', ...rows].join('\r\n')),
-      });
+    dialog.getByLabel('File').setInputFiles({
+      name: 'cities.csv',
+      mimeType: 'text/csv',
+      buffer: Buffer.from(['key;value', ...rows].join('\r\n')),
+    });
   const rows = Array.from({ length: 40 }, (_, i) => `city-${i};Zürich ${i}`);
   await api('POST', 'topics', { name: 'cities', partitionCount: 1 });
   await goto('topics/cities?q=city-39');
@@ -126,6 +124,30 @@ async function importAndCopy(fixture: ConsoleFixture): Promise<void> {
   await page.keyboard.press('Escape');
   await dialog.getByText('Stopped after writing').waitFor();
   await checkPage('replay-stopped');
+
+  // The report survives leaving the page, and the next response ends after its first checkpoint.
+  await page
+    .getByRole('navigation', { includeHidden: true })
+    .locator('a[href$="groups"]')
+    .dispatchEvent('click');
+  await page.getByText('Open its dialog again').waitFor();
+  await button(page, 'Dismiss').click();
+  await page.goBack();
+  await dialog.getByText('Stopped after writing').waitFor();
+  await api('POST', 'topics', { name: 'cities-unreported', partitionCount: 1 });
+  await page.route(
+    '**/replays',
+    async (route) => {
+      const response = await route.fetch({
+        postData: { ...route.request().postDataJSON(), to: 'cities-unreported' },
+      });
+      await route.fulfill({ response, body: (await response.text()).split('\n')[1] ?? '' });
+    },
+    { times: 1 },
+  );
+  await button(dialog, 'Resume').click();
+  await dialog.getByText('Interrupted after writing at least').waitFor();
+  if (IS_FULL) await checkPage('replay-interrupted');
   await button(dialog, 'Resume').click();
   await dialog.getByText('Wrote 40 records.').waitFor();
   await button(dialog, 'Done').click();
