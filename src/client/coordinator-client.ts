@@ -29,6 +29,8 @@ export interface CoordinatorRequest<Request, Response> {
    * against the retry deadline. Defaults to 0.
    */
   readonly waitMs?: number;
+  /** For how long to retry. 0 allows a single attempt. Defaults to the client's timeout. */
+  readonly retryMs?: number | undefined;
 }
 
 /** FindCoordinator key types. */
@@ -72,7 +74,7 @@ export class CoordinatorClient {
     const { clock } = this.cluster.ports;
     const timeoutMs = waitMs + Math.min(this.timeoutMs, ATTEMPT_TIMEOUT_MS);
     const options = { timeoutMs, ...(maxVersion === undefined ? {} : { maxVersion }) };
-    return withRetries(this.cluster, this.timeoutMs, (done: Done<Response>, extendDeadline) =>
+    return withRetries(this.cluster, request.retryMs ?? this.timeoutMs, (done: Done<Response>, extendDeadline) =>
       this.#locate(id, (node) => {
         if (node instanceof ClientError) {
           done(node);

@@ -6,7 +6,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { closePorts } from '../../src/embedded/node-ports.ts';
 import { Broker } from '../../src/index.ts';
+import { createPorts } from '../../src/io/node/ports.ts';
+import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
+import { openReplay } from '../../src/topic-data/write/replay.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { springHeaders } from '../harness/dead-letters.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
@@ -15,7 +19,7 @@ import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-const broker = await Broker.start({ topics: ['imported', 'avro', 'orders', 'orders-dlt'] });
+const broker = await Broker.start({ topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified'], settings: { 'odradek.schema.registry.topic': 'registry' } });
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
 const directory = temporaryDirectory('replay');
 const env = {
@@ -77,4 +81,32 @@ test('a dry run writes nothing, and a skipped dead letter makes the exit code 1'
   const { stdout } = await replay('dead-letters orders-dlt --yes --json', 1);
   assert.partialDeepStrictEqual(JSON.parse(stdout), { outcome: 'complete', written: 1, skipped: 1 });
   assert.deepEqual(await valuesIn('orders'), ['a']);
+});
+
+test("a dead letter is not returned to the registry's topic, whatever its name", async () => {
+  await fixture.createTopic('registry', 1, { 'cleanup.policy': 'compact' });
+  await fixture.createTopic('backup-dlt', 1);
+  await fixture.write('backup-dlt', [{ key: 'k', value: 'v', headers: springHeaders('kafka_dlt-', 'registry', 0, 0) }]);
+  assert.match((await replay('dead-letters backup-dlt --yes', 1)).stdout, /skipped: .*internal topic registry/);
+});
+
+test('an import writes nothing of a file that was modified after its validation', async (t) => {
+  const ports = createPorts();
+  t.after(() => closePorts(ports));
+  let content = 'value\nold\n';
+  const opened = await openReplay(
+    { kind: 'file', to: 'modified', textEncoding: null, encodings: {}, read: () => [Buffer.from(content)] },
+    { compression: 0 },
+    {
+      ports,
+      clientOptions: { bootstrap: [broker.bootstrapServers] },
+      admin: fixture.admin,
+      timeoutMs: 60_000,
+      stopSignal: t.signal,
+      codecOf: (topic) => new TopicCodec(topic, { registry: null, clock: ports.clock }),
+    },
+  );
+  content = 'value\nnew\n';
+  const events = await Array.fromAsync(opened.run()).finally(() => opened.close());
+  assert.partialDeepStrictEqual(events.at(-1), { written: 0, error: { code: 'SOURCE_CHANGED' } });
 });

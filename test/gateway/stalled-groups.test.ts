@@ -105,6 +105,26 @@ test('a waiting skip fails if the consumer commits before it leaves', async () =
   assert.deepEqual(await committed('recovered'), ['3', '3']);
 });
 
+test('a skip whose response is lost checks the offset instead of committing again', async () => {
+  await members.commit('failover', 'orders', [0, 3]);
+  const skip = async (): Promise<unknown> => api.ok(Empty, 'POST /group/skip?groupId=failover', { skip: await preview('failover') });
+  broker.failNext('OffsetCommit', { disconnect: 'after' });
+  const next = broker.failNext('OffsetCommit', { error: 'NOT_COORDINATOR' });
+  await skip();
+  assert.deepEqual([next.struck, await committed('failover')], [0, ['1', '3']]);
+  await skip();
+  assert.deepEqual([next.struck, await committed('failover')], [1, ['2', '3']]);
+});
+
+test('a group view does not load a huge batch, but its record can be skipped', async () => {
+  await api.ok(Empty, 'POST /topics', { name: 'videos', partitionCount: 1, configs: { 'max.message.bytes': '20000000' } });
+  await broker.produce('videos', { value: Buffer.alloc(13_000_000) });
+  await members.commit('encoder', 'videos', [0]);
+  const [backlog] = (await describe('encoder')).backlogs;
+  assert.match(backlog?.error?.message ?? '', /frame size \d+ is outside/);
+  assert.equal((await preview('encoder', 'videos')).recordOffset, '0');
+});
+
 test('a partition without a commit is not reported as zero lag, even after its consumer has crashed', async () => {
   await members.commit('early', 'orders', [3]);
   const leave = await members.joinClassicConsumer('early', 'orders', [0, 1]);

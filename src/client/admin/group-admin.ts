@@ -165,6 +165,7 @@ export class GroupAdmin {
   async commitOffsets(
     groupId: string,
     offsets: readonly (TopicPartition & { readonly offset: number })[],
+    retryMs?: number,
   ): Promise<OffsetResult[]> {
     const request = {
       groupId,
@@ -177,6 +178,7 @@ export class GroupAdmin {
     };
     const response = await this.#coordinators.send(groupId, {
       call: OFFSET_COMMIT,
+      retryMs,
       buildRequest: () => request,
       errorCodeOf: ({ topics }) => primaryErrorCode(topics),
       maxVersion: OFFSET_COMMIT_MAX_VERSION,

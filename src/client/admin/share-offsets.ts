@@ -57,6 +57,7 @@ export class ShareOffsetsAdmin {
   async alter(
     groupId: string,
     offsets: readonly (TopicPartition & { readonly offset: number })[],
+    retryMs?: number,
   ): Promise<OffsetResult[]> {
     const topics = groupByTopic(offsets, ({ partition, offset }) => ({
       partitionIndex: partition,
@@ -64,6 +65,7 @@ export class ShareOffsetsAdmin {
     }));
     const { errorCode, errorMessage, responses } = await this.#coordinators.send(groupId, {
       call: ALTER_SHARE_GROUP_OFFSETS,
+      retryMs,
       buildRequest: () => ({
         groupId,
         topics: topics.map(({ name, partitions }) => ({ topicName: name, partitions })),

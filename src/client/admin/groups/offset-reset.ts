@@ -92,10 +92,11 @@ export function storeOffsets(
   groups: GroupAdmin,
   { groupId, type }: Pick<GroupDescription, 'groupId' | 'type'>,
   offsets: readonly StoredOffset[],
+  retryMs?: number,
 ): Promise<OffsetResult[]> {
   return type === 'share'
-    ? groups.shareOffsets.alter(groupId, offsets)
-    : groups.commitOffsets(groupId, offsets);
+    ? groups.shareOffsets.alter(groupId, offsets, retryMs)
+    : groups.commitOffsets(groupId, offsets, retryMs);
 }
 
 /** @param offsetForTime -1 if no record is at or after the target time, or the target is not a time */

@@ -32,6 +32,7 @@ export interface PlannedSkip extends Skip {
 
 /** Short enough to catch a consumer between two restarts. */
 const POLL_INTERVAL_MS = 100;
+const MAX_COMMIT_ATTEMPTS = 5;
 /** The group has members, or a transaction is about to change its offsets. */
 const BUSY_ERRORS: readonly ErrorCode[] = [
   ErrorCode.NON_EMPTY_GROUP,
@@ -47,8 +48,9 @@ export async function planSkip(target: SkipTarget, partition: TopicPartition): P
 
 /**
  * Applies a planned skip as soon as the group is empty. Kafka has no conditional commit, so the offset is
- * compared one round trip before the commit, which the coordinator rejects if a member has joined meanwhile.
+ * compared just before each attempt to commit, which the coordinator rejects while the group has a member.
  * @throws BrokerError `OFFSET_MOVED` or `RECORD_CHANGED` if the plan no longer holds
+ * @throws BrokerError `SKIP_UNCONFIRMED` if a commit may or may not have been applied
  * @throws ClientError NON_EMPTY_GROUP if the group is still active after `waitMs`, or on an abort
  */
 export async function applySkip(
@@ -66,25 +68,49 @@ export async function applySkip(
       'RECORD_CHANGED',
       `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,
     );
-  const offsets = [{ topic: skip.topic, partition: skip.partition, offset: skip.recordOffset + 1 }];
   while (!signal.aborted) {
     try {
       if ((await checkGroupInactive(groups, group.groupId)) === null)
         throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.GROUP_ID_NOT_FOUND);
       await requireUnmoved(target, skip, true);
       if (signal.aborted) break;
-      for (const { error } of await storeOffsets(groups, group, offsets)) if (error !== null) throw error;
-      return;
+      return await commit(target, skip, signal);
     } catch (error) {
       if (!(error instanceof ClientError && BUSY_ERRORS.includes(error.errorCode))) throw error;
     }
     if (clock.monotonicMs() >= deadlineMs) break;
-    await new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-    });
+    await pause(target);
   }
   const detail = 'it has members or a pending transactional commit; stop its consumers first';
   throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.NON_EMPTY_GROUP, detail);
+}
+
+/** The client's own retries could overwrite a commit that was made during a coordinator failover. */
+async function commit(target: SkipTarget, skip: Skip, signal: AbortSignal): Promise<void> {
+  const next = { topic: skip.topic, partition: skip.partition, offset: skip.recordOffset + 1 };
+  for (let attempt = 1; attempt <= MAX_COMMIT_ATTEMPTS && !signal.aborted; attempt++) {
+    try {
+      for (const { error } of await storeOffsets(target.groups, target.group, [next], 0)) if (error !== null) throw error;
+      return;
+    } catch (error) {
+      if (!(error instanceof ClientError && error.retriable)) throw error;
+    }
+    await pause(target);
+    const offset = (await storedOffset(target, skip, true))?.offset ?? null;
+    if (offset === next.offset) return;
+    if (offset !== skip.committedOffset) break;
+  }
+  throw new BrokerError(
+    'SKIP_UNCONFIRMED',
+    `The coordinator did not confirm the skip, which may have been applied. Check the offset of ${partitionKeyOf(skip)}.`,
+  );
+}
+
+function pause({ admin }: SkipTarget): Promise<void> {
+  const { clock } = admin.ports;
+  return new Promise((resolve) => {
+    clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
+  });
 }
 
 async function planFrom(

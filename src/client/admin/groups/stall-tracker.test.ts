@@ -85,6 +85,14 @@ test('a share partition whose lag is not reported can stall after it has moved',
   assert.deepEqual(waits, [0, 0, 60_000]);
 });
 
+test('a partition that grew is not caught up if it could not be searched', async () => {
+  const timeline = new Timeline();
+  await timeline.after(0, 5, 6, 'none');
+  const backlogs = [{ ...PARTITION, committedOffset: 5, offset: 5, endOffset: 9 }];
+  const [seen] = await timeline.tracker.observe({ backlogs, unavailable: [] }, findNothing, true);
+  assert.equal(seen?.status, 'behind');
+});
+
 test('only the largest backlogs are tracked', async () => {
   const { tracker } = new Timeline();
   const backlogs = Array.from({ length: MAX_TRACKED_PARTITIONS + 1 }, (_, partition) => ({

@@ -93,7 +93,9 @@ export class StallTracker {
 
   #update(backlog: Backlog, found: NextRecord | undefined, nowMs: number): Observation {
     const last = this.#unchanged(backlog);
-    const next = found ?? last?.next ?? NOT_SEARCHED;
+    // Without a new search, a log that has grown must not still count as consumed.
+    const isOutdated = last?.next.kind === 'none' && last.backlog.endOffset !== backlog.endOffset;
+    const next = found ?? (isOutdated ? undefined : last?.next) ?? NOT_SEARCHED;
     const current = { backlog, next, searchedMs: found === undefined ? (last?.searchedMs ?? nowMs) : nowMs };
     if (last !== undefined && isSameWait(last.next, next)) return { ...last, ...current };
     const seenMs = this.#observations.get(partitionKeyOf(backlog))?.searchedMs ?? -Infinity;

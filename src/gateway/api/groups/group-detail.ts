@@ -1,15 +1,24 @@
 /** Adds stalls and lag history to the description of a group. */
+import { BestEffortAdmin } from '../../../client/admin/best-effort-admin.ts';
 import { findNextRecords } from '../../../client/admin/groups/next-record.ts';
 import {
+  type FindNextRecords,
   MAX_TRACKED_PARTITIONS,
   type PartitionProgress,
   type StallTracker,
 } from '../../../client/admin/groups/stall-tracker.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { toInt64, toProblem } from '../topics/partial-results.ts';
-import { createFetchAdmin, describeGroup, type GroupSnapshot } from './group-state.ts';
+import { describeGroup, type GroupSnapshot } from './group-state.ts';
 import { HISTORY_MS, LagHistory } from './lag-history.ts';
 import type { GroupDetail, PartitionBacklog } from './model.ts';
+import { SearchGate } from './search-gate.ts';
+
+/** Brokers return the first batch regardless of the fetch's limits. */
+const MAX_SEARCH_RESPONSE_BYTES = 12 * 1024 * 1024;
+
+/** The callers of a gateway share its ports. */
+const searchGates = new WeakMap<Caller['ports'], SearchGate>();
 
 /** Pass this to `Caller.shared`. */
 export function createLagHistory(caller: Caller): LagHistory {
@@ -41,8 +50,19 @@ function observe(
   { lag, metadata }: GroupSnapshot,
   searchesMoving: boolean,
 ): Promise<PartitionProgress[]> {
-  const admin = caller.shared(createFetchAdmin);
-  return stalls.observe(lag, (backlogs) => findNextRecords(admin, metadata, backlogs), searchesMoving);
+  const gate = searchGates.get(caller.ports) ?? new SearchGate(caller.ports.clock);
+  searchGates.set(caller.ports, gate);
+  const findNext: FindNextRecords = async (backlogs) => {
+    if (backlogs.length === 0) return new Map();
+    const admin = caller.shared(createSearchAdmin);
+    return (await gate.run(caller.name, () => findNextRecords(admin, metadata, backlogs))) ?? new Map();
+  };
+  return stalls.observe(lag, findNext, searchesMoving);
+}
+
+/** Fetches have their own connections, because they can wait for a disk or a quota. */
+function createSearchAdmin({ ports, clientOptions }: Caller): BestEffortAdmin {
+  return new BestEffortAdmin(ports, { ...clientOptions, maxResponseBytes: MAX_SEARCH_RESPONSE_BYTES });
 }
 
 function toBacklog({

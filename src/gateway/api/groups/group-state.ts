@@ -60,11 +60,6 @@ function createShareGroupAdmin(caller: Caller): GroupAdmin {
   return createGroupAdmin(caller);
 }
 
-/** Fetches have their own connections, because they can wait for a disk or a quota. */
-export function createFetchAdmin(caller: Caller): BestEffortAdmin {
-  return createBestEffortAdmin(caller);
-}
-
 function createShareSurveyAdmin(caller: Caller): BestEffortAdmin {
   return createBestEffortAdmin(caller);
 }

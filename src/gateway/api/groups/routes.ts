@@ -108,6 +108,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     isReadOnly: true,
     query: GroupQuery,
     body: SkipPartition,
+    worker: 'read',
     authorize: onGroup('DESCRIBE'),
     response: SkipPreview,
     handle: ({ caller, query, body }) => previewSkip(caller, query.groupId, body),
@@ -120,9 +121,10 @@ export const GROUP_ROUTES: readonly Route[] = [
     summary: 'Skip one record as soon as the group is empty',
     description:
       'Fails with 409 and OFFSET_MOVED or RECORD_CHANGED if the preview no longer holds, or with ' +
-      'NON_EMPTY_GROUP if the group is still active after `waitMs`.',
+      'NON_EMPTY_GROUP if the group is still active after `waitMs`. After SKIP_UNCONFIRMED, check the offset.',
     query: GroupQuery,
     body: SkipRequest,
+    worker: 'write',
     authorize: onGroup('READ'),
     response: Empty,
     async handle({ caller, query, body, signal }) {

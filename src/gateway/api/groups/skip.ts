@@ -1,9 +1,9 @@
 /** Previews and applies the skip of a record. */
 import { applySkip, planSkip, type SkipTarget } from '../../../client/admin/groups/record-skip.ts';
 import type { Caller } from '../../auth/caller.ts';
-import { parseInt64, toInt64 } from '../topics/partial-results.ts';
+import { createBestEffortAdmin, parseInt64, toInt64 } from '../topics/partial-results.ts';
 import { resolvePartitions, throwAsConflict } from './group-offsets.ts';
-import { createFetchAdmin, offsetsAdminFor, requireGroup } from './group-state.ts';
+import { offsetsAdminFor, requireGroup } from './group-state.ts';
 import type { SkipPartition, SkipPreview, SkipRequest } from './model.ts';
 
 export async function previewSkip(
@@ -45,5 +45,5 @@ async function targetOf(
 ): Promise<SkipTarget> {
   const group = await requireGroup(caller, groupId);
   await resolvePartitions(caller, [{ topic, partitions: [partition] }], { requireLeader: true });
-  return { admin: caller.shared(createFetchAdmin), groups: offsetsAdminFor(caller, group.type), group };
+  return { admin: caller.shared(createBestEffortAdmin), groups: offsetsAdminFor(caller, group.type), group };
 }
