@@ -74,26 +74,29 @@ export class CoordinatorClient {
     const { clock } = this.cluster.ports;
     const timeoutMs = waitMs + Math.min(this.timeoutMs, ATTEMPT_TIMEOUT_MS);
     const options = { timeoutMs, ...(maxVersion === undefined ? {} : { maxVersion }) };
-    return withRetries(this.cluster, request.retryMs ?? this.timeoutMs, (done: Done<Response>, extendDeadline) =>
-      this.#locate(id, (node) => {
-        if (node instanceof ClientError) {
-          done(node);
-          return;
-        }
-        const sentMs = clock.monotonicMs();
-        this.cluster.send(node, call, buildRequest, options, (response) => {
-          extendDeadline(Math.min(waitMs, clock.monotonicMs() - sentMs));
-          if (response instanceof ClientError) {
-            this.#coordinatorIds.delete(id);
-            return this.#failAfterRefresh(response, done);
+    return withRetries(
+      this.cluster,
+      request.retryMs ?? this.timeoutMs,
+      (done: Done<Response>, extendDeadline) =>
+        this.#locate(id, (node) => {
+          if (node instanceof ClientError) {
+            done(node);
+            return;
           }
-          const errorCode = errorCodeOf(response);
-          if (isCoordinatorMoved(errorCode)) this.#coordinatorIds.delete(id);
-          const operation = `${call.name} for ${this.#kind} ${id}`;
-          const shouldRetry = isRetriableCoordinatorError(errorCode) || retriableErrors.includes(errorCode);
-          return done(shouldRetry ? responseError(operation, errorCode) : response);
-        });
-      }),
+          const sentMs = clock.monotonicMs();
+          this.cluster.send(node, call, buildRequest, options, (response) => {
+            extendDeadline(Math.min(waitMs, clock.monotonicMs() - sentMs));
+            if (response instanceof ClientError) {
+              this.#coordinatorIds.delete(id);
+              return this.#failAfterRefresh(response, done);
+            }
+            const errorCode = errorCodeOf(response);
+            if (isCoordinatorMoved(errorCode)) this.#coordinatorIds.delete(id);
+            const operation = `${call.name} for ${this.#kind} ${id}`;
+            const shouldRetry = isRetriableCoordinatorError(errorCode) || retriableErrors.includes(errorCode);
+            return done(shouldRetry ? responseError(operation, errorCode) : response);
+          });
+        }),
     );
   }
 

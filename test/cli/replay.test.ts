@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { closePorts } from '../../src/embedded/node-ports.ts';
@@ -19,7 +20,10 @@ import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-const broker = await Broker.start({ topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified'], settings: { 'odradek.schema.registry.topic': 'registry' } });
+const broker = await Broker.start({
+  topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified'],
+  settings: { 'odradek.schema.registry.topic': 'registry' },
+});
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
 const directory = temporaryDirectory('replay');
 const env = {
@@ -86,8 +90,13 @@ test('a dry run writes nothing, and a skipped dead letter makes the exit code 1'
 test("a dead letter is not returned to the registry's topic, whatever its name", async () => {
   await fixture.createTopic('registry', 1, { 'cleanup.policy': 'compact' });
   await fixture.createTopic('backup-dlt', 1);
-  await fixture.write('backup-dlt', [{ key: 'k', value: 'v', headers: springHeaders('kafka_dlt-', 'registry', 0, 0) }]);
-  assert.match((await replay('dead-letters backup-dlt --yes', 1)).stdout, /skipped: .*internal topic registry/);
+  await fixture.write('backup-dlt', [
+    { key: 'k', value: 'v', headers: springHeaders('kafka_dlt-', 'registry', 0, 0) },
+  ]);
+  assert.match(
+    (await replay('dead-letters backup-dlt --yes', 1)).stdout,
+    /skipped: .*internal topic registry/,
+  );
 });
 
 test('an import writes nothing of a file that was modified after its validation', async (t) => {
@@ -107,6 +116,6 @@ test('an import writes nothing of a file that was modified after its validation'
     },
   );
   content = 'value\nnew\n';
-  const events = await Array.fromAsync(opened.run()).finally(() => opened.close());
+  const events = await Readable.from(opened.run()).toArray().finally(() => opened.close());
   assert.partialDeepStrictEqual(events.at(-1), { written: 0, error: { code: 'SOURCE_CHANGED' } });
 });

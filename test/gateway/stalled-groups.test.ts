@@ -107,7 +107,8 @@ test('a waiting skip fails if the consumer commits before it leaves', async () =
 
 test('a skip whose response is lost checks the offset instead of committing again', async () => {
   await members.commit('failover', 'orders', [0, 3]);
-  const skip = async (): Promise<unknown> => api.ok(Empty, 'POST /group/skip?groupId=failover', { skip: await preview('failover') });
+  const skip = async (): Promise<unknown> =>
+    api.ok(Empty, 'POST /group/skip?groupId=failover', { skip: await preview('failover') });
   broker.failNext('OffsetCommit', { disconnect: 'after' });
   const next = broker.failNext('OffsetCommit', { error: 'NOT_COORDINATOR' });
   await skip();
@@ -117,7 +118,11 @@ test('a skip whose response is lost checks the offset instead of committing agai
 });
 
 test('a group view does not load a huge batch, but its record can be skipped', async () => {
-  await api.ok(Empty, 'POST /topics', { name: 'videos', partitionCount: 1, configs: { 'max.message.bytes': '20000000' } });
+  await api.ok(Empty, 'POST /topics', {
+    name: 'videos',
+    partitionCount: 1,
+    configs: { 'max.message.bytes': '20000000' },
+  });
   await broker.produce('videos', { value: Buffer.alloc(13_000_000) });
   await members.commit('encoder', 'videos', [0]);
   const [backlog] = (await describe('encoder')).backlogs;

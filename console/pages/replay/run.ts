@@ -1,4 +1,4 @@
-/** A replay and its resumptions. It outlives its dialog, so that leaving the page does not lose the report. */
+/** A replay and its resumptions. It outlives its dialog, so that leaving the page keeps the report. */
 import { useEffect, useState } from 'preact/hooks';
 import type {
   ReplayCheckpoint,

@@ -90,7 +90,8 @@ async function commit(target: SkipTarget, skip: Skip, signal: AbortSignal): Prom
   const next = { topic: skip.topic, partition: skip.partition, offset: skip.recordOffset + 1 };
   for (let attempt = 1; attempt <= MAX_COMMIT_ATTEMPTS && !signal.aborted; attempt++) {
     try {
-      for (const { error } of await storeOffsets(target.groups, target.group, [next], 0)) if (error !== null) throw error;
+      for (const { error } of await storeOffsets(target.groups, target.group, [next], 0))
+        if (error !== null) throw error;
       return;
     } catch (error) {
       if (!(error instanceof ClientError && error.retriable)) throw error;

@@ -41,7 +41,8 @@ export class SearchGate {
   }
 
   #admitWaiters(): void {
-    const mayRun = ({ user }: Waiter): boolean => this.#running.size < MAX_RUNNING && !this.#running.has(user);
+    const mayRun = ({ user }: Waiter): boolean =>
+      this.#running.size < MAX_RUNNING && !this.#running.has(user);
     for (const { user, admit } of this.#waiters.takeAll(mayRun)) {
       this.#running.add(user);
       admit();

@@ -126,7 +126,7 @@ class DeadLetterRouter {
     return letter;
   }
 
-  /** Without `appendOriginalHeaders`, Spring keeps headers that were forwarded from another topic's record. */
+  /** Without `appendOriginalHeaders`, Spring keeps headers that were forwarded from another record. */
   async #checkName(source: string): Promise<string[]> {
     const named = DEAD_LETTER_TOPIC.exec(this.#replay.topic)?.[1] ?? source;
     if (named === source || (await this.#context.destinations.find(named)) instanceof ClientError) return [];
