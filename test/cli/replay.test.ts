@@ -116,6 +116,8 @@ test('an import writes nothing of a file that was modified after its validation'
     },
   );
   content = 'value\nnew\n';
-  const events = await Readable.from(opened.run()).toArray().finally(() => opened.close());
+  const events = await Readable.from(opened.run())
+    .toArray()
+    .finally(() => opened.close());
   assert.partialDeepStrictEqual(events.at(-1), { written: 0, error: { code: 'SOURCE_CHANGED' } });
 });

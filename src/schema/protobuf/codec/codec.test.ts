@@ -195,6 +195,9 @@ test('the extensions of a MessageSet are encoded as items', () => {
   const [number, bytes] = ['10feffffff07', '1a020807'];
   assert.equal(schema.encode(json).toString('hex'), `000b${number}${bytes}0c`);
   assert.equal(decodeHex(schema, `000b${number}${bytes}0c`), json);
-  assert.equal(decodeHex(schema, `000b${bytes}${number}0c0b1005${bytes}0c`), '{"[m]":{"a":7},"@unknown":"CxAFGgIIBww="}');
+  assert.equal(
+    decodeHex(schema, `000b${bytes}${number}0c0b1005${bytes}0c`),
+    '{"[m]":{"a":7},"@unknown":"CxAFGgIIBww="}',
+  );
   assert.throws(() => decodeHex(schema, `000b${number}${bytes}`), { code: 'VALUE_INVALID' });
 });
