@@ -82,12 +82,16 @@ export function DeadLetterNotice({
 
 export function ResendButton({
   small = false,
+  onWritten,
   ...address
-}: RecordAddress & { readonly small?: boolean }): VNode {
+}: RecordAddress & { readonly small?: boolean; readonly onWritten?: (() => void) | undefined }): VNode {
   const [isOpen, setOpen] = useState(false);
   const path = withQuery(recordPath(address), { ...formatParams(useRecordView()), logicalTypes: true });
   const { data, error, isLoading } = useQuery<TopicRecord>(isOpen ? path : null);
-  const close = (): void => setOpen(false);
+  const close = (hasWritten: boolean): void => {
+    setOpen(false);
+    if (hasWritten) onWritten?.();
+  };
   return (
     // Escape in the dialog must not close the record's panel too.
     <div onKeyDown={(event) => isOpen && event.stopPropagation()}>
@@ -103,7 +107,7 @@ export function ResendButton({
       </Button>
       {data && <ResendDialog topic={address.topic} record={data} onClose={close} />}
       {error && !data && (
-        <Dialog title="Resend" onClose={close}>
+        <Dialog title="Resend" onClose={() => close(false)}>
           <ErrorState error={error} />
         </Dialog>
       )}

@@ -47,7 +47,7 @@ function conditionsOf(view: RecordView): (readonly [string, string])[] {
     'Start time': view.from === 'timestamp' ? formatTime(view.timestamp) : '',
     Since: view.since && formatTime(view.since),
     Until: view.until && formatTime(view.until),
-    Key: view.key,
+    Key: view.key && `${view.key} (every record with this key)`,
     Text: view.q,
     Filter: view.filter,
   }).filter(([, value]) => value !== '');

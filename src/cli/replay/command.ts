@@ -39,7 +39,10 @@ function recordCommand(): Command {
     .requiredOption('-o, --offset <offset>', 'offset of the record')
     .option('--to <topic>', 'destination topic (default: the same topic)')
     .option('--set-key <text>', "new key, encoded with the original's schema or with --key-format")
-    .option('--set-value <text>', "new value, encoded with the original's schema or with --value-format")
+    .option(
+      '--set-value <text>',
+      "entire new value, encoded with the original's schema or with --value-format",
+    )
     .addOption(new Option('--tombstone', 'replace the value with null').conflicts('setValue'))
     .option('--set-header <name=value>', 'add or replace a header (repeatable)', collectValues)
     .option('--remove-header <name>', 'remove a header (repeatable)', collectValues);

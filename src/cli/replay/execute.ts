@@ -42,7 +42,7 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
     );
     try {
       const previewing = replay.preview((record) =>
-        toSample(record, codecOf(job.kind === 'range' ? job.topic : record.topic)),
+        toSample(record, codecOf(job.kind === 'range' ? job.topic : record.topic).withLogicalTypes()),
       );
       for await (const preview of previewing) {
         if (preview.type === 'progress') {

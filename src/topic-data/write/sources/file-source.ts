@@ -162,7 +162,7 @@ class FilePass {
     const { topic, partitionCount, hasValueSchema } = this.#destination;
     const warnings: string[] = [];
     if (key !== null && partition !== undefined && partition !== partitionForKey(key, partitionCount))
-      warnings.push("The file's partition differs from the default partitioner's for the key");
+      warnings.push("The file's partition is kept, although Java's default partitioner would choose another");
     if (timestampMs > 0 && timestampMs < END_OF_1970_MS)
       warnings.push('The timestamp is in 1970, so it may be in seconds instead of milliseconds');
     if (hasValueSchema && value !== null && frameOf(record, 'value') === null)
