@@ -80,8 +80,8 @@ function Summary({ cluster, health, disks }: SummaryProps): VNode {
       />
       <Stat
         label="Topics"
-        value={formatInt(cluster?.topics)}
-        hint={cluster && `and ${cluster.internalTopics} internal`}
+        value={formatInt(cluster && cluster.topics + cluster.internalTopics)}
+        hint="including internal topics"
       />
       <Stat
         label="Partitions"

@@ -36,9 +36,9 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
     )),
     width: '120px',
   },
-  measureColumn('records', 'Records', 'recordsInPerSecond', formatRate),
-  measureColumn('in', 'In', 'bytesInPerSecond', byteRate),
-  measureColumn('out', 'Out', 'bytesOutPerSecond', byteRate),
+  measureColumn('records', 'Records in', 'recordsInPerSecond', formatRate),
+  measureColumn('in', 'Bytes in', 'bytesInPerSecond', byteRate),
+  measureColumn('out', 'Bytes out', 'bytesOutPerSecond', byteRate),
   {
     id: 'written',
     header: 'Last write',

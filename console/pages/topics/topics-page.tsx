@@ -70,6 +70,10 @@ const COLUMNS: readonly Column<TopicRow>[] = [
   },
   ...ACTIVITY_COLUMNS,
 ];
+/** Leaves more room for names while every status is short. */
+const HEALTHY_COLUMNS = COLUMNS.map((column) =>
+  column.id === 'status' ? { ...column, width: '72px' } : column,
+);
 
 export function TopicsPage(): VNode {
   const query = useQuery<TopicList>('topics', { refreshMs: REFRESH_MS });
@@ -139,7 +143,7 @@ function Topics({
         <Table
           label="Topics"
           rows={rows}
-          columns={COLUMNS}
+          columns={list.topics.some((topic) => severity(topic) > 0) ? COLUMNS : HEALTHY_COLUMNS}
           rowKey={FILTER.text}
           defaultSort="name"
           filter={FILTER}
