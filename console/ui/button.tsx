@@ -63,6 +63,18 @@ export function IconButton({ label, ...props }: IconButtonProps): VNode {
   return <Button variant="ghost" small {...props} aria-label={label} title={label} />;
 }
 
+export function IconLink({
+  icon,
+  label,
+  href,
+}: Pick<IconButtonProps, 'icon' | 'label'> & { readonly href: string }): VNode {
+  return (
+    <a class="button ghost small icon-only" href={href} aria-label={label} title={label}>
+      <Icon name={icon} />
+    </a>
+  );
+}
+
 interface LinkButtonProps {
   readonly href: string;
   readonly variant?: Variant;

@@ -39,10 +39,12 @@ const FORMATS = labelled<ExportFormat>({ jsonl: 'JSON Lines', csv: 'CSV', raw: '
 const ORDERS = labelled({ 'oldest-first': 'Oldest first', 'newest-first': 'Newest first' });
 const FORMAT_HINTS: Readonly<Record<ExportFormat, string>> = {
   jsonl: 'One record per line, decoded as it is displayed.',
-  csv: 'Decoded, for spreadsheets. Text that looks like a formula stays text.',
+  csv: 'Decoded, and formulas stay text. For one column per field, choose Columns first.',
   raw: 'Keeps the original bytes, so an import reproduces the records exactly.',
 };
 const FIXED_COLUMNS = ['timestamp', 'partition', 'offset', 'key'];
+/** Without it, Excel reads a CSV file in the system's legacy encoding. */
+const BYTE_ORDER_MARK = '\uFEFF';
 const VALID_LIMIT = /^([1-9]\d{0,14})?$/;
 
 interface ExportDialogProps {
@@ -61,7 +63,7 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
     const request = { body: exportParams(view, options), signal: controller.signal };
     const file = await fetchExport(`${recordsPath(topic)}/export`, request, setReceivedBytes);
     const name = `${topic}.${options.format === 'csv' ? 'csv' : 'jsonl'}`;
-    saveFile(name, file.blob);
+    saveFile(name, options.format === 'csv' ? new Blob([BYTE_ORDER_MARK, file.blob]) : file.blob);
     return { ...file, name };
   });
   const footer = (

@@ -75,6 +75,7 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
       <HeadersEditor headers={headers} onChange={setHeaders} />
       <Select
         label="Target partition"
+        hint="Automatic hashes the key like the Java client. By default, librdkafka hashes it differently."
         value={partition}
         options={partitionOptions(partitionCount, 'Automatic')}
         onChange={setPartition}

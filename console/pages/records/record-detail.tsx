@@ -4,7 +4,7 @@ import type { RecordHeader, TopicRecord } from '../../../src/gateway/api/records
 import type { PageProps } from '../../shell/page-definition.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { setQueryParams, useQueryParam } from '../../shell/router.ts';
-import { CopyButton, IconButton, LinkButton } from '../../ui/button.tsx';
+import { CopyButton, IconButton, IconLink, LinkButton } from '../../ui/button.tsx';
 import { Card, Properties } from '../../ui/card.tsx';
 import { useQuery } from '../../ui/data/query.ts';
 import { formatTime } from '../../ui/format.ts';
@@ -12,6 +12,7 @@ import { Page } from '../../ui/page.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
+import { readableValue } from './binary-headers.ts';
 import { type RecordAddress, recordInContextPath, recordPath } from './links.ts';
 import { ResendButton } from '../replay/buttons.tsx';
 import { PayloadPreview } from './payload-preview.tsx';
@@ -22,26 +23,15 @@ import { changedDecoding, formatParams, recordLinkParams, useRecordView } from '
 import './records.css';
 
 const MAX_HEADER_NAME_CHARS = 200;
-
-const HEADER_COLUMNS: readonly Column<RecordHeader & { readonly index: number }>[] = [
-  {
-    id: 'name',
-    header: 'Name',
-    width: '35%',
-    mono: true,
-    cell: ({ key }) => <VisibleText text={key.slice(0, MAX_HEADER_NAME_CHARS)} />,
-  },
-  { id: 'value', header: 'Value', mono: true, cell: ({ value }) => <PayloadPreview payload={value} /> },
-];
+/** Dead-letter headers differ only at the end of their names, so the column grows with them. */
+const NAME_COLUMN_PX = { perChar: 7.3, padding: 30, min: 100, max: 250 };
 
 export function RecordPanel(address: RecordAddress): VNode {
   const link = withQuery(recordPath(address), recordLinkParams(useRecordView()));
   const actions = (
     <>
       <ResendButton small {...address} />
-      <LinkButton small variant="ghost" icon="external" href={link}>
-        Full page
-      </LinkButton>
+      <IconLink icon="external" label="Full page" href={link} />
       <CopyButton label="Copy link" text={new URL(link, document.baseURI).href} />
       <IconButton icon="close" label="Close record" onClick={closePanel} />
     </>
@@ -127,6 +117,30 @@ export function RecordDetail(address: RecordAddress & { readonly uncommitted?: b
   );
 }
 
+function headerColumns(
+  headers: readonly RecordHeader[],
+): Column<RecordHeader & { readonly index: number }>[] {
+  const { perChar, padding, min, max } = NAME_COLUMN_PX;
+  const widthPx = headers.reduce((widest, { key }) => Math.max(widest, key.length * perChar + padding), min);
+  const nameCell = ({ key }: RecordHeader): VNode => {
+    const name = key.slice(0, MAX_HEADER_NAME_CHARS);
+    return (
+      <span title={name}>
+        <VisibleText text={name} />
+      </span>
+    );
+  };
+  return [
+    { id: 'name', header: 'Name', width: `${Math.min(widthPx, max)}px`, mono: true, cell: nameCell },
+    {
+      id: 'value',
+      header: 'Value',
+      mono: true,
+      cell: (header) => <PayloadPreview payload={readableValue(header)} />,
+    },
+  ];
+}
+
 function Headers({ record }: { readonly record: TopicRecord }): VNode {
   const [selected] = useQueryParam('header');
   if (record.headers.length === 0) return <AbsentPayload title="Headers" label="none" />;
@@ -141,7 +155,7 @@ function Headers({ record }: { readonly record: TopicRecord }): VNode {
         label="Headers"
         fixed
         rows={record.headers.map((header, index) => ({ ...header, index }))}
-        columns={HEADER_COLUMNS}
+        columns={headerColumns(record.headers)}
         rowKey={({ index }) => index}
         isSelected={({ index }) => String(index) === selected}
         onActivate={({ index }) =>

@@ -137,6 +137,7 @@ export function Search({ topic, view }: { readonly topic: string; readonly view:
   const bounds = describeBounds(view);
   const isRunning = status === 'running';
   const isComplete = status === 'complete';
+  const noMatches = scanned.omitted.length === 0 ? 'No matches' : 'No matches, but records were left out';
   const fraction = isComplete ? 1 : scanned.offsets / (scanned.offsets + (remainingOffsets ?? 0));
   return (
     <>
@@ -174,7 +175,7 @@ export function Search({ topic, view }: { readonly topic: string; readonly view:
       {matches.length > 0 ? (
         <RecordTable records={matches} />
       ) : (
-        <EmptyState icon="search" title={isComplete ? 'No matches' : 'No matches so far'} />
+        <EmptyState icon="search" title={isComplete ? noMatches : 'No matches so far'} />
       )}
     </>
   );

@@ -50,10 +50,18 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   const description = useQuery<{ partitions: unknown[] }>(`topics/${encodeURIComponent(topic)}`);
   const partitionCount = description.data?.partitions.length ?? 0;
   const reload = (): void => setGeneration(generation + 1);
+  const onWritten = (): void => {
+    sample.refresh();
+    // A search may be a list that the user is working through, and a tail receives the record anyway.
+    if (mode === 'browse' || mode === 'latest') reload();
+  };
+  const onReplayed = (): void => {
+    sample.refresh();
+    if (mode !== 'tail') reload();
+  };
   const onProduced = (id: string): void => {
     selectRecord(id);
-    sample.refresh();
-    if (mode === 'browse') reload();
+    onWritten();
   };
   const onKeyDown = ({ key, target }: KeyboardEvent): void => {
     if (key === 'Escape' && !(target instanceof HTMLInputElement && target.type === 'search')) closePanel();
@@ -70,10 +78,6 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
         >
           {view.live ? 'Stop live tail' : 'Live tail'}
         </Button>
-        <Button icon="download" onClick={() => setDialog('export')}>
-          Export
-        </Button>
-        <ReplayButtons topic={topic} />
         <Button
           icon="send"
           variant="primary"
@@ -84,7 +88,10 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
           Produce
         </Button>
       </SearchBar>
-      <SourceBar view={view} partitionCount={partitionCount} />
+      <SourceBar view={view} partitionCount={partitionCount}>
+        <Button onClick={() => setDialog('export')}>Export</Button>
+        <ReplayButtons topic={topic} />
+      </SourceBar>
       <div class="records-layout" onKeyDown={onKeyDown}>
         <div class="card records-list">
           {mode === 'latest' && <Latest key={streamKey} topic={topic} view={view} />}
@@ -94,7 +101,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
         </div>
         {partition && offset && <RecordPanel topic={topic} partition={partition} offset={offset} />}
       </div>
-      <ReplayDialogs topic={topic} view={view} onWritten={reload} />
+      <ReplayDialogs topic={topic} view={view} onWritten={onReplayed} />
       {dialog === 'columns' && <ColumnsDialog view={view} sample={sample} onClose={closeDialog} />}
       {dialog === 'decoding' && <DecodingDialog topic={topic} view={view} onClose={closeDialog} />}
       {dialog === 'export' && <ExportDialog topic={topic} view={view} onClose={closeDialog} />}

@@ -16,10 +16,16 @@ export type Operator = keyof typeof OPERATOR_LABELS;
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 const TOKEN = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|&&|\|\||./gs;
-const LITERAL_OPERAND = /(?<=[=<>] |contains\()("(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*|true|false)(?=\)*$)/;
+const LITERAL_OPERAND =
+  /(?<=[=<>] |contains\()("(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*|true|false|(?<=== )null)(?=\)*$)/;
 
 export function hasOperand(operator: Operator): boolean {
   return operator !== 'set' && operator !== 'unset';
+}
+
+/** A field that was always null in the sample may have any type. */
+export function appliesTo({ types }: SampledField, operator: Operator): boolean {
+  return operator !== 'contains' || types.has('string') || !(types.has('number') || types.has('boolean'));
 }
 
 export function conditionOf(field: SampledField, operator: Operator, operand: string): string {
@@ -83,10 +89,12 @@ function throughArrays(
 }
 
 /** Digits stay a string for a string field such as a postal code, except in a comparison of magnitude. */
-function literalOf({ types }: SampledField, operator: Operator, operand: string): string {
+function literalOf({ types, counts }: SampledField, operator: Operator, operand: string): string {
   const text = operand.trim();
   const isOrdering = operator !== '==' && operator !== '!=';
-  if (NUMBER.test(text) && (isOrdering || types.has('number') || !types.has('string'))) return text;
+  const number = text.replace(/^(-?)\./, (_, sign: string) => `${sign}0.`);
+  if (NUMBER.test(number) && (isOrdering || types.has('number') || !types.has('string'))) return number;
+  if (text === 'null' && !isOrdering && !counts.has(text)) return text;
   if (/^(true|false)$/.test(text) && !types.has('string')) return text;
   return JSON.stringify(operand);
 }

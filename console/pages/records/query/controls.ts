@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Option } from '../../../ui/form.tsx';
 
-export function labelled<T extends string>(labels: Readonly<Record<T, string>>): Option<T>[] {
+export function labelled<T extends string>(labels: Readonly<Record<T, string>>): { value: T; label: string }[] {
   return (Object.keys(labels) as T[]).map((value) => ({ value, label: labels[value] }));
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
-import { columnOf, conditionOf, type Operator, withCondition } from './conditions.ts';
+import { appliesTo, columnOf, conditionOf, type Operator, withCondition } from './conditions.ts';
 import { type SampledField, sampleFields, suggestedValues } from './fields.ts';
 import { presetBounds } from './time-range.ts';
 
@@ -32,6 +32,9 @@ test("a condition quotes its field and gives its operand the field's type", () =
     ['{"zip":"10115"}', '==', '10115', 'value.zip == "10115"'],
     ['{"id":"5"}', '>', '10', 'value.id > 10'],
     ['{"total":1}', '==', ' 12.50', 'value.total == 12.50'],
+    ['{"total":1}', '<', '-.99', 'value.total < -0.99'],
+    ['{"note":"late"}', '==', 'null', 'value.note == null'],
+    ['{"note":"null"}', '==', 'null', 'value.note == "null"'],
     ['{"paid":true}', '!=', 'false', 'value.paid != false'],
     ['{"a.b":{"in":"x"}}', 'contains', '"\\', 'value["a.b"]["in"].contains("\\"\\\\")'],
     ['{"coupon":null}', 'unset', 'ignored', '!(has(value.coupon) && value.coupon != null)'],
@@ -42,6 +45,16 @@ test("a condition quotes its field and gives its operand the field's type", () =
       fieldsOf(json).map((field) => conditionOf(field, operator, operand)),
       [expected],
     );
+});
+
+test('only a field that may be a string offers "contains"', () => {
+  const fields = fieldsOf('{"a":"x","b":null,"c":1,"d":true}').filter((field) =>
+    appliesTo(field, 'contains'),
+  );
+  assert.deepEqual(
+    fields.map(({ name }) => name),
+    ['value.a', 'value.b'],
+  );
 });
 
 test('a column inside an array lists every element', () => {
@@ -55,6 +68,8 @@ test('a new condition replaces the same comparison and narrows any other filter'
   const cases = [
     ['', 'a == 1', 'a == 1'],
     ['a == "x && y" && b > 1', 'a == "z"', 'b > 1 && a == "z"'],
+    ['a == null', 'a == 1', 'a == 1'],
+    ['(has(a.b) && a.b != null)', '!(has(a.b) && a.b != null)', '!(has(a.b) && a.b != null)'],
     ['a > 1', 'a < 5', 'a > 1 && a < 5'],
     ['a != 1 && a != 2', 'a != 2', 'a != 1 && a != 2'],
     [

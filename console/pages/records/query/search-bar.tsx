@@ -3,8 +3,16 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { Button, IconButton } from '../../../ui/button.tsx';
 import { Field, Form, Select, TextField } from '../../../ui/form.tsx';
+import { selectRecord } from '../record-table.tsx';
 import { changeView, type RecordView } from '../view-state.ts';
-import { conditionOf, hasOperand, OPERATOR_LABELS, type Operator, withCondition } from './conditions.ts';
+import {
+  appliesTo,
+  conditionOf,
+  hasOperand,
+  OPERATOR_LABELS,
+  type Operator,
+  withCondition,
+} from './conditions.ts';
 import { labelled, useDraft } from './controls.ts';
 import { type SampledField, suggestedValues } from './fields.ts';
 import type { Sample } from './use-sample.ts';
@@ -48,8 +56,10 @@ export function SearchBar({ view, sample, onRepeat, children }: SearchBarProps):
   };
   const onSearch = (changes: Partial<RecordView>): void => {
     const isSame = Object.entries(changes).every(([name, value]) => view[name as keyof RecordView] === value);
-    if (isSame) onRepeat();
-    else changeView({ ...(view.latest && { key: '', latest: false }), ...changes });
+    if (isSame) return onRepeat();
+    changeView({ ...(view.latest && { key: '', latest: false }), ...changes });
+    // The open record would pass for a result of the new search.
+    selectRecord(null);
   };
   const form = { view, onSearch };
   return (
@@ -196,11 +206,12 @@ function FieldForm({ view, onSearch, field }: FormProps & { readonly field: Samp
   const [operator, setOperator] = useState<Operator>('==');
   const [operand, setOperand] = useState('');
   const values = suggestedValues(field);
+  const operators = OPERATORS.filter(({ value }) => appliesTo(field, value));
   const search = (): void =>
     onSearch({ filter: withCondition(view.filter, conditionOf(field, operator, operand)) });
   return (
     <SearchForm onSubmit={search}>
-      <Select label="Operator" hideLabel value={operator} options={OPERATORS} onChange={setOperator} />
+      <Select label="Operator" hideLabel value={operator} options={operators} onChange={setOperator} />
       <TextField
         type="search"
         label="Field value"

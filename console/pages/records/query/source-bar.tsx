@@ -1,5 +1,5 @@
 /** Chooses the part of the topic to read, and how to display it. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { setQueryParams } from '../../../shell/router.ts';
 import { Button } from '../../../ui/button.tsx';
 import { Checkbox, Form, Select, TextField } from '../../../ui/form.tsx';
@@ -23,9 +23,11 @@ const RANGES = labelled<TimeRange>({
 interface SourceBarProps {
   readonly view: RecordView;
   readonly partitionCount: number;
+  /** More buttons for the end of the bar. */
+  readonly children: ComponentChildren;
 }
 
-export function SourceBar({ view, partitionCount }: SourceBarProps): VNode {
+export function SourceBar({ view, partitionCount, children }: SourceBarProps): VNode {
   const startsAtEnd = view.live || view.latest;
   const from = startsAtEnd ? 'end' : view.from;
   const range = startsAtEnd ? 'any' : view.range;
@@ -47,7 +49,7 @@ export function SourceBar({ view, partitionCount }: SourceBarProps): VNode {
           onChange={changeRange}
         />
         {range === 'custom' && <CustomRange since={view.since} until={view.until} />}
-        <span class="muted" title="All times are in this time zone">
+        <span class="muted" title="The time zone of ranges and record timestamps">
           {timeZoneName()}
         </span>
       </div>
@@ -72,6 +74,7 @@ export function SourceBar({ view, partitionCount }: SourceBarProps): VNode {
         <Button small onClick={() => setQueryParams({ dialog: 'decoding' })}>
           Decoding{Object.keys(changedDecoding(view)).length > 0 && ' (custom)'}
         </Button>
+        {children}
       </div>
     </div>
   );

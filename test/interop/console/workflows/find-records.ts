@@ -60,6 +60,9 @@ async function dailyJobs(fixture: ConsoleFixture, format: OrderFormat): Promise<
   if (IS_FULL) await checkPage(`find-latest-${format}`);
   await button(page, 'All records with this key').click();
   await expectRecords(page, history);
+  await page.getByLabel('Record key').fill('order-1025');
+  await page.keyboard.press('Enter');
+  await page.locator('.records-panel').waitFor({ state: 'hidden' });
 
   await dailyJob(fixture, async (user) => {
     await openTopic(page, user, topic);
@@ -125,7 +128,9 @@ async function refine(fixture: ConsoleFixture): Promise<void> {
   if (IS_FULL) await checkPage('find-columns');
   await button(page, 'Export').click();
   await page.getByLabel('Format').selectOption('CSV');
-  const exported: string[][] = parse(await download(button(page, 'Download')), { bom: true, from: 2 });
+  const file = await download(button(page, 'Download'));
+  assert.match(file.toString(), /^\uFEFFtimestamp,/);
+  const exported: string[][] = parse(file, { bom: true, from: 2 });
   assert.deepEqual(
     exported.map((row) => row.slice(3, 6)),
     matches.map(({ order }, index) => [order.orderId, ...(cells[index] ?? [])]),
