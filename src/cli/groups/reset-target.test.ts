@@ -34,6 +34,15 @@ test('parses timestamps with and without a time zone, defaulting to UTC', () => 
     assert.throws(() => parseTimestampMs('--x', bad), UsageError);
 });
 
+test('a time after a space is in UTC too', (t) => {
+  const { TZ = 'UTC' } = process.env;
+  t.after(() => {
+    process.env['TZ'] = TZ;
+  });
+  process.env['TZ'] = 'Asia/Tokyo';
+  assert.equal(parseTimestampMs('--since', '2026-01-31 12:00'), Date.UTC(2026, 0, 31, 12));
+});
+
 test('parses short and ISO 8601 durations', () => {
   assert.deepEqual(
     ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => parseShortOrIsoDurationMs('--x', text)),

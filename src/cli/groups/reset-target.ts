@@ -57,12 +57,13 @@ export function parseResetTarget(flags: ResetFlags): ResetTarget {
 export function parseTimestampMs(option: string, text: string): number {
   if (/^\d+$/.test(text)) return parseInteger(option, text, 0, Number.MAX_SAFE_INTEGER);
   // `Date.parse` would read a time without a zone as local time.
-  const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(text) || !text.includes('T') ? text : `${text}Z`;
+  const iso = text.replace(/^(\d{4}-\d\d-\d\d) (?=\S+$)/, '$1T');
+  const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(iso) || !iso.includes('T') ? iso : `${iso}Z`;
   // Normalize the zone offsets +02 and +0200 to +02:00. Without a `T`, the match is the `-DD` of a date and
   // must stay as it is.
   const value = Date.parse(
     zoned.replace(/([+-]\d\d)(\d\d)?$/, (all, hours: string, minutes?: string) =>
-      text.includes('T') ? `${hours}:${minutes ?? '00'}` : all,
+      iso.includes('T') ? `${hours}:${minutes ?? '00'}` : all,
     ),
   );
   if (/^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(value)) return value;
