@@ -277,7 +277,7 @@ test('every read says what it left out', async () => {
   const end = ExportEvent.parse(JSON.parse(lines.at(-1) ?? ''));
   assert.deepEqual(end.type === 'end' && [end.records, end.error, counts(end.omitted)], [1, null, expected]);
   await api.fails(/^422 EXPORT_INCOMPLETE: .* offset 6 /, `GET /topics/partial/records/export?${query}`);
-  await api.fails(/^422 .*No such key: typo/, 'POST /topics/partial/records/export', {
+  await api.fails(/^422 .*No such field: typo/, 'POST /topics/partial/records/export', {
     filter: 'value.typo > 1',
     endOffset: '4',
   });

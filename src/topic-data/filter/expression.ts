@@ -12,7 +12,7 @@ import { decodePlain } from '../codec/plain.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { createEnvironment, Evaluation, NO_SUCH_KEY } from './cel-environment.ts';
 import { Rewrite, sourceOf } from './cel-rewrite.ts';
-import { pickMembers } from './member-picker.ts';
+import { type MemberName, memberName, pickMembers } from './member-picker.ts';
 import { valueOf } from './values.ts';
 
 export interface FilterRecord extends CodecRecord {
@@ -22,7 +22,10 @@ export interface FilterRecord extends CodecRecord {
 }
 
 /** A part is null if it is null in the record or was not needed. */
-export type DecodedParts = Readonly<Record<Part, Decoded | null>>;
+export interface DecodedParts extends Readonly<Record<Part, Decoded | null>> {
+  /** Replaces `value` if only some of its members were decoded. */
+  readonly members?: ReadonlyMap<string, unknown>;
+}
 
 const MAX_MESSAGE_LENGTH = 300;
 const UNDECODABLE = 'undecodable';
@@ -45,7 +48,7 @@ export class Expression {
   readonly source: string;
   /** The parts that must be decoded. */
   readonly parts: readonly Part[];
-  readonly #quotedMembers: readonly Buffer[];
+  readonly #members: readonly MemberName[];
   readonly #rewrite: Rewrite;
   readonly #program: ParseResult;
 
@@ -78,18 +81,16 @@ export class Expression {
       );
     this.#rewrite = rewrite;
     const members = rewrite.identifiers.has('key') ? null : rewrite.valueMembers;
-    this.#quotedMembers = Array.from(members ?? [], (name) => Buffer.from(`"${name}"`));
+    this.#members = Array.from(members ?? [], memberName);
     this.parts = (['key', 'value'] as const).filter((part) => rewrite.identifiers.has(part));
   }
 
   /** Decodes only the selected members, if the value is a JSON object and nothing else is needed. */
   decodeMembers(record: CodecRecord): DecodedParts | null {
     const { value } = record;
-    if (value === null || this.#quotedMembers.length === 0 || frameOf(record, 'value') !== null) return null;
-    const text = pickMembers(value, this.#quotedMembers);
-    return text === null
-      ? null
-      : { key: null, value: { encoding: 'json', text, schema: null, failure: null } };
+    if (value === null || this.#members.length === 0 || frameOf(record, 'value') !== null) return null;
+    const members = pickMembers(value, this.#members);
+    return members && { key: null, value: null, members };
   }
 
   /** Returns a value or an `Undecided`. */
@@ -117,8 +118,9 @@ export class Expression {
   #describe({ summary, code }: CelError, position = 0): string {
     const lines = this.source.slice(0, position).split('\n');
     const hint = code === 'unknown_variable' ? ' (write a field as value.name, and quote strings)' : '';
+    const problem = summary.replace(/^No such key/, 'No such field').replace(/character: =$/, '$& (use ==)');
     const column = (lines.at(-1) as string).length + 1;
-    return `${summary.slice(0, MAX_MESSAGE_LENGTH)}${hint} at line ${lines.length}, column ${column}`;
+    return `${problem.slice(0, MAX_MESSAGE_LENGTH)}${hint} at line ${lines.length}, column ${column}`;
   }
 }
 
@@ -143,7 +145,7 @@ export class Variables {
   }
 
   get value(): unknown {
-    return (this.#value ??= this.#convert(this.#decoded.value));
+    return (this.#value ??= this.#decoded.members ?? this.#convert(this.#decoded.value));
   }
 
   /** Whether the value was used and may have fields that cannot be read, unlike text or a tombstone. */

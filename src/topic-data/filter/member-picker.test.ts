@@ -1,22 +1,27 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { pickMembers } from './member-picker.ts';
+import { memberName, pickMembers } from './member-picker.ts';
+import { printValue } from './values.ts';
 
-const NAMES = ['"a"', '"b"'].map((name) => Buffer.from(name));
-const pick = (text: string): string | null => pickMembers(Buffer.from(text), NAMES);
+const NAMES = ['a', 'b'].map(memberName);
+
+function pick(text: string): string | null {
+  const members = pickMembers(Buffer.from(text), NAMES);
+  return members && printValue(members);
+}
 
 function selected(text: string): unknown {
   try {
     const { a, b } = JSON.parse(text) as Record<string, unknown>;
-    return { a, b };
+    return JSON.stringify({ a, b });
   } catch {
     return 'invalid';
   }
 }
 
 test('only the selected top-level members remain', () => {
-  assert.equal(pick(' {"ab":{"a":1}, "a":[2.50], "c":"\\"b\\":3"}'), '{"a":[2.50]}');
+  assert.equal(pick(' {"ab":{"a":1}, "a":[2.50], "c":"\\"b\\":3"}'), '{"a":[2.5]}');
 });
 
 test('picking changes neither the selected members nor whether the JSON is valid', () => {

@@ -1,12 +1,15 @@
 /**
- * Reduces a JSON object to the members that an expression selects, so that only those are parsed. The others
- * are still validated, in one pass over the bytes that allocates nothing.
+ * Parses only those members of a JSON object that an expression selects. The others are still validated, in
+ * one pass over the bytes that allocates nothing.
  *
  * Each `skip` function returns the position after its token, or `INVALID`.
  */
 import { isUtf8 } from 'node:buffer';
+import { parseValue } from './values.ts';
 
 const MAX_DEPTH = 100;
+/** A double preserves this many digits. */
+const MAX_EXACT_LENGTH = 15;
 const INVALID = -1;
 
 const SPACE = 0x20;
@@ -33,25 +36,45 @@ const IS_ESCAPE = tableOf(/["\\/bfnrt]/);
 const IS_HEX_DIGIT = tableOf(/[\da-f]/i);
 const KEYWORDS = ['null', 'true', 'false'].map((keyword) => Buffer.from(keyword));
 
-/**
- * Returns null unless the bytes are a valid object within the depth limit, with no escapes in its own names.
- * @param quotedNames the names to keep, as JSON strings
- */
-export function pickMembers(bytes: Buffer, quotedNames: readonly Buffer[]): string | null {
+export interface MemberName {
+  readonly name: string;
+  /** As a JSON string. */
+  readonly quoted: Buffer;
+}
+
+export function memberName(name: string): MemberName {
+  return { name, quoted: Buffer.from(JSON.stringify(name)) };
+}
+
+/** Returns null unless the bytes are a valid object within the depth limit whose names have no escapes. */
+export function pickMembers(bytes: Buffer, names: readonly MemberName[]): Map<string, unknown> | null {
   let position = skipSpace(bytes, 0);
   if (bytes[position] !== OPEN_BRACE) return null;
-  let picked = '';
+  const picked = new Map<string, unknown>();
   do {
     const start = skipSpace(bytes, position + 1);
     if (bytes[skipUnescaped(bytes, start + 1)] !== QUOTE) return null;
     const end = skipMember(bytes, start, MAX_DEPTH);
     if (end === INVALID) return null;
-    for (const name of quotedNames)
-      if (startsWith(bytes, start, name)) picked += (picked && ',') + bytes.toString(undefined, start, end);
+    for (const { name, quoted } of names) {
+      if (!startsWith(bytes, start, quoted)) continue;
+      const colon = skipSpace(bytes, start + quoted.length);
+      picked.set(name, valueAt(bytes, skipSpace(bytes, colon + 1), end));
+    }
     position = skipSpace(bytes, end);
   } while (bytes[position] === COMMA);
   const isClosed = bytes[position] === CLOSE_BRACE && skipSpaceRun(bytes, position + 1) === bytes.length;
-  return isClosed && isUtf8(bytes) ? `{${picked}}` : null;
+  return isClosed && isUtf8(bytes) ? picked : null;
+}
+
+/** Common scalars bypass the parser, whose fixed cost exceeds that of evaluating a filter. */
+function valueAt(bytes: Buffer, start: number, end: number): unknown {
+  const first = bytes[start] as number;
+  if (first === QUOTE && skipUnescaped(bytes, start + 1) === end - 1)
+    return bytes.toString(undefined, start + 1, end - 1);
+  const text = bytes.toString(undefined, start, end);
+  const isShortNumber = first >= MINUS && first <= NINE && text.length <= MAX_EXACT_LENGTH;
+  return isShortNumber && !/e/i.test(text) ? Number(text) : parseValue(text);
 }
 
 function skipMember(bytes: Buffer, start: number, depth: number): number {

@@ -110,7 +110,7 @@ test('64-bit integers and long decimals compare exactly, whether or not they are
 
 test('a record that a filter cannot evaluate is neither true nor false', async () => {
   for (const [filter, expected] of [
-    ['true && value.stauts != "OK"', /^missing-field: No such key: stauts at line 1, column 15$/],
+    ['true && value.stauts != "OK"', /^missing-field: No such field: stauts at line 1, column 15$/],
     ['value.items[2].sku == "x"', /^missing-field/],
     ['value.note > 1', /^missing-field: The field is null/],
     ['value.note.contains("x")', /^missing-field: The field is null/],
@@ -142,7 +142,7 @@ test('regexes do not backtrack, and nested macros are bounded', async () => {
 
 test('an invalid filter is rejected with the position of the error', () => {
   for (const [filter, message] of [
-    ['value.a = 1', /line 1, column 9$/],
+    ['value.a = 1', /\(use ==\) at line 1, column 9$/],
     ['value.a >', /line 1, column 10$/],
     ['value.a == 1 &&\n  status == 2', /Unknown variable: status.* line 2, column 3$/],
     ['key.matches("(?=a)")', /Invalid RE2 regex.* column 13$/],
