@@ -15,7 +15,7 @@ import { getUnread, recordsWithHeaders, wordRecords } from '../harness/gateway/l
 import { NEEDS_PROC, onlySubprocessOf, subprocessesOf } from '../harness/gateway/processes.ts';
 import { certificateFor, keyStoreOf, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
-import { eventually } from '../harness/wait.ts';
+import { eventually, sleep } from '../harness/wait.ts';
 
 const GET = 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n';
 const WAIT = { timeoutMs: 5_000 };
@@ -189,6 +189,16 @@ test('a large request is denied before its body is sent', async () => {
     assert.equal(response.destroy().statusCode, 403, path);
   }
   assert.equal((await api('GET', '/topics/hidden/records', undefined, ALICE)).status, 403);
+});
+
+test('a client that is rejected early can finish a slow upload and keep its connection', async () => {
+  const socket = connect(Number(new URL(broker.consoleUrl).port), '127.0.0.1');
+  socket.write('POST /api/v1/acls HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{');
+  await once(socket, 'readable');
+  // Longer than Hono's adapter waits for the rest of a body.
+  await sleep(700);
+  socket.write(`}${GET.replace('\r\n', '\r\nConnection: close\r\n')}`);
+  assert.match(await text(socket), /^HTTP\/1.1 401 .*HTTP\/1.1 200 /s);
 });
 
 test('a large request passes if its operation is allowed and only Describe is denied', async () => {

@@ -146,13 +146,18 @@ test('read-only mode rejects every route that is not declared read-only', async 
     }
   assert.deepEqual(allowed.sort(), [
     'checkSchemaCompatibility',
+    'checkTopicChange',
+    'exportRecordsWithBody',
     'listCompatibilityLevels',
     'planReassignment',
     'previewOffsetReset',
+    'previewReplay',
+    'previewSkip',
     'queryRecords',
     'searchRecordsWithBody',
     'signIn',
     'signOut',
     'stopStream',
+    'tailRecordsWithBody',
   ]);
 });

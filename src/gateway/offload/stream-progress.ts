@@ -2,7 +2,7 @@ import type { Compute } from '../../io/compute.ts';
 import { ApiError } from '../http/api-error.ts';
 import type { StreamPosition } from './messages.ts';
 
-/** Lets a repeated request continue a stream, provided that it reproduces the bytes that were already sent. */
+/** Lets a repeated request continue a stream if it reproduces the bytes that were already sent. */
 export class StreamProgress {
   position: StreamPosition = { sizeBytes: 0, crc: 0 };
   readonly #compute: Pick<Compute, 'crc32c'>;

@@ -29,6 +29,7 @@ const IDLE_TIMEOUT_MS = 300_000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** A large body is written in slices, which tells a slow client from one that has stopped reading. */
 const SLICE_BYTES = 128 * 1024;
+const MAX_DISCARDED_BYTES = 64 * 1024 * 1024;
 
 export interface WebServerOptions {
   readonly host: string;
@@ -148,8 +149,20 @@ class ResponseWriter implements WebClient {
     if (body instanceof Uint8Array) {
       outgoing.setHeader('content-length', body.length);
       await this.#write(body);
+      await this.#discardUpload();
     } else if (body !== null) return await this.#stream(body.getReader());
     outgoing.end();
+  }
+
+  /**
+   * Many clients read a response only after sending their body, and Hono's adapter resets the connection if
+   * that takes more than half a second. `requestTimeout` bounds the wait.
+   */
+  async #discardUpload(): Promise<void> {
+    const { req: request } = this.#outgoing;
+    if (request.complete || request.readableDidRead) return;
+    if (Number(request.headers['content-length']) <= MAX_DISCARDED_BYTES)
+      await Promise.race([this.done, new Promise((resolve) => request.resume().once('end', resolve))]);
   }
 
   async #stream(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<void> {
