@@ -26,11 +26,14 @@ const MAX_HEADER_NAME_CHARS = 200;
 /** Dead-letter headers differ only at the end of their names, so the column grows with them. */
 const NAME_COLUMN_PX = { perChar: 7.3, padding: 30, min: 100, max: 250 };
 
-export function RecordPanel(address: RecordAddress): VNode {
+export function RecordPanel({
+  onWritten,
+  ...address
+}: RecordAddress & { readonly onWritten: () => void }): VNode {
   const link = withQuery(recordPath(address), recordLinkParams(useRecordView()));
   const actions = (
     <>
-      <ResendButton small {...address} />
+      <ResendButton small {...address} onWritten={onWritten} />
       <IconLink icon="external" label="Full page" href={link} />
       <CopyButton label="Copy link" text={new URL(link, document.baseURI).href} />
       <IconButton icon="close" label="Close record" onClick={closePanel} />

@@ -99,7 +99,9 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
           {mode === 'search' && <Search key={streamKey} topic={topic} view={view} />}
           {mode === 'browse' && <Browse key={generation} topic={topic} view={view} />}
         </div>
-        {partition && offset && <RecordPanel topic={topic} partition={partition} offset={offset} />}
+        {partition && offset && (
+          <RecordPanel topic={topic} partition={partition} offset={offset} onWritten={onWritten} />
+        )}
       </div>
       <ReplayDialogs topic={topic} view={view} onWritten={onReplayed} />
       {dialog === 'columns' && <ColumnsDialog view={view} sample={sample} onClose={closeDialog} />}

@@ -76,13 +76,14 @@ async function resendAndProduce(fixture: ConsoleFixture): Promise<void> {
     'avro',
     sampleOrders(Date.now()).slice(0, 1),
   );
-  await goto(`topics/resent-orders?record=${records[0]?.partition}-0`);
+  await goto(`topics/resent-orders?key=${records[0]?.order.orderId}&latest=true`);
   await button(page, 'Resend').click();
   await editor.fill((await editor.inputValue()).replace('CREATED', 'PAID'));
   await button(dialog, 'Resend 1 record').waitFor();
   if (IS_FULL) await checkPage('replay-resend');
   await button(dialog, 'Resend 1 record').click();
   await button(dialog, 'Done').click();
+  await page.getByRole('heading', { name: /, offset 1$/ }).waitFor();
 
   await button(page, 'Produce').click();
   await editor.waitFor();
