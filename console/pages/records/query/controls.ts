@@ -1,7 +1,9 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Option } from '../../../ui/form.tsx';
 
-export function labelled<T extends string>(labels: Readonly<Record<T, string>>): { value: T; label: string }[] {
+export function labelled<T extends string>(
+  labels: Readonly<Record<T, string>>,
+): { value: T; label: string }[] {
   return (Object.keys(labels) as T[]).map((value) => ({ value, label: labels[value] }));
 }
 
