@@ -27,7 +27,7 @@ test('a 63 MiB record is listed, shown and exported', {
   assert.ok((await gateway.api('GET', `${path}/0/1`)).body.value.data === values[1]);
   assert.ok((await gateway.api('GET', `${path}/0/1/raw`)).body === values[1]);
   assert.equal(
-    (await gateway.api('GET', `${path}?offset=1&limit=1`)).body.records[0].value.isTruncated,
+    (await gateway.api('POST', `${path}/query`, { offset: '1', limit: 1 })).body.records[0].value.isTruncated,
     true,
   );
 });

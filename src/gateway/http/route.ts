@@ -46,10 +46,10 @@ interface RouteDescription<Params, Query, Body> {
    */
   readonly worker?: 'read' | 'scan' | 'write';
   /**
-   * Whether only the size of the records determines the memory that a GET with this query needs. If a worker
+   * Whether only the size of the records determines the memory that a read with this input needs. If a worker
    * has too little, such a request is repeated in a larger one.
    */
-  isBoundedByRecordSize?(query: NoInfer<Query>): boolean;
+  isBoundedByRecordSize?(input: { readonly query: unknown; readonly body: unknown }): boolean;
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
   readonly reservedBytes?: number;
   /**

@@ -29,6 +29,8 @@ export interface RouteRequest {
 
 export type RouteCall =
   | { readonly type: 'config' }
+  /** See `Route.isBoundedByRecordSize`. Only the worker parses the body. */
+  | { readonly type: 'bounded-by-record-size' }
   | { readonly type: 'body'; readonly position: number }
   /** Returns when the user stops the stream. */
   | { readonly type: 'await-stop' }

@@ -34,6 +34,7 @@ export class OffloadedRequest {
   #nextWrite = Promise.withResolvers<Uint8Array | null>();
   #acknowledgeWrite = (): void => undefined;
   #acknowledged: Promise<void> = Promise.resolve();
+  #isBoundedByRecordSize = false;
   #sent: StreamPosition = { sizeBytes: 0, crc: 0 };
 
   constructor(lane: Lane, offload: Offload) {
@@ -106,12 +107,9 @@ export class OffloadedRequest {
    * records do not fit there in a larger one.
    */
   #retryLane(failed: Lane, error: WorkerError): Lane | null {
-    const { route, context, exchange } = this.#offload;
+    const { route, exchange } = this.#offload;
     if (!exchange.isReadOnly || failed === LANES.oversized) return null;
-    const mayGrow =
-      error instanceof WorkerMemoryError &&
-      route.method === 'GET' &&
-      route.isBoundedByRecordSize?.(context.query) === true;
+    const mayGrow = error instanceof WorkerMemoryError && this.#isBoundedByRecordSize;
     // A repeated tail would start after the record that it failed on.
     if ('open' in route && (!mayGrow || route.produces === 'text/event-stream')) return null;
     if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
@@ -154,6 +152,9 @@ export class OffloadedRequest {
     switch (call.type) {
       case 'config':
         return withoutOwnCredentials(context.config);
+      case 'bounded-by-record-size':
+        this.#isBoundedByRecordSize = true;
+        return undefined;
       case 'body':
         return body.subarray(call.position, call.position + SLICE_BYTES);
       case 'registry':

@@ -32,6 +32,7 @@ export async function runRoute(request: RouteRequest, task: TaskContext): Promis
   try {
     const context = await createContext(route, request, task, scope);
     scope.signal.throwIfAborted();
+    if (route.isBoundedByRecordSize?.(context) === true) void task.call({ type: 'bounded-by-record-size' });
     if (!('open' in route)) return { json: Buffer.from(JSON.stringify(await route.handle(context))) };
     const progress = new StreamProgress(context.caller.ports.compute, request.resumeAt);
     await sendStream(await route.open(context), progress, task.call, scope);

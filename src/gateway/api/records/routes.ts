@@ -78,7 +78,10 @@ const topicRoute = {
   tag: 'Records',
   params: TopicParams,
   // An expression can allocate any amount of memory.
-  isBoundedByRecordSize: (query: object = {}): boolean => !('filter' in query || 'field' in query),
+  isBoundedByRecordSize({ query, body }: { readonly query: unknown; readonly body: unknown }): boolean {
+    const { filter, field = [] } = (body ?? query) as Partial<ExportQuery>;
+    return filter === undefined && field.length === 0;
+  },
 };
 const searchRoute = {
   ...topicRoute,
