@@ -72,21 +72,7 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
     <>
       <DeadLetterNotice topic={topic} view={view} records={sample.records} />
       <SearchBar view={view} sample={sample} onRepeat={reload}>
-        <Button
-          icon={view.live ? 'stop' : 'play'}
-          onClick={() => changeView({ live: !view.live, latest: false, range: 'any', from: 'end' })}
-        >
-          {view.live ? 'Stop live tail' : 'Live tail'}
-        </Button>
-        <Button
-          icon="send"
-          variant="primary"
-          mutating
-          requires={onTopic('WRITE', topic)}
-          onClick={() => setDialog('produce')}
-        >
-          Produce
-        </Button>
+        <MainActions topic={topic} view={view} />
       </SearchBar>
       <SourceBar view={view} partitionCount={partitionCount}>
         <Button onClick={() => setDialog('export')}>Export</Button>
@@ -115,6 +101,29 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
           onClose={closeDialog}
         />
       )}
+    </>
+  );
+}
+
+function MainActions({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
+  const [, setDialog] = useQueryParam('dialog');
+  return (
+    <>
+      <Button
+        icon={view.live ? 'stop' : 'play'}
+        onClick={() => changeView({ live: !view.live, latest: false, range: 'any', from: 'end' })}
+      >
+        {view.live ? 'Stop live tail' : 'Live tail'}
+      </Button>
+      <Button
+        icon="send"
+        variant="primary"
+        mutating
+        requires={onTopic('WRITE', topic)}
+        onClick={() => setDialog('produce')}
+      >
+        Produce
+      </Button>
     </>
   );
 }
