@@ -60,7 +60,7 @@ const SHARED_PROCESSES = [
   ['src/{log,records,replication}/**/*.test.ts'],
   ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
   ['src/{broker,coordinator,node}/**/*.test.ts'],
-  ['src/{base,cli,client,config,embedded,gateway,protocol,schema,security}/**/*.test.ts'],
+  ['src/{base,cli,client,config,embedded,gateway,protocol,schema,security,topic-data}/**/*.test.ts'],
   ['{bench,console,tools}/**/*.test.ts', 'sim/{checkers,core,replication,virtual}/**/*.test.ts'],
 ];
 /** These measure the memory or the threads of their process. */

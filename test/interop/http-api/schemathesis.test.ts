@@ -1,4 +1,4 @@
-/** Schemathesis generates valid and invalid requests from the OpenAPI description and checks the responses. */
+/** Schemathesis generates requests from the OpenAPI description and checks the responses. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -64,8 +64,8 @@ export function hasVersion(state: RegistryState, { subject, version, id, guid }:
 }
 
 /**
- * Yields the records that add to `stored` what only `retained` has. The schemas come last, because the loss
- * ends when they are all back.
+ * Yields the records that add to `stored` what only `retained` has. The schemas come last, because instances
+ * accept writes again as soon as all schemas are restored.
  * @throws RegistryError if a lost version or ID now belongs to another schema
  */
 export function* restorationRecords(retained: RegistryState, stored: RegistryState): Generator<StoreRecord> {

@@ -205,7 +205,7 @@ export class StoreReader {
     this.#image = new StoreImage(topicId, startOffset, this.#logger);
   }
 
-  /** Ends the loss once the topic has all the retained schemas, whoever wrote them. */
+  /** Logs missing schemas once, and leaves read-only mode when the topic contains them all again. */
   #assessLoss(loss: Loss): void {
     const { state, offset } = this.#image;
     if (loss.comparedOffset === offset) return;
