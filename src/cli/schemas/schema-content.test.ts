@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inferType, unwrapSchema } from './schema-content.ts';
+import { inferType, resemblesData, unwrapSchema } from './schema-content.ts';
 
 const AVRO = '{"type":"record","name":"R","fields":[]}';
 
@@ -29,10 +29,16 @@ test("a registry's request or response is unwrapped", () => {
     assert.partialDeepStrictEqual(unwrapSchema(JSON.stringify(file), 'a.json'), expected);
 });
 
-test('a file that would register as something else is rejected with the cause', () => {
-  assert.throws(() => unwrapSchema('{"schema":{},"payload":1}', 'a.json'), /Kafka Connect record/);
-  assert.throws(() => unwrapSchema('{"schema":"{}","ruleSet":{}}', 'a.json'), /has "ruleSet"/);
-  assert.throws(() => inferType('{"orderId":1}', 'a.json'), /would accept any value/);
-  assert.equal(inferType('{"title":"Anything"}', 'a.json'), 'JSON');
+test('a response whose rules would be dropped is rejected', () => {
+  assert.throws(() => unwrapSchema(`{"schema":${AVRO},"ruleSet":{}}`, 'a.json'), /has "ruleSet"/);
+});
+
+test('a .json file is a JSON Schema unless it has the keywords of Avro', () => {
+  for (const text of ['{"orderId":1}', `{"schema":${AVRO},"payload":1}`, '{"schema":"public","metadata":1}']) {
+    assert.deepEqual(unwrapSchema(text, 'a.json'), { text, type: null, references: [] });
+    assert.equal(inferType(text, 'a.json'), 'JSON');
+    assert.ok(resemblesData(text));
+  }
+  assert.ok(!resemblesData('{"title":"Anything"}'));
   assert.equal(inferType(`// An order.\n${AVRO}`, 'a.json'), 'AVRO');
 });

@@ -55,7 +55,6 @@ export function unwrapSchema(text: string, origin: string): SchemaContent {
   const json = tryParse(text);
   if (typeof json === 'string' && /[{[";]/.test(json)) return { text: json, type: null, references: [] };
   if (!(json instanceof Map && isEnvelope(json))) return { text, type: null, references: [] };
-  if (json.has('payload')) throw new UsageError(`${origin} is a Kafka Connect record, not a schema`);
   const unsupported = ['metadata', 'ruleSet'].find((key) => (json.get(key) ?? null) !== null);
   if (unsupported !== undefined)
     throw new UsageError(`${origin} has "${unsupported}", which only the registry's REST API can register`);
@@ -81,27 +80,29 @@ export function inferType(text: string, origin: string): SchemaType {
   if (/\.proto$/i.test(origin)) return 'PROTOBUF';
   const type = typeOfContent(text);
   if (type !== null) return type;
-  if (!/\.json$/i.test(origin))
-    throw new UsageError(
-      `cannot infer the schema type of ${origin}; use a file that ends in .avsc, .proto or .json, or ` +
-        '"odradek schemas register --type"',
-    );
-  const json = tryParse(text);
-  if (
-    !(json instanceof Map) ||
-    hasKeyword(json) ||
-    [...json.keys()].every((key) => ANNOTATIONS.includes(key))
-  )
-    return 'JSON';
+  if (/\.json$/i.test(origin)) return 'JSON';
   throw new UsageError(
-    `${origin} has no JSON Schema keywords, so it would accept any value; if that is intended, use ` +
-      '"odradek schemas register --type json"',
+    `cannot infer the schema type of ${origin}; use a file that ends in .avsc, .proto or .json, or ` +
+      '"odradek schemas register --type"',
   );
 }
 
-/** The HTTP API and `--json` output call the schema's type `type`. */
+/** Whether the text looks like a record, although it is also a valid JSON Schema that accepts anything. */
+export function resemblesData(text: string): boolean {
+  const json = tryParse(text);
+  return json instanceof Map && !hasKeyword(json) && [...json.keys()].some((key) => !ANNOTATIONS.includes(key));
+}
+
+/** The HTTP API and `--json` output call the schema's type `type`. A Kafka Connect record has a `payload`. */
 function isEnvelope(json: JsonObject): boolean {
-  return json.has('schema') && (!hasKeyword(json) || SCHEMA_TYPES.some((type) => type === json.get('type')));
+  const schema = json.get('schema');
+  if (schema === undefined || json.has('payload')) return false;
+  if (SCHEMA_TYPES.some((type) => type === json.get('type'))) return true;
+  if (hasKeyword(json)) return false;
+  if (json.has('schemaType')) return true;
+  if (typeof schema === 'string' && typeOfContent(schema) !== null) return true;
+  const inner = typeof schema === 'string' ? tryParse(schema) : schema;
+  return inner instanceof Map && hasKeyword(inner);
 }
 
 function hasKeyword(json: JsonObject): boolean {
