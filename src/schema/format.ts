@@ -32,8 +32,8 @@ export interface SchemaSource {
 export interface ValueOptions {
   /**
    * Selects the logical view: Avro's logical types are numbers and ISO 8601 text, unions have no wrapper
-   * unless they need one, and Protobuf fields without presence are included even if they are zero. If this is
-   * undefined, `encode` accepts both views and rejects a decimal that they would read differently.
+   * unless they need one, and Protobuf messages include unknown fields and zero fields without presence. If
+   * this is undefined, `encode` accepts both views and rejects a decimal that they would read differently.
    */
   readonly logicalTypes?: boolean | undefined;
   /** Extends that rejection to strings such as "2", which otherwise count as bytes (0.50 at scale 2). */
@@ -45,6 +45,8 @@ export interface ValueOptions {
   readonly messageName?: string | undefined;
   /** Called if `encode` accepts a value that was probably meant differently. */
   readonly onWarning?: ((message: string) => void) | undefined;
+  /** Called if the JSON that `decode` returns lacks some of the data. */
+  readonly onLoss?: ((message: string) => void) | undefined;
 }
 
 /** The messages of a Protobuf schema. A payload starts with message indexes. Methods throw `SchemaError`. */

@@ -1,10 +1,14 @@
 // Tests `odradek schemas`, and `produce` and `consume` with schemas.
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
+import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
 import { Broker } from '../../src/index.ts';
+import { RegistryClient, type Schema } from '../../src/schema/registry-client.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
@@ -15,7 +19,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 const [plainPort, saslPort] = await reservePorts(2);
 const bootstrap = `127.0.0.1:${plainPort}`;
 const broker = await Broker.start({
-  topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'prices', 'kept'],
+  topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'prices', 'kept', 'replaced'],
   settings: {
     ...ACL_SETTINGS,
     'super.users': 'User:ANONYMOUS;User:app',
@@ -127,7 +131,42 @@ test('a named Protobuf message with a reference is encoded and decoded', async (
   // The currency's length, 13, is encoded as a carriage return.
   const line = '{"total":{"currency":"thirteen-long"}}\n';
   await output(`produce proto --schema-message Bill -f ${file('bill.jsonl', `${line}\n`)}`);
-  assert.equal(await output('consume proto --decode-only value'), line);
+  const value = { encoding: 'schema', messageName: 'Bill', data: '{"@unknown":"eAE="}' };
+  await gateway.api('POST', '/topics/proto/records', { records: [{ value }, { value }] });
+  const { stdout, stderr } = await odradek('consume proto --decode-only value');
+  assert.equal(stdout, `${line}{}\n{}\n`);
+  assert.match(stderr, /^Warning: The JSON omits fields .* offset 1 of proto:0.*\n$/);
+});
+
+test('a .json file without keywords registers with a warning, even in UTF-16 without a BOM', async () => {
+  const path = file('any.json', Buffer.from('{"name":"一二三"}', 'utf16le'));
+  assert.match((await odradek(`schemas register any ${path}`)).stderr, /accepts any value/);
+});
+
+test('--follow decodes the next record with a schema that has replaced another under its ID', async (t) => {
+  const registry = new RegistryClient(httpRegistryTransport({ url: gateway.registryUrl }));
+  const avro = (field: string): Schema => ({ schemaType: 'AVRO', schema: order(field), references: [] });
+  const id = await registry.register('replaced-value', avro('before'));
+  const line = `consume replaced --follow -b ${bootstrap} --schema-registry-url ${gateway.registryUrl}`;
+  const child = spawn(process.execPath, [ODRADEK_PROGRAM, ...line.split(' ')]);
+  t.after(() => child.kill());
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const expectEcho = async (data: string): Promise<void> => {
+    await gateway.api('POST', '/topics/replaced/records', {
+      records: [{ value: { encoding: 'schema', data } }],
+    });
+    assert.equal((await lines.next()).value, data);
+  };
+  await expectEcho('{"before":1}');
+  const replace = (): Promise<number> =>
+    registry.register('replaced-value', avro('after'), { id, version: 2 });
+  await registry.deleteSubject('replaced-value');
+  await registry.setMode('replaced-value', 'IMPORT', { force: true });
+  await assert.rejects(replace(), /Overwrite new schema/);
+  await registry.deleteSubject('replaced-value', { permanent: true });
+  await registry.setMode('replaced-value', 'IMPORT');
+  await replace();
+  await expectEcho('{"after":1}');
 });
 
 test('JSON Schema validates the input before anything is written', async () => {

@@ -8,16 +8,18 @@ import type { SchemaReference } from '../../src/schema/format.ts';
 import { RegistryClient, RegistryError, type Schema } from '../../src/schema/registry-client.ts';
 import type { CodecOptions, CodecRecord, Part } from '../../src/topic-data/codec/formats.ts';
 import { withSchemaId } from '../../src/topic-data/codec/framing.ts';
+import { SchemaEpoch } from '../../src/topic-data/codec/schema-epoch.ts';
 import { LOOKUP_TTL_MS, MAX_UNKNOWN_IDS } from '../../src/topic-data/codec/schema-index.ts';
 import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
 import { ManualClock } from '../broker/helpers/manual-clock.ts';
 import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
+import { TailClient, valuesOf } from '../harness/gateway/records.ts';
 import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 
 const [plainPort, saslPort] = await reservePorts(2);
 const broker = await Broker.start({
-  topics: ['sensors', 'payments', 'events', 'swapped', 'shared'],
+  topics: ['sensors', 'payments', 'events', 'swapped', 'shared', 'lossy', 'imported'],
   settings: {
     ...ACL_SETTINGS,
     listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
@@ -56,10 +58,11 @@ function tagged(id: number, hex: string): Buffer {
   return withSchemaId(id, Buffer.from(hex, 'hex'));
 }
 
-/** Returns the text, or the kind and message of the failure. */
+/** Returns the text and any warning, or the kind and message of the failure. */
 async function show(codec: TopicCodec, record: Partial<CodecRecord>, part: Part = 'value'): Promise<string> {
   const decoded = await codec.decode({ key: null, value: null, headers: [], ...record }, part);
-  const { text, failure } = decoded ?? assert.fail();
+  const { text, failure, warning } = decoded ?? assert.fail();
+  if (warning !== undefined) return `${text} warning: ${warning}`;
   return failure === null ? text : `${failure.kind}: ${failure.message}`;
 }
 
@@ -112,9 +115,26 @@ test('an ambiguous ID is an error until a context, a subject or a dead-letter he
   }
 });
 
-test('a topic without subjects uses the only schema that matches its data', async () => {
-  assert.equal(await show(codecOf('notes'), { value: tagged(2, '046869') }), '{"note":"hi"}');
-  assert.equal(await show(codecOf('notes'), { value: tagged(2, '01') }), '{"isSet":true}');
+test('a context is never guessed silently for a topic with subjects in none or in several', async () => {
+  await registry.register('both-value', avro({ note: 'string' }));
+  await registry.register(':.staging:both-value', avro({ isSet: 'boolean' }));
+  const note = { value: tagged(2, '0268') };
+  for (const topic of ['notes', 'both']) {
+    assert.match(await show(codecOf(topic), note), /^\{"note":"h"\} warning: .*choose a schema context/);
+    assert.match(await show(codecOf(topic, { logicalTypes: true }), note), /^undecodable: .*choose a schema/);
+    assert.match(await show(codecOf(topic), { value: tagged(2, '01') }), /^undecodable: .*"\.staging"/);
+    assert.equal(await show(codecOf(topic, { schemaContext: '.' }), note), '{"note":"h"}');
+    const warnings: string[] = [];
+    const codec = new TopicCodec(topic, { registry, clock, onWarning: (text) => warnings.push(text) });
+    await codec.encoder('value', { encoding: 'schema', schemaId: 2 });
+    assert.match(warnings.join(), /^Using the default context/);
+  }
+  const schemaId = await registry.register(':.staging:other-value', avro({ other: 'int' }));
+  assert.match(await show(codecOf('notes'), { value: tagged(schemaId, '02') }), /^undecodable: /);
+  await assert.rejects(
+    codecOf('notes').encoder('value', { encoding: 'schema', schemaId }),
+    /choose a schema/,
+  );
   assert.match(await show(codecOf('flags'), { value: tagged(2, '046869') }), /does not match schema 2/);
 });
 
@@ -146,14 +166,59 @@ test('an int64 key is not mistaken for a schema ID', async () => {
   assert.equal((await read(`${path}?keyFormat=int64`)).key.data, '25199873');
 });
 
-test('an 8-byte key is decoded with the key schema of its topic, or of the original topic', async () => {
+test("8 bytes may be an int64 unless the schema is one of the topic's", async () => {
   const key = tagged(await registry.register('users-key', avro({ id: 'long' })), '808501');
-  const value = tagged(await registry.register('users-value', avro({ age: 'int' })), '02');
-  assert.equal(await show(codecOf('users'), { key }, 'key'), '{"id":8512}');
-  assert.equal(await show(codecOf('copy'), { key, value }, 'key'), '{"id":8512}');
-  await registry.register('rekeyed-value', avro({ age: 'int' }));
-  assert.match(await show(codecOf('rekeyed'), { key, value }, 'key'), /either an int64 or data of schema/);
-  assert.equal(await show(codecOf('copy', { keyFormat: 'schema' }), { key }, 'key'), '{"id":8512}');
+  await registry.register('users-value', avro({ id: 'long' }));
+  for (const part of ['key', 'value'] as const) {
+    const showIn = (topic: string, options?: CodecOptions): Promise<string> =>
+      show(codecOf(topic, { schemaContext: '.', ...options }), { key, value: key }, part);
+    assert.equal(await showIn('users', { logicalTypes: true }), '{"id":8512}');
+    assert.match(await showIn('counts'), /^\{"id":8512\} warning: .*either an int64/);
+    assert.match(await showIn('counts', { logicalTypes: true }), /^undecodable: .*either an int64/);
+    assert.equal(await showIn('counts', { [`${part}Format`]: 'schema' }), '{"id":8512}');
+  }
+  const path = await produce('shared', { value: { encoding: 'int64', data: '25199873' } });
+  assert.match((await read(`${path}?schemaContext=.`)).value.warning ?? '', /either an int64/);
+});
+
+test('an export and import keep unknown fields, invalid strings and the bytes of keys', async () => {
+  const schema = `syntax = "proto3"; import "google/protobuf/timestamp.proto";
+    message M { map<int32, int32> m = 1; google.protobuf.Timestamp t = 2; string s = 3; }`;
+  const valueId = await registry.register('lossy-value', { schemaType: 'PROTOBUF', schema, references: [] });
+  const decimal = { type: 'bytes', logicalType: 'decimal', precision: 9 };
+  const keyId = await registry.register('lossy-key', avro({ decimal }));
+  const raw = (id: number, hex: string): object => ({
+    encoding: 'hex',
+    data: tagged(id, hex).toString('hex'),
+  });
+  for (const hex of ['7801', '0a06080110027801', '120408017801', '1a01ff'])
+    await produce('lossy', { key: raw(keyId, '06000005'), value: raw(valueId, `00${hex}`) });
+  assert.partialDeepStrictEqual((await read('/topics/lossy/records/0/0')).value, {
+    data: '{}',
+    warning: 'The JSON omits fields that the schema does not define',
+  });
+  const exportOf = async (topic: string, query = ''): Promise<string> =>
+    await (await fetch(`${gateway.url}api/v1/topics/${topic}/records/export?${query}`)).text();
+  const contentOf = async (topic: string): Promise<string> =>
+    (await exportOf(topic)).replaceAll(/^.*"timestampMs"/gm, '');
+  const original = await contentOf('lossy');
+  for (const [i, query] of ['jsonl', 'jsonl&logicalTypes=true', 'csv&logicalTypes=true'].entries()) {
+    const exported = await exportOf('lossy', `format=${query}`);
+    assert.match(exported, /"@unknown"/);
+    const base64 = Buffer.from(exported).toString('base64');
+    await gateway.api('POST', '/replays', { file: { base64 }, to: 'imported' });
+    assert.equal(await contentOf('imported'), original.repeat(i + 1), query);
+  }
+  const file = { base64: btoa(await exportOf('lossy', 'format=jsonl')), useLatestSchema: ['value'] };
+  const record = { topic: 'lossy', partition: 0, offset: '1', value: { encoding: 'schema', data: '{}' } };
+  for (const [source, warning] of [
+    [{ file }, /keeps its schema ID/],
+    [{ record }, /The edit loses data/],
+    [{ record: { ...record, offset: '0' } }, /The edit drops fields/],
+  ] as const) {
+    const { body } = await gateway.api('POST', '/replays/preview', { ...source, to: 'lossy' });
+    assert.match(JSON.stringify(body), warning);
+  }
 });
 
 test('binary keys cause a bounded number of lookups, which leaves values unaffected', async () => {
@@ -187,8 +252,8 @@ test('an ID that is deleted and imported again stands for the new schema', async
   const id = await registry.register('swapped-value', avro({ a: 'int', b: 'int' }));
   const value = { encoding: 'schema', data: '{"a":1,"b":2}' };
   await read(await produce('swapped', { value }));
-  const tail = codecOf('swapped');
-  assert.equal(await show(tail, { value: tagged(id, '0204') }), value.data);
+  await using tail = await TailClient.open(`${gateway.url}api/v1/topics/swapped/records/tail?from=beginning`);
+  await tail.untilCount(1);
   await registry.deleteSubject('swapped-value', { permanent: true });
   await registry.setMode('swapped-value', 'IMPORT');
   await registry.register('swapped-value', avro({ b: 'int', a: 'int' }), { id, version: 1 });
@@ -197,12 +262,13 @@ test('an ID that is deleted and imported again stands for the new schema', async
     assert.equal((await read(`${path}?valueFormat=hex`)).value.data, tagged(id, '0402').toString('hex'));
     assert.equal((await read(path)).value.data, '{"b":2,"a":1}');
   }
-  clock.advance(LOOKUP_TTL_MS);
-  assert.equal(await show(tail, { value: tagged(id, '0402') }), '{"b":2,"a":1}');
+  await tail.untilCount(3);
+  assert.deepEqual(valuesOf(tail.records), [value.data, '{"b":2,"a":1}', '{"b":2,"a":1}']);
 });
 
 test('an outage differs from an unknown ID, and leaves loaded schemas usable', async (t) => {
-  const codec = codecOf('refunds');
+  const schemaEpoch = new SchemaEpoch(clock);
+  const codec = new TopicCodec('refunds', { registry, clock, schemaEpoch });
   assert.match(await show(codec, { value: tagged(999, '') }), /^undecodable: Cannot load schema 999/);
   await show(codec, { value: tagged(1, '2a') });
   t.after(() => Object.assign(link, { isDown: false }));
@@ -210,10 +276,13 @@ test('an outage differs from an unknown ID, and leaves loaded schemas usable', a
   clock.advance(LOOKUP_TTL_MS);
   assert.equal(await show(codec, { value: tagged(1, '2a') }), '{"refundCents":21}');
   assert.match(await show(codec, { value: tagged(2, '01') }), /^registry: /);
+  await schemaEpoch.advance({ isCaughtUp: false });
+  assert.match(await show(codec, { value: tagged(1, '2a') }), /21\} warning: .*without verifying/);
   assert.equal(link.requests, 1);
   link.isDown = false;
   clock.advance(LOOKUP_TTL_MS);
-  assert.equal(await show(codec, { value: tagged(2, '046869') }), '{"note":"hi"}');
+  assert.equal(await show(codec, { value: tagged(1, '2a') }), '{"refundCents":21}');
+  assert.match(await show(codec, { value: tagged(2, '0268') }), /^\{"note":"h"\}/);
 });
 
 test("a schema that the user's ACLs hide is neither used nor replaced by a visible one", async (t) => {

@@ -19,7 +19,7 @@ interface PayloadPreviewProps {
 export function PayloadPreview({ payload, highlight, nullLabel = 'null' }: PayloadPreviewProps): VNode {
   if (payload === null) return <Badge>{nullLabel}</Badge>;
   if (payload.sizeBytes === 0) return <Badge>empty</Badge>;
-  const { encoding, data, error } = payload;
+  const { encoding, data, error, warning } = payload;
   const text = data.slice(0, MAX_PREVIEW_CHARS);
   const isLabelled = encoding !== 'text' && encoding !== 'json';
   return (
@@ -27,6 +27,11 @@ export function PayloadPreview({ payload, highlight, nullLabel = 'null' }: Paylo
       {error !== null && (
         <Badge tone="warning" title={error}>
           Not decoded
+        </Badge>
+      )}
+      {warning !== undefined && (
+        <Badge tone="warning" title={warning}>
+          Warning
         </Badge>
       )}
       {isLabelled && <Badge tone={isJson(payload) ? 'info' : 'neutral'}>{ENCODING_LABELS[encoding]}</Badge>}

@@ -95,6 +95,7 @@ export function PayloadView({ title, param, payload, rawPath }: PayloadViewProps
         )}
       </div>
       {payload.error !== null && <Notice tone="warning">Not decoded: {payload.error}</Notice>}
+      {payload.warning !== undefined && <Notice tone="warning">{payload.warning}</Notice>}
       {text === null ? (
         <QueryView query={bytes}>{(data) => <HexView label={`${title} contents`} bytes={data} />}</QueryView>
       ) : (

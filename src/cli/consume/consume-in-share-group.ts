@@ -3,6 +3,7 @@ import type { AcknowledgeType } from '../../client/consumer/share/acknowledgemen
 import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
 import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
 import { writeBytes } from '../../io/process/output.ts';
+import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { type Session } from '../session.ts';
@@ -39,6 +40,7 @@ export interface ShareConsumeOptions extends ShareGroupOptions {
   readonly topics: readonly string[];
   readonly maxMessages: number | null;
   readonly formatRecord: RecordFormatter;
+  readonly schemaEpoch?: SchemaEpoch;
 }
 
 const MAX_RECORDS_PER_POLL = 500;
@@ -121,6 +123,7 @@ async function printRecords(
     );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
+    await options.schemaEpoch?.advance({ isCaughtUp: records.length < MAX_RECORDS_PER_POLL });
     const { lines, failure } = await formatRecords(records, formatRecord, remaining);
     const printed = lines.filter((line) => line !== null);
     if (!(await writeBytes(Buffer.concat(printed), shutdown.abortSignal))) break;

@@ -2,6 +2,7 @@ import { ErrorCode, isRetriable } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import { type DecodingFlags, wantsDecoding, wantsSchemas } from '../schemas/codec-options.ts';
@@ -56,6 +57,7 @@ export interface ConsumePlan {
   readonly isolationLevel: keyof typeof ISOLATION_LEVELS;
   readonly rack: string | undefined;
   readonly formatRecord: RecordFormatter;
+  readonly schemaEpoch?: SchemaEpoch;
 }
 
 /** Implements `odradek consume`. */
@@ -76,11 +78,12 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
-    const decoding = await withDecoding(session, flags, format);
+    const schemaEpoch = new SchemaEpoch(session.ports.clock);
+    const decoding = await withDecoding(session, flags, format, schemaEpoch);
     const search = isSearch
-      ? new (await import('./search.ts')).Search(session, topics, flags, decoding)
+      ? new (await import('./search.ts')).Search(session, topics, flags, { format: decoding, schemaEpoch })
       : null;
-    const output = { formatRecord: search?.formatRecord ?? decoding, maxMessages };
+    const output = { formatRecord: search?.formatRecord ?? decoding, maxMessages, schemaEpoch };
     const { follow = false, rack } = flags;
     const group =
       flags.group === undefined
@@ -137,6 +140,7 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
     consumer,
     printer,
     subscription,
+    schemaEpoch: plan.schemaEpoch,
     ignoresDeletedTopics: plan.ignoresDeletedTopics ?? false,
     follow: plan.follow,
     readCommitted: isolationLevel === 'read_committed',
@@ -158,11 +162,13 @@ async function withDecoding(
   session: Session,
   flags: ConsumeFlags,
   format: (consumed: ConsumedRecord) => Buffer,
+  schemaEpoch: SchemaEpoch,
 ): Promise<RecordFormatter> {
   const usesRegistry =
     (flags.decode ?? flags.decodeOnly ?? flags.schemaRegistryUrl) !== undefined || wantsSchemas(flags);
   if (!usesRegistry && !wantsDecoding(flags)) return format;
-  const decode = (await import('./record-decoder.ts')).createRecordDecoder(session, flags, usesRegistry);
+  const { createRecordDecoder } = await import('./record-decoder.ts');
+  const decode = createRecordDecoder(session, flags, usesRegistry, schemaEpoch);
   return async (consumed) => format(await decode(consumed));
 }
 

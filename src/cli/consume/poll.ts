@@ -3,6 +3,7 @@ import { ZERO_UUID } from '../../base/uuid.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { Assignment, Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { showProgress } from '../output/progress.ts';
 import type { Session } from '../session.ts';
 import { type OffsetRange, resolveStartOffsets, type StartPosition } from './offset-ranges.ts';
@@ -18,6 +19,7 @@ export interface ConsumeContext {
   readonly consumer: Consumer;
   readonly printer: RecordPrinter;
   readonly subscription: Subscription;
+  readonly schemaEpoch: SchemaEpoch | undefined;
   readonly ignoresDeletedTopics: boolean;
   readonly follow: boolean;
   readonly readCommitted: boolean;
@@ -37,6 +39,10 @@ export async function pollAndPrint(context: ConsumeContext): Promise<void> {
     if (isIgnoredDeletion(context, error)) return [];
     throw error;
   });
+  if (follow)
+    await context.schemaEpoch?.onFetch(
+      chunks.map((chunk) => ({ ...chunk, nextOffset: consumer.position(chunk.topic, chunk.partition) })),
+    );
   for (const chunk of chunks) {
     const ids = [topics.get(chunk.topic)?.topicId ?? ZERO_UUID, consumer.topicId(chunk.topic)];
     // A re-created topic is read from its beginning once the subscription has noticed it.

@@ -1,9 +1,12 @@
 /** Decodes the keys and values that `odradek consume` prints. */
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Decoded, Part } from '../../topic-data/codec/formats.ts';
+import { lossOf } from '../../topic-data/codec/round-trip.ts';
+import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { onOneLine } from '../../topic-data/export/json-lines.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
 import { topicCodecs } from '../schemas/topic-codecs.ts';
+import { printWarning } from '../schemas/warning.ts';
 import type { Session } from '../session.ts';
 import type { ConsumedRecord } from './format.ts';
 
@@ -18,9 +21,11 @@ export function createRecordDecoder(
   session: Session,
   flags: DecodingFlags & { readonly decodeOnly?: Part },
   usesRegistry: boolean,
+  schemaEpoch: SchemaEpoch,
 ): (consumed: ConsumedRecord) => Promise<ConsumedRecord> {
-  const codecOf = topicCodecs(flags, usesRegistry);
+  const codecOf = topicCodecs(flags, usesRegistry, schemaEpoch);
   const reported = new Set<string>();
+  const losses = new Set<string>();
   const decode = async (
     { topic, partition, record }: ConsumedRecord,
     part: Part,
@@ -31,12 +36,21 @@ export function createRecordDecoder(
     const decoded = await codec.decode(record, part);
     if (decoded === null || (format === 'auto' && decoded.schema === null)) return null;
     const { schema, failure, text } = decoded;
-    if (failure === null) return schema === null ? decoded : { ...decoded, text: onOneLine(text) };
+    const location = (): string => `the ${part} at offset ${record.offset} of ${topic}:${partition}`;
+    if (failure === null) {
+      // Only JSON output is an export, which justifies encoding each key again.
+      const loss = session.json ? await lossOf(codec, record, part, decoded) : decoded.loss;
+      if (loss !== undefined && !losses.has(part + loss)) {
+        losses.add(part + loss);
+        printWarning(`${loss}, first in ${location()}; --json without decoding keeps every byte`);
+      }
+      return schema === null ? decoded : { ...decoded, text: onOneLine(text) };
+    }
     if (failure.kind === 'registry') throw failure.cause;
     const means = schema === null ? `format ${format}` : `schema ${schema.id ?? schema.guid}`;
     if (reported.has(means) || reported.size >= MAX_REPORTS) return null;
     reported.add(means);
-    const message = `Cannot decode the ${part} at offset ${record.offset} of ${topic}:${partition} with ${means}`;
+    const message = `Cannot decode ${location()} with ${means}`;
     session.fail(new BrokerError('RECORD_UNDECODABLE', message, { cause: new Error(failure.message) }));
     return null;
   };

@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { printable } from '../../base/printable.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { writeBytes } from '../../io/process/output.ts';
+import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import { Exporter } from '../../topic-data/export/exporter.ts';
 import { filterOf, type FilterQuery, type RecordFilter } from '../../topic-data/filter/record-filter.ts';
@@ -60,7 +61,7 @@ export class Search {
     session: Session,
     topics: readonly string[],
     flags: SearchFlags & DecodingFlags,
-    format: RecordFormatter,
+    { format, schemaEpoch }: { readonly format: RecordFormatter; readonly schemaEpoch: SchemaEpoch },
   ) {
     this.#session = session;
     this.#flags = flags;
@@ -72,7 +73,7 @@ export class Search {
     const { field = [], csv = false } = flags;
     try {
       for (const topic of topics) {
-        const codec = onDemandCodec(topic, flags, session.ports.clock);
+        const codec = onDemandCodec(topic, flags, session.ports.clock, schemaEpoch);
         const exporter = csv || field.length > 0 ? new Exporter(csv ? 'csv' : 'jsonl', field, codec) : null;
         this.#topics.set(topic, {
           codec,

@@ -34,7 +34,11 @@ test('a response whose rules would be dropped is rejected', () => {
 });
 
 test('a .json file is a JSON Schema unless it has the keywords of Avro', () => {
-  for (const text of ['{"orderId":1}', `{"schema":${AVRO},"payload":1}`, '{"schema":"public","metadata":1}']) {
+  for (const text of [
+    '{"orderId":1}',
+    `{"schema":${AVRO},"payload":1}`,
+    '{"schema":"public","metadata":1}',
+  ]) {
     assert.deepEqual(unwrapSchema(text, 'a.json'), { text, type: null, references: [] });
     assert.equal(inferType(text, 'a.json'), 'JSON');
     assert.ok(resemblesData(text));

@@ -90,7 +90,9 @@ export function inferType(text: string, origin: string): SchemaType {
 /** Whether the text looks like a record, although it is also a valid JSON Schema that accepts anything. */
 export function resemblesData(text: string): boolean {
   const json = tryParse(text);
-  return json instanceof Map && !hasKeyword(json) && [...json.keys()].some((key) => !ANNOTATIONS.includes(key));
+  return (
+    json instanceof Map && !hasKeyword(json) && [...json.keys()].some((key) => !ANNOTATIONS.includes(key))
+  );
 }
 
 /** The HTTP API and `--json` output call the schema's type `type`. A Kafka Connect record has a `payload`. */

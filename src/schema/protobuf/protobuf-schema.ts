@@ -152,10 +152,10 @@ class ProtobufSchema implements ParsedSchema {
     return sampleOf(findMessage(this.#recordFile, messageName).type);
   }
 
-  decode(payload: Buffer, { logicalTypes, messageName }: ValueOptions = {}): string {
+  decode(payload: Buffer, options: ValueOptions = {}): string {
     return guarded('VALUE_INVALID', 'Invalid Protobuf record: ', () => {
-      const { type, body } = identifyMessage(this.#pool, this.#recordFile, payload, messageName);
-      return decodeToJson(this.#pool, type, body, logicalTypes);
+      const { type, body } = identifyMessage(this.#pool, this.#recordFile, payload, options.messageName);
+      return decodeToJson(this.#pool, type, body, options);
     });
   }
 

@@ -40,6 +40,10 @@ export interface Decoded {
   readonly schema: SchemaIdentity | null;
   /** If set, `text` is a fallback: the bytes as text or in base64. */
   readonly failure: DecodeFailure | null;
+  /** Why the data may have been written with another schema, or with none. */
+  readonly warning?: string | undefined;
+  /** What `text` lacks, although the schema is right. */
+  readonly loss?: string | undefined;
 }
 
 export interface SchemaIdentity {

@@ -35,13 +35,6 @@ export function isSubjectOf(subject: string, topic: string, part: Part): boolean
   return suffix === 'key' || suffix === 'value' ? suffix === part : /^[\w.]+$/.test(suffix);
 }
 
-/** Returns the topics that have one of the candidates as their value schema. */
-export function topicsWithValues(candidates: readonly Candidate[]): string[] {
-  return candidates.flatMap(({ subjects }) =>
-    subjects.flatMap((name) => /^(.+)-value$/.exec(name)?.[1] ?? []),
-  );
-}
-
 /**
  * Returns the context that the user chose, directly or by naming a subject, or else null.
  * @param context `staging`, `.staging` or `:.staging:`

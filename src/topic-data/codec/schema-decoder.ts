@@ -1,7 +1,5 @@
 /** Decodes the keys and values that are tagged with a schema. */
-import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
-import type { RegistryClient } from '../../schema/registry-client.ts';
 import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import { SCHEMA_ENCODINGS } from './format-names.ts';
 import {
@@ -12,15 +10,22 @@ import {
   type Part,
   undecodable,
 } from './formats.ts';
-import { type Frame, frameOf } from './framing.ts';
-import { chosenContext, registeredFor, sourceTopics, topicsWithValues } from './schema-choice.ts';
-import { type Candidate, type Lookup, loadFailure, SchemaIndex } from './schema-index.ts';
+import type { Frame } from './framing.ts';
+import { chosenContext, registeredFor, sourceTopics } from './schema-choice.ts';
+import {
+  type Candidate,
+  type IndexDependencies,
+  type Lookup,
+  loadFailure,
+  SchemaIndex,
+} from './schema-index.ts';
 
 /** Null means that the data only resembles a schema ID. */
 export type Outcome = Decoded | DecodeFailure | null;
 
 const INT64_BYTES = 8;
 const UUID_BYTES = 16;
+const STALE_WARNING = 'The schema registry is unavailable, so a cached schema was used without verifying it';
 
 export class SchemaDecoder {
   readonly #topic: string;
@@ -28,9 +33,9 @@ export class SchemaDecoder {
   /** Separate, so that binary keys cannot use up the lookups of values. */
   readonly #indexes: Readonly<Record<Part, SchemaIndex>>;
 
-  constructor(topic: string, registry: RegistryClient, clock: Clock, options: CodecOptions) {
+  constructor(topic: string, dependencies: IndexDependencies, options: CodecOptions) {
     const indexOf = (part: Part): SchemaIndex =>
-      new SchemaIndex(registry, clock, {
+      new SchemaIndex(dependencies, {
         topic,
         part,
         context: chosenContext(options.schemaContext, options[`${part}Subject`]),
@@ -42,23 +47,39 @@ export class SchemaDecoder {
 
   decode(record: CodecRecord, part: Part, frame: Frame): Outcome | Promise<Outcome> {
     return whenReady(this.#indexes[part].find(frame.tag), (lookup) => {
-      if (part === 'key' && !frame.isInHeader && this.#detectsKeyFormat()) {
-        if (record.key?.length === INT64_BYTES) return this.#decodeUnlessInt64(record, frame, lookup);
-        if (record.key?.length === UUID_BYTES && lookup.failure?.kind === 'undecodable') return null;
-      }
-      return lookup.failure ?? this.#decodeWithBest(record, part, frame, lookup);
+      const outcome = this.#decodeUnlessPlain(record, part, frame, lookup);
+      return lookup.isStale === true && isDecoded(outcome) ? withWarning(outcome, STALE_WARNING) : outcome;
     });
   }
 
-  #detectsKeyFormat(): boolean {
-    return this.#options.keyFormat !== 'schema' && this.#options.keySubject === undefined;
+  /** Every int64 from 2^24 to 2^55 starts like a schema ID. Only the topic's subjects tell them apart. */
+  #decodeUnlessPlain(record: CodecRecord, part: Part, frame: Frame, lookup: Lookup): Outcome {
+    const { candidates, failure } = lookup;
+    const outcome = failure ?? this.#decodeWithBest(record, part, frame, lookup);
+    const length = record[part]?.length;
+    if (frame.isInHeader || (length !== INT64_BYTES && length !== UUID_BYTES)) return outcome;
+    if (this.#options[`${part}Format`] === 'schema' || this.#options[`${part}Subject`] !== undefined)
+      return outcome;
+    if (failure !== null) return part === 'key' && failure.kind === 'undecodable' ? null : failure;
+    if (length === UUID_BYTES) return outcome;
+    const topics = sourceTopics(this.#topic, record.headers);
+    // A TopicRecordNameStrategy subject does not say which part it is for, and is usually for values.
+    const isOwn = ({ subjects }: Candidate): boolean =>
+      part === 'value' || topics.some((topic) => subjects.includes(`${topic}-key`));
+    if (registeredFor(candidates, topics, part).some(isOwn)) return outcome;
+    const isPlausibleKey = (candidate: Candidate): boolean =>
+      (candidate.subjects.length === 0 || candidate.subjects.some((name) => !name.endsWith('-value'))) &&
+      isDecoded(this.#decodeWith(candidate, part, frame));
+    if (part === 'key' && !candidates.some(isPlausibleKey)) return null;
+    const remedy = `set the ${part} format to int64 or schema`;
+    return this.#guess(outcome, `An 8-byte ${part} is either an int64 or data of a schema; ${remedy}`);
   }
 
   #decodeWithBest(
     record: CodecRecord,
     part: Part,
     frame: Frame,
-    { candidates, topicContexts }: Lookup,
+    { candidates, contexts, topicContexts = [] }: Lookup,
   ): Outcome {
     const subject = part === 'key' ? this.#options.keySubject : this.#options.valueSubject;
     if (subject !== undefined) {
@@ -68,68 +89,61 @@ export class SchemaDecoder {
       if (candidates.every(isForeign))
         return undecodable(`Schema ${frame.tag} is not a version of subject ${subject}`);
     }
-    const own =
-      candidates.length === 1 && topicContexts === undefined
-        ? candidates
-        : registeredFor(candidates, sourceTopics(this.#topic, record.headers), part);
-    if (own.length > 0) return this.#decodeWithAny(own, part, frame);
-    const outcome = this.#decodeWithAny(candidates, part, frame);
-    if (topicContexts === undefined || outcome === null || 'kind' in outcome) return outcome;
-    // If the record's schema was permanently deleted, an unrelated context's may fit by chance.
-    const local = candidates.filter(({ context }) => topicContexts.includes(context));
-    return (
-      this.#decodeWithAny(local, part, frame) ??
-      undecodable(
-        `Schema ${frame.tag} not found in the topic's context "${topicContexts[0]}"; choose a schema context`,
-      )
+    if (contexts === undefined) return this.#decodeWithAll(candidates, part, frame, []);
+    const own = registeredFor(candidates, sourceTopics(this.#topic, record.headers), part);
+    if (own.length > 0)
+      return this.#decodeWithAll(own, part, frame, topicContexts.length > 1 ? topicContexts : []);
+    if (topicContexts.length === 0) return this.#decodeWithAll(candidates, part, frame, contexts);
+    const local = candidates.filter(
+      ({ context, schema }) => topicContexts.includes(context) || schema instanceof Error,
     );
+    const outcome = this.#decodeWithAll(local, part, frame, topicContexts);
+    if (outcome === null)
+      return undecodable(
+        `Schema ${frame.tag} not found in the topic's context "${topicContexts[0]}"; choose a schema context`,
+      );
+    // The schema is not one of the topic's, so the record may have been copied from any context.
+    return isDecoded(outcome) ? this.#decodeWithAll(candidates, part, frame, topicContexts) : outcome;
   }
 
   /**
-   * Every int64 from 2^24 to 2^55 starts like a schema ID, so such a key is decoded only with a key schema of
-   * the topic that the record comes from. In a copy of a topic, the value's schema reveals the original.
+   * Fails if two candidates give different text. If only some fit the data, the result is a guess: the record
+   * may be corrupt.
+   * @param contexts each needs a candidate, or else the record's schema may have been deleted from it
    */
-  #decodeUnlessInt64(
-    record: CodecRecord,
+  #decodeWithAll(
+    candidates: readonly Candidate[],
+    part: Part,
     frame: Frame,
-    { candidates, failure }: Lookup,
-  ): Outcome | Promise<Outcome> {
-    if (failure !== null) return failure.kind === 'registry' ? failure : null;
-    const topics = sourceTopics(this.#topic, record.headers);
-    const valueTag = frameOf(record, 'value')?.tag;
-    return whenReady(valueTag === undefined ? null : this.#indexes.value.find(valueTag), (value) => {
-      const values = value?.candidates ?? [];
-      if (registeredFor(values, topics, 'value').length === 0) topics.push(...topicsWithValues(values));
-      const own = candidates.filter(({ subjects }) =>
-        topics.some((topic) => subjects.includes(`${topic}-key`)),
-      );
-      if (own.length > 0) return this.#decodeWithAny(registeredFor(own, topics, 'key'), 'key', frame);
-      const isPlausible = (candidate: Candidate): boolean =>
-        candidate.subjects.some((name) => !name.endsWith('-value')) &&
-        'text' in this.#decodeWith(candidate, 'key', frame);
-      if (!candidates.some(isPlausible)) return null;
-      return undecodable(
-        `The key is either an int64 or data of schema ${frame.tag}; set the key format to int64 or schema`,
-      );
-    });
-  }
-
-  /** Succeeds if all the candidates that the data matches agree on its text. */
-  #decodeWithAny(candidates: readonly Candidate[], part: Part, frame: Frame): Outcome {
+    contexts: readonly string[],
+  ): Outcome {
     let best: Outcome = null;
+    let isCertain = contexts.every((name) => candidates.some(({ context }) => context === name));
     for (const candidate of candidates) {
       const outcome = this.#decodeWith(candidate, part, frame);
       // A schema that cannot be loaded might be the right one.
       if (candidate.schema instanceof Error) return outcome;
+      isCertain &&= isDecoded(outcome);
       if (best === null || ('kind' in best && 'text' in outcome)) best = outcome;
       else if ('text' in best && 'text' in outcome && best.text !== outcome.text) {
-        const contexts = `"${best.schema?.context ?? DEFAULT_CONTEXT}" and "${candidate.context}"`;
+        const names = `"${best.schema?.context ?? DEFAULT_CONTEXT}" and "${candidate.context}"`;
         return undecodable(
-          `Schema ID ${frame.tag} is ambiguous between the contexts ${contexts}; choose a schema context or subject`,
+          `Schema ID ${frame.tag} is ambiguous between the contexts ${names}; choose a schema context or subject`,
         );
       }
     }
-    return best;
+    if (isCertain || !isDecoded(best)) return best;
+    const context = best.schema?.context ?? DEFAULT_CONTEXT;
+    const doubt =
+      `The ${part} fits a schema in context "${context}", but the subjects of ${this.#topic} do not ` +
+      'determine its context; choose a schema context or subject';
+    return context === DEFAULT_CONTEXT ? this.#guess(best, doubt) : undecodable(doubt);
+  }
+
+  /** Filters and edits rely on the logical view, which never guesses. Scripts expect the other to decode. */
+  #guess(outcome: Outcome, doubt: string): Outcome {
+    if (!isDecoded(outcome)) return outcome;
+    return this.#options.logicalTypes === true ? undecodable(doubt) : withWarning(outcome, doubt);
   }
 
   #decodeWith(
@@ -142,9 +156,15 @@ export class SchemaDecoder {
     const { logicalTypes, keyMessage, valueMessage } = this.#options;
     try {
       const messageName = parsed.messages?.nameOf(payload, part === 'key' ? keyMessage : valueMessage);
+      let loss: string | undefined;
+      const onLoss = (message: string): void => {
+        loss = message;
+      };
+      const text = parsed.decode(payload, { logicalTypes, messageName, onLoss });
       return {
         encoding: SCHEMA_ENCODINGS[parsed.type],
-        text: parsed.decode(payload, { logicalTypes, messageName }),
+        text,
+        loss,
         schema: {
           id,
           guid: typeof tag === 'string' ? tag : null,
@@ -158,6 +178,14 @@ export class SchemaDecoder {
       return undecodable(`The data does not match schema ${tag}: ${error.message}`);
     }
   }
+}
+
+function isDecoded(outcome: Outcome): outcome is Decoded {
+  return outcome !== null && 'text' in outcome;
+}
+
+function withWarning(decoded: Decoded, warning: string): Decoded {
+  return { ...decoded, warning: decoded.warning === undefined ? warning : `${decoded.warning}. ${warning}` };
 }
 
 /** Like `then`, but stays synchronous for a value that is not a promise. */

@@ -99,11 +99,13 @@ async function selectSchema(registry: RegistryClient, selection: SchemaSelection
     tag = registered.id;
     context = contextOf(registered.subject);
   }
-  const all = await fetchCandidates(registry, tag, context);
-  const own = registeredFor(all, [topic], part);
+  const { candidates: all } = await fetchCandidates(registry, tag, context);
+  const own =
+    context !== null || typeof tag === 'string' ? all.slice(0, 1) : registeredFor(all, [topic], part);
   const candidates = own.length > 0 ? own : all;
-  const selected = candidates.find((each) => candidates.length === 1 || each.context === DEFAULT_CONTEXT);
-  if (selected === undefined)
-    throw invalidValue(`schema ID ${tag} exists in several contexts; choose a schema context`);
+  const selected = candidates.find((each) => own.length === 1 || each.context === DEFAULT_CONTEXT);
+  const problem = `the subjects of ${topic} do not determine the context of schema ID ${tag}`;
+  if (selected === undefined) throw invalidValue(`${problem}; choose a schema context`);
+  if (candidates.length > 1) selection.onWarning(`Using the default context, because ${problem}`);
   return selected;
 }

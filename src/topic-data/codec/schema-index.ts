@@ -11,9 +11,10 @@ import { SizedCache } from './sized-cache.ts';
 import { CONTEXT_WILDCARD, contextOf, splitSubject } from '../../schema/subjects.ts';
 import { type DecodeFailure, type Part, undecodable } from './formats.ts';
 import type { SchemaTag } from './framing.ts';
+import type { SchemaEpoch } from './schema-epoch.ts';
 import { StoredSchema } from './stored-schema.ts';
 
-/** An ID can be deleted and imported with another schema, so a long read repeats its lookups this often. */
+/** Schemas, subjects and ACLs change, so a long read repeats its lookups at least this often. */
 export const LOOKUP_TTL_MS = 10_000;
 /**
  * After this many unknown IDs, no new ID is looked up until `LOOKUP_TTL_MS` has passed. Binary keys are
@@ -40,8 +41,23 @@ export interface Lookup {
   readonly candidates: readonly Candidate[];
   /** Set if and only if there are no candidates. */
   readonly failure: DecodeFailure | null;
-  /** The contexts that have the topic's subject. Set only if the ID is not a version of that subject. */
-  readonly topicContexts?: readonly string[] | undefined;
+  /** The contexts that were searched. Set only if there are several. */
+  readonly contexts?: readonly string[];
+  /** Those of `contexts` that have the topic's subject. */
+  readonly topicContexts?: readonly string[];
+  /** The record is newer than the lookup, which could not be repeated. */
+  readonly isStale?: boolean;
+}
+
+interface CachedLookup extends Lookup {
+  readonly epoch: number | undefined;
+  readonly expiresAtMs: number;
+}
+
+export interface IndexDependencies {
+  readonly registry: RegistryClient;
+  readonly clock: Clock;
+  readonly schemaEpoch?: SchemaEpoch | undefined;
 }
 
 export interface IndexScope {
@@ -55,19 +71,21 @@ export interface IndexScope {
 export class SchemaIndex {
   readonly #registry: RegistryClient;
   readonly #clock: Clock;
+  readonly #epoch: SchemaEpoch | undefined;
   readonly #subject: string;
   readonly #part: Part;
   readonly #context: string | null;
-  readonly #lookups = new SizedCache<SchemaTag, Lookup & { readonly expiresAtMs: number }>(MAX_INDEX_BYTES);
+  readonly #lookups = new SizedCache<SchemaTag, CachedLookup>(MAX_INDEX_BYTES);
   readonly #pending = new Map<SchemaTag, Promise<Lookup>>();
   #unknownIds = 0;
   /** While the registry is unavailable, every other lookup would wait for a timeout too. */
   #outage: RegistryError | null = null;
   #resetAtMs = 0;
 
-  constructor(registry: RegistryClient, clock: Clock, { topic, part, context }: IndexScope) {
+  constructor({ registry, clock, schemaEpoch }: IndexDependencies, { topic, part, context }: IndexScope) {
     this.#registry = registry;
     this.#clock = clock;
+    this.#epoch = schemaEpoch;
     this.#subject = `${topic}-${part}`;
     this.#part = part;
     this.#context = context;
@@ -77,12 +95,13 @@ export class SchemaIndex {
   find(tag: SchemaTag): Lookup | Promise<Lookup> {
     const nowMs = this.#clock.monotonicMs();
     const cached = this.#lookups.get(tag);
-    if (cached !== undefined && nowMs < cached.expiresAtMs) return cached;
+    const isStale = cached?.failure === null && cached.epoch !== this.#epoch?.current;
+    if (cached !== undefined && !isStale && nowMs < cached.expiresAtMs) return cached;
     if (nowMs >= this.#resetAtMs) {
       this.#unknownIds = 0;
       this.#outage = null;
     }
-    const previous = cached?.failure === null ? cached : null;
+    const previous = cached?.failure === null ? { ...cached, isStale } : null;
     if (this.#outage !== null) return previous ?? { candidates: [], failure: loadFailure(tag, this.#outage) };
     if (previous === null && this.#unknownIds >= MAX_UNKNOWN_IDS[this.#part])
       return {
@@ -98,10 +117,11 @@ export class SchemaIndex {
   }
 
   async #load(tag: SchemaTag, previous: Lookup | null): Promise<Lookup> {
+    const epoch = this.#epoch?.current;
     let lookup: Lookup;
     try {
-      const candidates = await fetchCandidates(this.#registry, tag, this.#context);
-      lookup = { candidates, failure: null, topicContexts: await this.#topicContexts(tag, candidates) };
+      lookup = await this.#fetch(tag);
+      this.#epoch?.onLookup();
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       lookup = { candidates: [], failure: loadFailure(tag, error) };
@@ -114,28 +134,26 @@ export class SchemaIndex {
     }
     const sizeBytes = lookup.candidates.reduce(
       (sum, each) => sum + sizeOfCandidate(each),
-      ENTRY_OVERHEAD_BYTES,
+      ENTRY_OVERHEAD_BYTES + 2 * (lookup.contexts?.join().length ?? 0),
     );
-    this.#lookups.set(tag, { ...lookup, expiresAtMs: this.#clock.monotonicMs() + LOOKUP_TTL_MS }, sizeBytes);
+    const expiresAtMs = this.#clock.monotonicMs() + LOOKUP_TTL_MS;
+    this.#lookups.set(tag, { ...lookup, epoch, expiresAtMs }, sizeBytes);
     return lookup;
   }
 
-  async #topicContexts(tag: SchemaTag, candidates: readonly Candidate[]): Promise<string[] | undefined> {
+  async #fetch(tag: SchemaTag): Promise<Lookup> {
+    const { candidates, contexts } = await fetchCandidates(this.#registry, tag, this.#context);
+    if (typeof tag === 'string' || contexts.length === 1) return { candidates, failure: null };
     const name = this.#subject;
-    const isSettled =
-      typeof tag === 'string' ||
-      this.#context !== null ||
-      candidates.some(({ subjects }) => subjects.includes(name));
-    if (isSettled || (await this.#registry.contexts()).length === 1) return undefined;
     const subjectPrefix = CONTEXT_WILDCARD + name;
     const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));
-    const contexts = (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
-    return contexts.length > 0 ? contexts : undefined;
+    const subjects = (listed ?? []).filter((subject) => splitSubject(subject).name === name);
+    return { candidates, failure: null, contexts, topicContexts: subjects.map(contextOf) };
   }
 }
 
 /**
- * Returns at least one candidate, without caching.
+ * Returns at least one candidate and the searched contexts, without caching.
  * @param context null searches all contexts. A GUID means the same in all, and only prefers this one.
  * @throws RegistryError
  */
@@ -143,7 +161,7 @@ export async function fetchCandidates(
   registry: RegistryClient,
   tag: SchemaTag,
   context: string | null,
-): Promise<Candidate[]> {
+): Promise<{ candidates: Candidate[]; contexts: string[] }> {
   const locations =
     typeof tag === 'string'
       ? await registry.idsOfGuid(tag)
@@ -156,15 +174,16 @@ export async function fetchCandidates(
     throw new RegistryError(422, 422, message);
   }
   locations.sort((a, b) => Number(b.context === context) - Number(a.context === context));
+  const contexts = locations.map((location) => location.context);
   const candidates: Candidate[] = [];
   for (const location of locations) {
     const candidate = await fetchCandidate(registry, location.id, location.context);
     if (candidate === null) continue;
     if (typeof tag === 'string' && candidate.schema instanceof StoredSchema)
-      return [{ ...candidate, guid: tag }];
+      return { candidates: [{ ...candidate, guid: tag }], contexts };
     candidates.push(candidate);
   }
-  if (candidates.length > 0) return candidates;
+  if (candidates.length > 0) return { candidates, contexts };
   const scope = context === null || typeof tag === 'string' ? '' : ` in context "${context}"`;
   throw new RegistryError(404, RegistryErrorCode.SCHEMA_NOT_FOUND, `Schema ${tag} not found${scope}`);
 }

@@ -17,6 +17,7 @@ import { type Frame, frameOf, headerFrameOf } from './framing.ts';
 import { decodePlain, encodePlain } from './plain.ts';
 import { SchemaDecoder, whenReady } from './schema-decoder.ts';
 import { type Encoder, type EncoderSpec, SchemaEncoder, type SchemaSelection } from './schema-encoder.ts';
+import type { SchemaEpoch } from './schema-epoch.ts';
 
 const MAX_ENCODER_BYTES = 16 * 1024 * 1024;
 const MAX_WARNINGS = 10;
@@ -24,7 +25,9 @@ const MAX_WARNINGS = 10;
 export interface CodecDependencies {
   readonly registry: RegistryClient | null;
   readonly clock: Clock;
-  /** Receives the first distinct warnings about values that are encoded. */
+  /** Required to follow a topic. */
+  readonly schemaEpoch?: SchemaEpoch | undefined;
+  /** Receives the first distinct warnings. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
@@ -40,12 +43,13 @@ export class TopicCodec {
   #logicalView: TopicCodec | undefined;
 
   constructor(topic: string, dependencies: CodecDependencies, options: CodecOptions = {}) {
-    const { registry, clock } = dependencies;
+    const { registry } = dependencies;
     this.topic = topic;
     this.#registry = registry;
     this.#dependencies = dependencies;
     this.#options = options;
-    this.#decoder = registry === null ? null : new SchemaDecoder(topic, registry, clock, options);
+    this.#decoder =
+      registry === null ? null : new SchemaDecoder(topic, { ...dependencies, registry }, options);
   }
 
   get hasRegistry(): boolean {
@@ -90,7 +94,9 @@ export class TopicCodec {
       return fallback(bytes, frame, undecodable('No schema registry is configured'));
     return whenReady(this.#decoder.decode(record, part, frame), (outcome) => {
       if (outcome === null) return decodePlain(bytes);
-      return 'text' in outcome ? outcome : fallback(bytes, frame, outcome);
+      if ('kind' in outcome) return fallback(bytes, frame, outcome);
+      if (outcome.warning !== undefined) this.#warn(outcome.warning);
+      return outcome;
     });
   }
 

@@ -1,6 +1,6 @@
 /** Formats a topic's records, or chosen fields of them, as the lines of a file. */
-import type { Decoded } from '../codec/formats.ts';
 import { isJson } from '../codec/plain.ts';
+import { losslessForm } from '../codec/round-trip.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import { decodeParts, throwIfRegistryFailed } from '../filter/condition.ts';
 import { Projection, unquoted } from '../filter/projection.ts';
@@ -30,7 +30,7 @@ export class Exporter {
   }
 
   /**
-   * A key or value that cannot be decoded keeps its bytes. A field without a value is left empty.
+   * A key or value that cannot be decoded without loss keeps its bytes. A field without a value is empty.
    * @param omissions receives the record if a field fails for any reason other than being missing
    * @throws RegistryError
    */
@@ -39,12 +39,13 @@ export class Exporter {
     if (this.#fields.length > 0) return await this.#fieldsLine(exported, omissions);
     const decoded = await decodeParts(this.#codec, exported.record, ['key', 'value']);
     throwIfRegistryFailed(decoded);
-    const value = usable(decoded.value);
+    const value = await losslessForm(this.#codec, exported.record, 'value', decoded.value);
     const line = {
       ...exported,
-      decodedKey: usable(decoded.key),
+      decodedKey: await losslessForm(this.#codec, exported.record, 'key', decoded.key),
       decodedValue: value,
       logicalTypes: this.#codec.logicalTypes,
+      forcesBase64: Boolean(decoded.key?.schema ?? decoded.value?.schema),
     };
     if (this.#format === 'csv') return formatCsvRecord(line);
     // A key in plain JSON stays a string, because its whitespace determines its partition.
@@ -73,8 +74,4 @@ export class Exporter {
     );
     return `{${members.join(',')}}\n`;
   }
-}
-
-function usable(decoded: Decoded | null): Decoded | null {
-  return decoded?.failure === null ? decoded : null;
 }

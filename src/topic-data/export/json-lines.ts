@@ -12,14 +12,16 @@ export interface ExportRecord {
   readonly decodedKey?: Decoded | null;
   readonly decodedValue?: Decoded | null;
   readonly logicalTypes?: boolean;
+  /** Writes bytes in base64 even if they are valid UTF-8, so that no import encodes them again. */
+  readonly forcesBase64?: boolean;
 }
 
 /** Bytes that are not valid UTF-8 are written under a separate name, such as `valueBase64`. */
 export function formatJsonLine(exported: ExportRecord): string {
   const { topic, partition, record, deliveryCount, decodedKey: key, decodedValue: value } = exported;
   const rest = JSON.stringify({
-    ...(key ? encodingFields('key', key) : bytesField('key', record.key)),
-    ...(value ? encodingFields('value', value) : bytesField('value', record.value)),
+    ...(key ? encodingFields('key', key) : bytesField('key', record.key, exported.forcesBase64)),
+    ...(value ? encodingFields('value', value) : bytesField('value', record.value, exported.forcesBase64)),
     logicalTypes: usesLogicalTypes(exported) || undefined,
     headers: headerFields(record.headers),
   });
@@ -63,7 +65,9 @@ function jsonOf({ encoding, schema, text }: Decoded): string {
   return isNested ? onOneLine(text) : JSON.stringify(text);
 }
 
-function bytesField(name: string, bytes: Buffer | null): Record<string, string | null> {
+function bytesField(name: string, bytes: Buffer | null, forcesBase64 = false): Record<string, string | null> {
   if (bytes === null) return { [name]: null };
-  return isUtf8(bytes) ? { [name]: bytes.toString() } : { [`${name}Base64`]: bytes.toString('base64') };
+  return !forcesBase64 && isUtf8(bytes)
+    ? { [name]: bytes.toString() }
+    : { [`${name}Base64`]: bytes.toString('base64') };
 }

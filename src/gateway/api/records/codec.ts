@@ -1,12 +1,12 @@
 import type { CodecOptions } from '../../../topic-data/codec/formats.ts';
-import { TopicCodec } from '../../../topic-data/codec/topic-codec.ts';
+import { type CodecDependencies, TopicCodec } from '../../../topic-data/codec/topic-codec.ts';
 import type { RouteContext } from '../../http/route.ts';
 
 export function codecOf(
   { caller, registry }: Pick<RouteContext, 'caller' | 'registry'>,
   topic: string,
   options: CodecOptions = {},
-  onWarning?: (message: string) => void,
+  dependencies: Pick<CodecDependencies, 'onWarning' | 'schemaEpoch'> = {},
 ): TopicCodec {
-  return new TopicCodec(topic, { registry, clock: caller.ports.clock, onWarning }, options);
+  return new TopicCodec(topic, { registry, clock: caller.ports.clock, ...dependencies }, options);
 }

@@ -25,6 +25,7 @@ export const Payload = z.object({
     .string()
     .nullable()
     .describe('Why the requested format could not be applied. `data` then holds a fallback encoding.'),
+  warning: z.string().optional().describe('Why the decoded `data` may be wrong or incomplete'),
 });
 export type Payload = z.infer<typeof Payload>;
 

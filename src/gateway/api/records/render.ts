@@ -81,7 +81,7 @@ export class RecordRenderer {
 }
 
 function toPayload(bytes: Buffer, decoded: Decoded, maxBytes: number): Payload {
-  const { encoding, text, schema, failure } = decoded;
+  const { encoding, text, schema, failure, warning, loss } = decoded;
   const prefix = truncate(bytes, decoded, maxBytes);
   return {
     encoding,
@@ -93,6 +93,7 @@ function toPayload(bytes: Buffer, decoded: Decoded, maxBytes: number): Payload {
     schemaGuid: schema?.guid ?? undefined,
     messageName: schema?.messageName ?? undefined,
     error: failure?.message ?? null,
+    warning: [warning, loss].filter(Boolean).join('. ') || undefined,
   };
 }
 

@@ -1,5 +1,6 @@
 /** Streams new records as server-sent events. */
 import { BatchView } from '../../../records/batch.ts';
+import { SchemaEpoch } from '../../../topic-data/codec/schema-epoch.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import { BatchScanner } from '../../../topic-data/scan/batch-scanner.ts';
 import type { Chunk } from '../../../topic-data/scan/chunk.ts';
@@ -22,12 +23,14 @@ const MAX_POLL_MS = 1000;
 export async function openTail(context: ReadContext<TailQuery>): Promise<StreamBody> {
   const { params, query } = context;
   const { follow = true } = query;
-  const codec = codecOf(context, params.topic, query);
+  const schemaEpoch = new SchemaEpoch(context.caller.ports.clock);
+  const codec = codecOf(context, params.topic, query, { schemaEpoch });
   const scanner = new BatchScanner(context.caller.ports, filterOf(query, codec));
   const renderer = new ListRenderer(codec, query.field);
   const open = async (reader: TopicReader): Promise<AsyncIterable<string>> => {
     const plan = await planRead(reader, await cursorOf(reader, startOf(context), MAX_TAIL_PARTITIONS));
-    return new Tail(reader, new TopicFollower(reader, plan, follow), scanner, renderer).events(follow);
+    const follower = new TopicFollower(reader, plan, follow);
+    return new Tail(reader, follower, scanner, renderer).events(follow, schemaEpoch);
   };
   return follow
     ? await withStreamReader(context, PAGE_RETRY_MS, open)
@@ -60,8 +63,9 @@ class Tail {
     this.#renderer = renderer;
   }
 
-  async *events(follow: boolean): AsyncGenerator<string, void, void> {
-    const { clock } = this.#reader.ports;
+  async *events(follow: boolean, schemaEpoch: SchemaEpoch): AsyncGenerator<string, void, void> {
+    const { topic, ports } = this.#reader;
+    const { clock } = ports;
     const deadlineMs = clock.monotonicMs() + MAX_POLL_MS;
     // A response that ended before its first fetch would make no progress against a slow broker.
     const isDone = (): boolean =>
@@ -71,7 +75,11 @@ class Tail {
     try {
       do {
         yield* this.#flush();
-        for (const chunk of await this.#follower.poll()) yield* this.#process(chunk);
+        const chunks = await this.#follower.poll();
+        // A single poll ends too soon to flood the registry, so it is never delayed.
+        if (follow) await schemaEpoch.onFetch(chunks.map((chunk) => ({ ...chunk, topic })));
+        else await schemaEpoch.advance({ isCaughtUp: false });
+        for (const chunk of chunks) yield* this.#process(chunk);
       } while (!isDone());
       this.#heartbeatAtMs = 0;
       yield* this.#flush();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MAX_SCHEMA_DEPTH, type ParsedSchema } from '../../format.ts';
+import { MAX_SCHEMA_DEPTH, type ParsedSchema, type ValueOptions } from '../../format.ts';
 import { EXAMPLES, parse, proto3 } from '../testing/examples.ts';
 
 const IMPORTS = ['any', 'duration', 'field_mask', 'struct', 'timestamp', 'wrappers']
@@ -12,8 +12,8 @@ function withField(type: string): ParsedSchema {
   return proto3(`package google.protobuf; ${IMPORTS} message M { ${type} v = 1; } enum E { A = 0; B = 1; }`);
 }
 
-function decodeHex(schema: ParsedSchema, hex: string): string {
-  return schema.decode(Buffer.from(hex, 'hex'));
+function decodeHex(schema: ParsedSchema, hex: string, options?: ValueOptions): string {
+  return schema.decode(Buffer.from(hex, 'hex'), options);
 }
 
 /** A type, a JSON value and the encoding of the field. */
@@ -117,14 +117,40 @@ test('decoding merges messages and keeps the last member of a oneof', () => {
   assert.equal(decodeHex(schema, '00' + '0a0410011805' + '0a051201022006'), '{"m":{"r":[1,2],"b":6}}');
 });
 
-test('unknown fields survive an edit at every level', () => {
-  const schema = proto3('message M { M m = 1; int32 a = 2; }');
-  const json = decodeHex(schema, '00' + '0a027801' + '7802' + '1005' + '73080174');
+test('unknown fields appear only in the logical view, and survive an edit at every level', () => {
+  const schema = proto3('message M { M m = 1; optional int32 a = 2; }');
+  const hex = '00' + '0a027801' + '7802' + '1005' + '73080174';
+  assert.equal(decodeHex(schema, hex), '{"m":{},"a":5}');
+  const json = decodeHex(schema, hex, { logicalTypes: true, onLoss: assert.fail });
   assert.equal(json, '{"m":{"@unknown":"eAE="},"a":5,"@unknown":"eAJzCAF0"}');
   assert.equal(schema.encode(json.replace(':5', ':6')).toString('hex'), '000a0278011006780273080174');
   // Truncated, the known field 2, and not base64.
   for (const bytes of ['eA==', 'EAU=', '?'])
     assert.throws(() => schema.encode(`{"m":{"@unknown":"${bytes}"}}`), /\$\.m\.@unknown/);
+});
+
+test('unknown fields between known ones are collected in order', () => {
+  const json = decodeHex(withField('int32'), `00${'780108057002'.repeat(100)}`, { logicalTypes: true });
+  const unknown = Buffer.from('78017002'.repeat(100), 'hex').toString('base64');
+  assert.deepEqual(JSON.parse(json), { v: 5, '@unknown': unknown });
+});
+
+test('decoding reports the data that its JSON lacks', () => {
+  for (const [type, hex, logicalTypes, expected] of [
+    ['int32', '7801', false, /omits fields/],
+    ['map<int32, int32>', '0a027801', true, /omits fields/],
+    ['Timestamp', '0a027801', true, /omits fields/],
+    ['Any', '0a027801', true, /omits fields/],
+    ['FieldMask', '0a040a026142', true, /cannot represent/],
+    ['FieldMask', '0a050a03615f62', true, /^$/],
+    ['Value', '0a00', true, /cannot represent/],
+    ['Value', '0a0911000000000000f87f', true, /cannot represent/],
+    ['Value', '0a020800', true, /^$/],
+  ] as const) {
+    const losses: string[] = [];
+    decodeHex(withField(type), `00${hex}`, { logicalTypes, onLoss: (loss) => losses.push(loss) });
+    assert.match(losses.join(), expected, `${type} ${hex}`);
+  }
 });
 
 test('message indexes select the message', () => {
@@ -196,7 +222,7 @@ test('the extensions of a MessageSet are encoded as items', () => {
   assert.equal(schema.encode(json).toString('hex'), `000b${number}${bytes}0c`);
   assert.equal(decodeHex(schema, `000b${number}${bytes}0c`), json);
   assert.equal(
-    decodeHex(schema, `000b${bytes}${number}0c0b1005${bytes}0c`),
+    decodeHex(schema, `000b${bytes}${number}0c0b1005${bytes}0c`, { logicalTypes: true }),
     '{"[m]":{"a":7},"@unknown":"CxAFGgIIBww="}',
   );
   assert.throws(() => decodeHex(schema, `000b${number}${bytes}`), { code: 'VALUE_INVALID' });

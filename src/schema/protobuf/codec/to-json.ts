@@ -1,36 +1,44 @@
 /** Decodes a message into the proto3 JSON mapping. */
-import { invalidValue, MAX_SCHEMA_DEPTH, UNKNOWN_FIELDS } from '../../format.ts';
+import { invalidValue, MAX_SCHEMA_DEPTH, UNKNOWN_FIELDS, type ValueOptions } from '../../format.ts';
 import type { Pool } from '../pool.ts';
 import { defaultJsonName } from '../syntax/ast.ts';
 import { type Field, type FieldType, type MessageType, mapFields } from '../types.ts';
 import { floatText, Message, type Value, zeroValue } from './message.ts';
 import { formatDuration, formatTimestamp } from './time.ts';
-import { jsonFormOf, typeNameInUrl } from './well-known.ts';
+import { type JsonForm, jsonFormOf, typeNameInUrl } from './well-known.ts';
 import { WireDecoder } from './wire.ts';
 
 /** Maximum length of a decoded record. Long field and enum names can make it much longer than its bytes. */
 export const MAX_JSON_LENGTH = 128 * 1024 * 1024;
 
-/** @param printsDefaults includes the fields without presence that are zero or empty */
-export function decodeToJson(pool: Pool, type: MessageType, bytes: Buffer, printsDefaults = false): string {
-  return new JsonPrinter(pool, printsDefaults).print(type, bytes);
+/** The FieldMask paths that the conversion to lowerCamelCase does not preserve. */
+const IRREVERSIBLE_PATH = /^$|[A-Z,]|_(?![a-z])/;
+
+export function decodeToJson(pool: Pool, type: MessageType, bytes: Buffer, options: ValueOptions): string {
+  return new JsonPrinter(pool, options).print(type, bytes);
 }
 
 class JsonPrinter {
   readonly #pool: Pool;
-  readonly #printsDefaults: boolean;
+  readonly #isLogical: boolean;
+  readonly #onLoss: ValueOptions['onLoss'];
   readonly #decoder: WireDecoder;
   /** Counted again here, because the messages in an `Any` are decoded separately. */
   #depth = 0;
 
-  constructor(pool: Pool, printsDefaults: boolean) {
-    this.#printsDefaults = printsDefaults;
+  constructor(pool: Pool, { logicalTypes = false, onLoss }: ValueOptions) {
+    this.#isLogical = logicalTypes;
+    this.#onLoss = onLoss;
     this.#pool = pool;
     this.#decoder = new WireDecoder(pool);
   }
 
   print(type: MessageType, bytes: Buffer): string {
-    return this.#message(this.#decoder.decode(type, bytes));
+    const json = this.#message(this.#decoder.decode(type, bytes));
+    // Even the logical view has no place for those of a map entry or a well-known type.
+    if (this.#decoder.unknownFields.size > 0)
+      this.#onLoss?.('The JSON omits fields that the schema does not define');
+    return json;
   }
 
   #message(message: Message, typeMember?: string): string {
@@ -41,13 +49,16 @@ class JsonPrinter {
     let json: string;
     if (special !== null) json = typeMember === undefined ? special : `{${typeMember},"value":${special}}`;
     else {
-      const entries = this.#printsDefaults ? entriesWithDefaults(message) : message.entries();
+      const entries = this.#isLogical ? entriesWithDefaults(message) : message.entries();
       let members = join(entries, ([field, values]) => {
         return `${JSON.stringify(field.jsonName)}:${this.#field(field, values)}`;
       });
       const unknown = this.#decoder.unknownFields.get(message);
-      if (unknown !== undefined)
-        members += `${members && ','}"${UNKNOWN_FIELDS}":"${Buffer.concat(unknown).toString('base64')}"`;
+      if (this.#isLogical && unknown !== undefined) {
+        const base64 = unknown.buffer.toString('base64', 0, unknown.length);
+        members += `${members && ','}"${UNKNOWN_FIELDS}":"${base64}"`;
+        this.#decoder.unknownFields.delete(message);
+      }
       json =
         typeMember === undefined ? `{${members}}` : `{${typeMember}${members === '' ? '' : ','}${members}}`;
     }
@@ -84,6 +95,8 @@ class JsonPrinter {
   #wellKnown(message: Message): string | null {
     const form = jsonFormOf(message.type);
     if (form === undefined) return null;
+    if (!isRepresentable(form, message))
+      this.#onLoss?.(`The JSON cannot represent a ${message.type.fullName} exactly`);
     if (form === 'any') return this.#any(message);
     if (form === 'fieldMask') return JSON.stringify(message.strings('paths').map(defaultJsonName).join(','));
     if (form === 'timestamp' || form === 'duration') {
@@ -109,6 +122,13 @@ class JsonPrinter {
     if (type === null) return `{${typeMember},"@bytes":"${bytes.toString('base64')}"}`;
     return this.#message(this.#decoder.decode(type, bytes), typeMember);
   }
+}
+
+function isRepresentable(form: JsonForm, message: Message): boolean {
+  if (form === 'fieldMask') return !message.strings('paths').some((path) => IRREVERSIBLE_PATH.test(path));
+  if (form !== 'value') return true;
+  const value = message.entries()[0]?.[1][0];
+  return typeof value === 'number' ? Number.isFinite(value) : value !== undefined;
 }
 
 function entriesWithDefaults({ type, values }: Message): [Field, Value[]][] {

@@ -9,6 +9,8 @@ import { Message, type Value } from './message.ts';
 /** Maximum number of messages in one record. Two bytes of input can cost 200 bytes of memory. */
 export const MAX_MESSAGES = 1_000_000;
 
+const NO_BYTES = Buffer.alloc(0);
+
 const VARINT = 0;
 const FIXED64 = 1;
 const LENGTH_DELIMITED = 2;
@@ -22,10 +24,16 @@ const ITEM_END = 8 + END_GROUP;
 const ITEM_NUMBER = 16 + VARINT;
 const ITEM_BYTES = 24 + LENGTH_DELIMITED;
 
+/** The first `length` bytes of `buffer`, which grows by doubling. */
+interface UnknownFields {
+  buffer: Buffer;
+  length: number;
+}
+
 /** Decodes the messages of one record. */
 export class WireDecoder {
   /** The fields that a message's type does not define, with their tags. */
-  readonly unknownFields = new Map<Message, Uint8Array[]>();
+  readonly unknownFields = new Map<Message, UnknownFields>();
   readonly #pool: Pool;
   readonly #maxDepth: number;
   /** The member that each oneof of a message has set. A merged message is read in several parts. */
@@ -98,9 +106,13 @@ export class WireDecoder {
   }
 
   #keepUnknown(reader: Reader, message: Message, start: number): void {
-    const unknown = this.unknownFields.get(message) ?? [];
+    const unknown = this.unknownFields.get(message) ?? { buffer: NO_BYTES, length: 0 };
     this.unknownFields.set(message, unknown);
-    unknown.push(reader.buf.subarray(start, reader.pos));
+    const length = unknown.length + reader.pos - start;
+    if (length > unknown.buffer.length)
+      unknown.buffer = Buffer.concat([unknown.buffer], Math.max(length, 2 * unknown.length));
+    unknown.buffer.set(reader.buf.subarray(start, reader.pos), unknown.length);
+    unknown.length = length;
   }
 
   #readValue(reader: Reader, parent: Message, field: Field, depth: number): Value {

@@ -10,7 +10,7 @@ import { TopicDataError } from '../../topic-data-error.ts';
 import { encodeRecord } from '../file/encode-record.ts';
 import { InvalidLineError } from '../file/invalid-line-error.ts';
 import { type InputRecord, RecordReader } from '../file/record-reader.ts';
-import type { PartEncodings } from '../file/record-template.ts';
+import { type FileRecord, type PartEncodings, PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
 import type { Destination } from '../replay/destinations.ts';
 import type { OutgoingRecord, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
@@ -116,10 +116,7 @@ class FilePass {
           if (pacer.isDue) await pacer.pause();
           if (signal.aborted) throw new ClientError('CLOSED', 'The import was canceled');
           if (isSelected?.({ partition: 0, offset: this.line }) === false) yield null;
-          else
-            yield await this.#toItem(
-              record.encodings ? await encodeRecord(record, this.#codec, STRICT) : record,
-            );
+          else yield await this.#toItem(record);
         }
       }
     } catch (error) {
@@ -149,15 +146,21 @@ class FilePass {
     yield this.#reader.end();
   }
 
-  async #toItem(record: OutgoingRecord): Promise<SourceItem> {
+  async #toItem(input: FileRecord): Promise<SourceItem> {
+    const record = input.encodings ? await encodeRecord(input, this.#codec, STRICT) : input;
     const { destinations, options } = this.#context;
     const outgoing = options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record;
     const rejection = await destinations.rejectionOf(outgoing);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
-    return { partition: 0, offset: this.line, record: outgoing, warnings: this.#warningsFor(outgoing) };
+    return {
+      partition: 0,
+      offset: this.line,
+      record: outgoing,
+      warnings: this.#warningsFor(outgoing, input),
+    };
   }
 
-  #warningsFor(record: OutgoingRecord): string[] {
+  #warningsFor(record: OutgoingRecord, { encodings }: FileRecord): string[] {
     const { key, value, partition, timestampMs = 0 } = record;
     const { topic, partitionCount, hasValueSchema } = this.#destination;
     const warnings: string[] = [];
@@ -167,6 +170,9 @@ class FilePass {
       warnings.push('The timestamp is in 1970, so it may be in seconds instead of milliseconds');
     if (hasValueSchema && value !== null && frameOf(record, 'value') === null)
       warnings.push(`${topic} has a value schema, but the value is not encoded with one`);
+    for (const part of PARTS)
+      if (this.#file.encodings[part]?.encoding === 'schema' && !encodings?.[part] && frameOf(record, part))
+        warnings.push(`The ${part} is given as bytes, so it keeps its schema ID`);
     return warnings;
   }
 }

@@ -1,7 +1,8 @@
 /** Resends one record. The parts that are not edited keep their bytes. */
-import { attempt, SchemaError, UNKNOWN_FIELDS } from '../../../schema/format.ts';
+import { SchemaError, UNKNOWN_FIELDS } from '../../../schema/format.ts';
 import { PLAIN_FORMATS } from '../../codec/format-names.ts';
-import type { Part, SchemaIdentity } from '../../codec/formats.ts';
+import type { Part } from '../../codec/formats.ts';
+import { encodesToSameBytes, specOf } from '../../codec/round-trip.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { readRecordAt } from '../../scan/single-record.ts';
@@ -99,24 +100,18 @@ async function lossWarnings(original: StoredRecord, resend: Resend, codec: Topic
   for (const part of PARTS) {
     const edit = resend[part];
     const decoded = edit && (await codec.decode(original, part));
-    if (!edit || !decoded?.schema || decoded.failure !== null) continue;
+    if (!edit || !decoded?.schema) continue;
+    if (decoded.failure !== null) {
+      warnings.push(`The edit cannot be compared with the original ${part}. ${decoded.failure.message}`);
+      continue;
+    }
     if (decoded.encoding === 'protobuf' && countUnknown(edit.text) < countUnknown(decoded.text))
       warnings.push(
         `The edit drops fields of the ${part} that its schema does not define ("${UNKNOWN_FIELDS}")`,
       );
-    const encoder = await codec.encoder(part, specOf(decoded.schema), original.headers);
-    const bytes = attempt(() => encoder.encode(decoded.text, original.headers));
-    if (bytes instanceof SchemaError || original[part]?.equals(bytes) !== true)
+    if (decoded.loss !== undefined) warnings.push(`The edit loses data of the ${part}. ${decoded.loss}`);
+    else if (!(await encodesToSameBytes(codec, original, part, decoded)))
       warnings.push(`Even without the edit, the ${part} encodes to different bytes than its producer wrote`);
   }
   return warnings;
-}
-
-function specOf({ id, context, messageName }: SchemaIdentity): EncoderSpec {
-  return {
-    encoding: 'schema',
-    schemaId: id ?? undefined,
-    schemaContext: context ?? '.',
-    messageName: messageName ?? undefined,
-  };
 }

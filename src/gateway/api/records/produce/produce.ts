@@ -30,7 +30,8 @@ export async function produce(
   const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
   const warnings: string[] = [];
-  const encoder = new PayloadEncoder(codecOf(context, params.topic, {}, (message) => warnings.push(message)));
+  const codec = codecOf(context, params.topic, {}, { onWarning: (message) => warnings.push(message) });
+  const encoder = new PayloadEncoder(codec);
   const pacer = new Pacer(caller.ports.clock);
   const encoded: EncodedRecord[] = [];
   for (const [i, record] of flattenRecords(body.records, bodyText).entries()) {
