@@ -220,6 +220,32 @@ test('a large request passes if its operation is allowed and only Describe is de
   assert.equal((await api('POST', '/acls', { acls }, basicAuth('bob', 'bob'))).status, 200);
 });
 
+test('partitions can be added to a topic on which only Describe is denied', async () => {
+  const bob = basicAuth('bob', 'bob');
+  const acl = {
+    principal: 'User:bob',
+    host: '*',
+    patternType: 'LITERAL',
+    resourceType: 'TOPIC',
+    resourceName: 'blind',
+  };
+  const acls = [
+    { ...acl, permission: 'ALLOW', operation: 'ALTER' },
+    { ...acl, permission: 'DENY', operation: 'DESCRIBE' },
+  ];
+  await api('POST', '/topics', { name: 'blind', partitionCount: 1 }, NODE);
+  await api('POST', '/acls', { acls }, NODE);
+  const response = await fetch(`${broker.consoleUrl}api/v1/topics/blind/partitions`, {
+    method: 'POST',
+    headers: { ...bob, 'content-type': 'application/json' },
+    // Only a large body is authorized early.
+    body: '{"partitionCount":2}'.padEnd(20_000),
+  });
+  assert.equal(response.status, 200, await response.text());
+  const path = '/permissions?operation=ALTER&resourceType=TOPIC&resourceName=blind';
+  assert.equal((await api('GET', path, undefined, bob)).body.isAllowed, true);
+});
+
 test('a malformed body is rejected at its first error, and one with too many values unparsed', async () => {
   const { status, body } = await api(
     'POST',

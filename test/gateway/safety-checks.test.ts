@@ -125,6 +125,7 @@ test('permissions are reported without Describe on the cluster, and checking the
     'WRITE TOPIC orders': true,
     'DELETE TOPIC orders': false,
     'WRITE TOPIC hidden': false,
+    'ALTER TOPIC hidden': false,
     'ALTER_CONFIGS TOPIC hidden': null,
     'CREATE TOPIC mine': true,
     'CREATE TOPIC other': false,

@@ -17,8 +17,8 @@ export type Operation = keyof typeof AclOperation;
 
 /** The value of an authorized operations field that the broker did not fill in. */
 const NOT_REPORTED = -0x8000_0000;
-/** Allowing any of these also allows Describe, without which brokers report no operations. */
-const IMPLY_DESCRIBE: readonly Operation[] = ['DESCRIBE', 'READ', 'WRITE', 'DELETE', 'ALTER'];
+/** Without Describe, a client cannot find a leader or coordinator for these, or delete a topic. */
+const NEED_DESCRIBE: readonly Operation[] = ['DESCRIBE', 'READ', 'WRITE', 'DELETE'];
 
 /** The topic need not exist. */
 export async function isAllowedOnTopic(
@@ -33,10 +33,11 @@ export async function isAllowedOnTopic(
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,
   }));
-  const isAllowed =
-    topic?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
-      ? withoutDescribe(operation)
-      : includes(topic?.topicAuthorizedOperations, operation);
+  const isHidden = topic?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  if (isHidden && operation === 'ALTER') return await mayAlterTopic(admin, name);
+  const isAllowed = isHidden
+    ? withoutDescribe(operation)
+    : includes(topic?.topicAuthorizedOperations, operation);
   if (operation !== 'CREATE' || isAllowed === true) return isAllowed;
   // Create on the cluster also suffices, and neither permission implies Describe.
   const [result] = await admin.createTopics([{ name, numPartitions: 1 }], { validateOnly: true });
@@ -77,6 +78,11 @@ async function mayAlterCluster(admin: Admin): Promise<boolean> {
   return errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
 }
 
+async function mayAlterTopic(admin: Admin, name: string): Promise<boolean> {
+  const [result] = await admin.createPartitions([name], 1, { validateOnly: true });
+  return result?.error?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+}
+
 /**
  * No response reports the operations on a transactional ID. Any broker authorizes this request first, and
  * then rejects it because no producer has the ID -1.
@@ -92,7 +98,7 @@ function afterGroupError({ errorCode }: ClientError, operation: Operation): fals
 }
 
 function withoutDescribe(operation: Operation): false | null {
-  return IMPLY_DESCRIBE.includes(operation) ? false : null;
+  return NEED_DESCRIBE.includes(operation) ? false : null;
 }
 
 function includes(operations: number | undefined, operation: Operation): boolean | null {

@@ -87,7 +87,12 @@ export const TOPIC_ROUTES: readonly Route[] = [
     response: Empty,
     async handle({ caller, params: { topic }, body: { partitionCount } }) {
       checkAnySucceeded(await caller.admin.createPartitions([topic], partitionCount));
-      await waitForTopic(caller, topic, ({ partitions }) => partitions.length >= partitionCount);
+      await waitForTopic(
+        caller,
+        topic,
+        ({ errorCode, partitions }) =>
+          errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED || partitions.length >= partitionCount,
+      );
       return {};
     },
   }),
