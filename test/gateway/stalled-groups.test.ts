@@ -105,6 +105,27 @@ test('a waiting skip fails if the consumer commits before it leaves', async () =
   assert.deepEqual(await committed('recovered'), ['3', '3']);
 });
 
+test('a waiting skip fails if the topic is recreated before the consumer leaves', async () => {
+  const create = async (): Promise<void> => {
+    await api.ok(Empty, 'POST /topics', { name: 'recreated', partitionCount: 1 });
+    await broker.produce('recreated', 'v');
+  };
+  await create();
+  const leave = await members.joinConsumer('waiting', 'recreated');
+  const skip = await preview('waiting', 'recreated');
+  const polls = broker.failNext('ConsumerGroupDescribe', { delayMs: 1, times: 3 });
+  const waiting = api.fails(/^409 RECORD_CHANGED/, 'POST /group/skip?groupId=waiting', {
+    skip,
+    waitMs: 10_000,
+  });
+  await retryUntilPasses(async () => assert.equal(polls.struck, 3));
+  await api.ok(Empty, 'DELETE /topics/recreated');
+  await create();
+  await leave();
+  await waiting;
+  assert.deepEqual(await members.admin.committedOffsets('waiting'), []);
+});
+
 test('a skip whose response is lost checks the offset instead of committing again', async () => {
   await members.commit('failover', 'orders', [0, 3]);
   const skip = async (): Promise<unknown> =>

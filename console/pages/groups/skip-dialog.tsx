@@ -94,7 +94,12 @@ async function skipWhenEmpty(groupId: string, skip: Skip, signal: AbortSignal): 
   }
 }
 
-function Preview({ skip, redeliveredRecords, isShare }: SkipPreview & { readonly isShare: boolean }): VNode {
+function Preview({
+  skip,
+  redeliveredRecords,
+  warning,
+  isShare,
+}: SkipPreview & { readonly isShare: boolean }): VNode {
   const { topic, partition, committedOffset, recordOffset } = skip;
   const gap = BigInt(recordOffset) - BigInt(committedOffset ?? recordOffset);
   return (
@@ -107,6 +112,7 @@ function Preview({ skip, redeliveredRecords, isShare }: SkipPreview & { readonly
         The record stays in the topic. Compare its offset with the consumer’s error, because a consumer that
         commits in batches may be failing on a later record.
       </p>
+      <p class="muted">{warning}</p>
       {committedOffset === null && (
         <Notice tone="warning">
           The group has no offset here, so this is the first record of the log. A consumer that started at the

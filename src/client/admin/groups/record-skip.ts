@@ -49,6 +49,7 @@ export async function planSkip(target: SkipTarget, partition: TopicPartition): P
 /**
  * Applies a planned skip as soon as the group is empty. Kafka has no conditional commit, so the offset is
  * compared just before each attempt to commit, which the coordinator rejects while the group has a member.
+ * Any other commit between the two is overwritten, but the new offset always follows the planned record.
  * @throws BrokerError `OFFSET_MOVED` or `RECORD_CHANGED` if the plan no longer holds
  * @throws BrokerError `SKIP_UNCONFIRMED` if a commit may or may not have been applied
  * @throws ClientError NON_EMPTY_GROUP if the group is still active after `waitMs`, or on an abort
@@ -62,16 +63,13 @@ export async function applySkip(
   const { admin, groups, group } = target;
   const { clock } = admin.ports;
   const deadlineMs = clock.monotonicMs() + waitMs;
-  const current = await planFrom(target, skip, await requireUnmoved(target, skip, false));
-  if (current.topicId !== skip.topicId || current.recordOffset !== skip.recordOffset)
-    throw new BrokerError(
-      'RECORD_CHANGED',
-      `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,
-    );
+  await requireSameRecord(target, skip);
   while (!signal.aborted) {
     try {
       if ((await checkGroupInactive(groups, group.groupId)) === null)
         throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.GROUP_ID_NOT_FOUND);
+      // The log may have changed during the wait. The offset changes faster, so it is checked last.
+      await requireSameRecord(target, skip);
       await requireUnmoved(target, skip, true);
       if (signal.aborted) break;
       return await commit(target, skip, signal);
@@ -97,6 +95,7 @@ async function commit(target: SkipTarget, skip: Skip, signal: AbortSignal): Prom
       if (!(error instanceof ClientError && error.retriable)) throw error;
     }
     await pause(target);
+    if ((await target.admin.metadata([skip.topic])).topics[0]?.topicId !== skip.topicId) break;
     const offset = (await storedOffset(target, skip, true))?.offset ?? null;
     if (offset === next.offset) return;
     if (offset !== skip.committedOffset) break;
@@ -159,6 +158,15 @@ async function storedOffset(
 ): Promise<StoredOffset | undefined> {
   const stored = await fetchStoredOffsets(groups, group, requireStable);
   return stored.find((entry) => entry.topic === topic && entry.partition === partition);
+}
+
+async function requireSameRecord(target: SkipTarget, skip: Skip): Promise<void> {
+  const current = await planFrom(target, skip, await requireUnmoved(target, skip, false));
+  if (current.topicId !== skip.topicId || current.recordOffset !== skip.recordOffset)
+    throw new BrokerError(
+      'RECORD_CHANGED',
+      `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,
+    );
 }
 
 async function requireUnmoved(

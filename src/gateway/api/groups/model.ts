@@ -183,6 +183,7 @@ export const SkipPreview = z.object({
   redeliveredRecords: Int64.nullable().describe(
     'How many completed records a share group may deliver again. Null if unknown',
   ),
+  warning: z.string().describe('What the skip cannot rule out'),
 });
 export type SkipPreview = z.infer<typeof SkipPreview>;
 

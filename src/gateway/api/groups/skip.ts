@@ -6,6 +6,10 @@ import { resolvePartitions, throwAsConflict } from './group-offsets.ts';
 import { offsetsAdminFor, requireGroup } from './group-state.ts';
 import type { SkipPartition, SkipPreview, SkipRequest } from './model.ts';
 
+const CONCURRENT_COMMIT_WARNING =
+  'Kafka has no conditional commit, so the skip overwrites a reset or commit that arrives just after its ' +
+  'final check. The group then still continues after this record.';
+
 export async function previewSkip(
   caller: Caller,
   groupId: string,
@@ -20,6 +24,7 @@ export async function previewSkip(
       recordOffset: String(skip.recordOffset),
     },
     redeliveredRecords: toInt64(redeliveredRecords),
+    warning: CONCURRENT_COMMIT_WARNING,
   };
 }
 
