@@ -84,6 +84,7 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
     (all) =>
       brokers.flatMap(({ nodeId }, i) => (all[i] ?? []).map((found) => ({ ...found, brokers: [nodeId] }))),
   );
+  const topics = source.topics();
   // The checks run concurrently, so that their timeouts do not add up.
   const results = await Promise.all([
     checkQuorum(source).catch(
@@ -94,14 +95,14 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
       ),
     ),
     brokerFindings,
-    checkPartitions(source).catch(
-      asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.'),
-    ),
+    topics
+      .then((all) => checkPartitions(source, all))
+      .catch(asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.')),
     brokerFindings
-      .then((found) =>
+      .then(async (found) =>
         found.some(({ code }) => code === 'broker_unreachable' || code === 'wrong_advertised_address')
           ? []
-          : checkInternalTopics(source),
+          : checkInternalTopics(source, await topics),
       )
       .catch((error: unknown) => {
         if (!(error instanceof ClientError)) throw error;
@@ -213,8 +214,7 @@ async function checkLogDirs(source: HealthSource, broker: number): Promise<Findi
   });
 }
 
-async function checkPartitions(source: HealthSource): Promise<Finding[]> {
-  const topics = await source.topics();
+async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[]): Promise<Finding[]> {
   const configs = await describeMinIsr(source.admin, topics);
   const findings: Finding[] = [];
   const reported = new Set<object>();
@@ -250,8 +250,12 @@ async function describeMinIsr(admin: Admin, topics: readonly TopicInfo[]): Promi
   return configs;
 }
 
-async function checkInternalTopics({ admin }: HealthSource): Promise<Finding[]> {
-  return (await findUndersizedInternalTopics(admin)).map(({ topic, replicas, configured, setting }) => ({
+async function checkInternalTopics(
+  { admin }: HealthSource,
+  topics: readonly TopicInfo[],
+): Promise<Finding[]> {
+  const undersized = await findUndersizedInternalTopics(admin, topics);
+  return undersized.map(({ topic, replicas, configured, setting }) => ({
     severity: 'warning',
     code: 'undersized_internal_topic',
     message: `${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`,

@@ -60,6 +60,9 @@ interface GroupQuery {
 /** The last versions that identify topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_MAX_VERSION = 9;
 export const OFFSET_FETCH_MAX_VERSION = 9;
+/** In the order in which their APIs are tried. */
+const GROUP_TYPES = ['consumer', 'classic', 'share', 'streams'] as const;
+const MAX_CACHED_TYPES = 100;
 
 /** Admin client for groups and their offsets. Methods retry on retriable errors until the timeout. */
 export class GroupAdmin {
@@ -67,6 +70,8 @@ export class GroupAdmin {
   readonly shareOffsets: ShareOffsetsAdmin;
   readonly #cluster: Cluster;
   readonly #coordinators: CoordinatorClient;
+  /** A group's last type is tried first, so that polling it causes no error responses. */
+  readonly #types = new Map<string, GroupDescription['type']>();
 
   constructor(ports: ClientPorts, options: AdminOptions) {
     this.#cluster = new Cluster(ports, options);
@@ -225,15 +230,21 @@ export class GroupAdmin {
   /** Each API reports the groups of other types as not found. */
   async #describe(groupId: string, includeAuthorizedOperations: boolean): Promise<GroupDescription> {
     const query = { groupId, includeAuthorizedOperations };
-    const group =
-      (await this.#describeWith(query, CONSUMER_GROUP_DESCRIBE, fromConsumerGroup)) ??
-      (await this.#describeClassic(query));
-    if (group.error?.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) return group;
-    return (
-      (await this.#describeWith(query, SHARE_GROUP_DESCRIBE, fromShareGroup)) ??
-      (await this.#describeWith(query, STREAMS_GROUP_DESCRIBE, fromStreamsGroup)) ??
-      group
-    );
+    for (const type of new Set([this.#types.get(groupId) ?? GROUP_TYPES[0], ...GROUP_TYPES])) {
+      const group = await this.#describeAs(type, query);
+      if (group === null || group.error?.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) continue;
+      if (this.#types.size >= MAX_CACHED_TYPES) this.#types.clear();
+      this.#types.set(groupId, type);
+      return group;
+    }
+    return unknownGroup(groupId);
+  }
+
+  #describeAs(type: GroupDescription['type'], query: GroupQuery): Promise<GroupDescription | null> {
+    if (type === 'consumer') return this.#describeWith(query, CONSUMER_GROUP_DESCRIBE, fromConsumerGroup);
+    if (type === 'share') return this.#describeWith(query, SHARE_GROUP_DESCRIBE, fromShareGroup);
+    if (type === 'streams') return this.#describeWith(query, STREAMS_GROUP_DESCRIBE, fromStreamsGroup);
+    return this.#describeClassic(query);
   }
 
   /** Returns null if the group is not of the API's type, or the broker does not support that type. */

@@ -1,5 +1,6 @@
 import type { Admin } from './admin.ts';
 import { describeConfigs, ResourceType } from './configs.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
 import type { PartitionPlacement } from '../placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
 
@@ -17,10 +18,16 @@ export interface UndersizedInternalTopic {
 
 /**
  * Finds internal topics that have fewer replicas than the first broker's config requires.
+ * @param allTopics avoids a request, which counts as an error while an internal topic does not exist
  * @throws ClientError
  */
-export async function findUndersizedInternalTopics(admin: Admin): Promise<UndersizedInternalTopic[]> {
-  const topics = await admin.describeTopics([...INTERNAL_REPLICATION_FACTORS.keys()]);
+export async function findUndersizedInternalTopics(
+  admin: Admin,
+  allTopics?: readonly TopicInfo[],
+): Promise<UndersizedInternalTopic[]> {
+  const topics =
+    allTopics?.filter(({ name }) => INTERNAL_REPLICATION_FACTORS.has(name)) ??
+    (await admin.describeTopics([...INTERNAL_REPLICATION_FACTORS.keys()]));
   const { brokers } = await admin.describeCluster();
   const [firstBroker] = brokers;
   // Internal topics are created on first use, so none may exist yet.

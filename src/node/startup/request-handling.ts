@@ -93,7 +93,10 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
   const canActAsBroker = (requester: Requester): boolean =>
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   const { traffic } = options;
-  if (traffic !== undefined) traffic.canActAsBroker = canActAsBroker;
+  if (traffic !== undefined) {
+    traffic.canActAsBroker = canActAsBroker;
+    traffic.hasAuthorizer = authorizer.isConfigured;
+  }
   return {
     nodeId: config.nodeId,
     clusterId: options.clusterId,

@@ -4,6 +4,7 @@
  * request needs no lookup, allocation or clock read.
  */
 import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   addCounts,
   CLIENT_KINDS,
@@ -32,6 +33,8 @@ const MAX_SERIAL = 2 ** 30 - 1;
 export class TrafficAccounting {
   /** Whether a connection has ClusterAction. The owner replaces it once there is an authorizer. */
   canActAsBroker: (requester: Requester) => boolean = () => false;
+  /** Without one, DescribeAcls returns SECURITY_DISABLED, which is how a healthy client finds that out. */
+  hasAuthorizer = true;
   readonly #table: TrafficTable;
   readonly #startedMs: number;
   #bucketEndMs: number;
@@ -51,7 +54,7 @@ export class TrafficAccounting {
     client.requests++;
     client.bytesIn += context.requestBytes + SIZE_PREFIX_BYTES;
     client.bytesOut += responseBytes;
-    if (context.hasError) client.errors++;
+    if (context.hasError && (this.hasAuthorizer || context.apiKey !== ApiKey.DESCRIBE_ACLS)) client.errors++;
     if (context.throttleMs > 0) client.throttleMs += context.throttleMs;
   }
 

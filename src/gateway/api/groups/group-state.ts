@@ -67,7 +67,7 @@ function createShareSurveyAdmin(caller: Caller): BestEffortAdmin {
 /** @param topic restricts the result to the groups that consume it, and their lag to its partitions */
 export async function listGroups(caller: Caller, topic: string | undefined): Promise<GroupList> {
   const admin = caller.shared(createBestEffortAdmin);
-  const cluster = await admin.metadata([OFFSETS_TOPIC]);
+  const cluster = await admin.metadata([]);
   const shareAdmin = caller.shared(createShareSurveyAdmin);
   shareAdmin.useBrokers(cluster);
   const survey = await surveyGroups(
@@ -75,6 +75,8 @@ export async function listGroups(caller: Caller, topic: string | undefined): Pro
     shareAdmin,
     cluster.brokers.map(({ nodeId }) => nodeId),
   );
+  // The offsets topic may not exist before the first group, and naming it would count as a client error.
+  const coordinators = await admin.metadata(survey.groups.length > 0 ? [OFFSETS_TOPIC] : null);
   const isSelected = (entry: TopicPartition): boolean => topic === undefined || entry.topic === topic;
   const logs = await fetchLogs(admin, survey.groups.map(progressOf), isSelected);
   const groups = survey.groups.map((group, index): GroupSummary => {
@@ -92,7 +94,10 @@ export async function listGroups(caller: Caller, topic: string | undefined): Pro
       ...(stored === null && { isLagPartial: true, maxLag: null }),
     };
   });
-  const warnings = [...toWarnings([...survey.failures, ...logs.failures]), ...coordinatorWarnings(cluster)];
+  const warnings = [
+    ...toWarnings([...survey.failures, ...logs.failures]),
+    ...coordinatorWarnings(coordinators),
+  ];
   if (survey.exceedsLimit)
     warnings.push({
       code: 'TOO_MANY_GROUPS',
@@ -182,8 +187,8 @@ function totalLag({
 
 /** No broker lists the groups of an offline offsets partition, so they would be missing without any error. */
 function coordinatorWarnings({ topics }: MetadataResponse): Problem[] {
-  const offline = topics.flatMap(({ partitions }) => partitions).filter(({ leaderId }) => leaderId < 0);
-  if (offline.length === 0) return [];
+  const partitions = topics.find(({ name }) => name === OFFSETS_TOPIC)?.partitions ?? [];
+  if (partitions.every(({ leaderId }) => leaderId >= 0)) return [];
   const message = `Some groups may be missing because ${OFFSETS_TOPIC} has offline partitions`;
   return [{ code: 'COORDINATOR_NOT_AVAILABLE', message }];
 }
