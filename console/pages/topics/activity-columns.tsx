@@ -34,7 +34,7 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
         {`${perSecond > 0 ? '+' : ''}${formatBytes(perSecond * 60)}/min`}
       </span>
     )),
-    width: '120px',
+    width: 'var(--topics-growth-width, 120px)',
   },
   measureColumn('records', 'Records in', 'recordsInPerSecond', formatRate),
   measureColumn('in', 'Bytes in', 'bytesInPerSecond', byteRate),

@@ -115,6 +115,7 @@ function Topics({
   }, [topics, onlyUnhealthy, current]);
   const warnings = activity.error ? [activity.error] : (current?.warnings ?? []);
   const failures = warnings.filter(({ code }) => code !== 'TRAFFIC_UNAVAILABLE');
+  const hasLongStatus = list.topics.some((topic) => severity(topic) > 0);
   const toolbar = (
     <>
       <Checkbox label="Show internal topics" checked={showsInternal} onChange={setShowsInternal} />
@@ -139,11 +140,11 @@ function Topics({
     <>
       <Warnings warnings={[...list.warnings, ...failures]} />
       <Totals topics={topics} hiddenCount={list.topics.length - topics.length} />
-      <div class="topics-list">
+      <div class={hasLongStatus ? 'topics-list topics-long-status' : 'topics-list'}>
         <Table
           label="Topics"
           rows={rows}
-          columns={list.topics.some((topic) => severity(topic) > 0) ? COLUMNS : HEALTHY_COLUMNS}
+          columns={hasLongStatus ? COLUMNS : HEALTHY_COLUMNS}
           rowKey={FILTER.text}
           defaultSort="name"
           filter={FILTER}

@@ -52,7 +52,10 @@ async function lifecycle({ page, goto, checkPage, api, cli }: ConsoleFixture): P
   const { partitions } = await api<TopicDetail>('GET', 'topics/shipments');
   assert.deepEqual([partitions.length, partitions[0]?.startOffset], [3, '3']);
   await goto('topics?q=ship');
+  await page.setViewportSize({ width: 1280, height: 800 });
   await checkPage('topics');
+  const { x, width } = (await page.getByRole('table', { name: 'Topics' }).boundingBox()) ?? assert.fail();
+  assert.ok(x + width <= 1252, 'the list fits within the margin of the page');
   await page.getByRole('link', { name: 'shipments' }).click();
   await click(page, 'Delete topic');
   assert.ok(await page.getByRole('dialog').getByRole('button', { name: 'Delete topic' }).isDisabled());
