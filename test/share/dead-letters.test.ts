@@ -110,8 +110,9 @@ test('a dead letter waits for its topic, also across a leader change', async () 
   await brokers.startNode(1);
   await brokers.startNode(3);
   assert.equal(await (await cluster.member('late')).fetch({ maxWaitMs: 5000 }), '');
+  const topicId = brokers.image.topics.byName('late')?.id;
   assert.deepEqual(await deadLetters('late'), [
-    [undefined, 'late', '0', '0', 'late', '1', 'Offset rejected by client.'],
+    [undefined, 'late', '0', '0', 'late', '1', 'Offset rejected by client.', topicId],
   ]);
   assert.deepEqual(await cluster.offsets('late'), [[1, 0]]);
 });

@@ -66,7 +66,8 @@ export function* buildDeadLetters(
       if (offset >= originals.endOffset) originals = yield* readOriginals(source.replica, offset, compute);
       if (originals.isCorrupt && source.isReplicated()) return batch;
       const { key = null, value = null } = originals.records.get(offset) ?? {};
-      let record: RecordInput = { key, value, timestampMs, headers: headersFor(source, letter, offset) };
+      const headers = headersFor(source, letter, offset);
+      let record: RecordInput = { key, value, timestampMs, headers };
       let omission: string | null = null;
       if (copiesRecords && !originals.records.has(offset))
         omission = `the original ${originals.isCorrupt ? 'is corrupt' : 'was deleted or cannot be decoded'}`;
@@ -74,6 +75,11 @@ export function* buildDeadLetters(
         omission = 'the copy exceeds max.message.bytes';
         // With its key, the record would be a tombstone for earlier dead letters in a compacted topic.
         record = { ...record, key: null, value: null };
+      }
+      if (record.key === null && record.value === null) {
+        // The name and offset alone would refer to another record once the topic is recreated.
+        const topicId = { key: '__dlq.errors.topic.id', value: Buffer.from(source.replica.topicId) };
+        record = { ...record, headers: [...headers, topicId] };
       }
       sizeBytes += sizeOf(record);
       if (batch.length === MAX_RECORDS_PER_BATCH || (sizeBytes > maxBytes && batch.length > 0)) return batch;

@@ -31,6 +31,11 @@ export const SHARE_DEVIATIONS: readonly ShareDeviation[] = [
       exactly('2-5 8-11', '3-4 9-10')(...results) || exactly('0-13', '0-1 3-4 6-7 9-10 12-13')(...results),
   },
   {
+    reason: 'a dead letter without a copy also has the ID of its source topic',
+    steps: /^dead letters > dead letters$/,
+    explains: apartFrom(/ __dlq\.errors\.topic\.id=<t>/g),
+  },
+  {
     reason: 'AlterShareGroupOffsets bumps the group epoch, which fences a delayed duplicate',
     steps: /^(none|Empty) \| alter(: unknown partition)? > group$/,
     explains: (kafka, odradek) =>
