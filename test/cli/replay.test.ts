@@ -21,7 +21,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const broker = await Broker.start({
-  topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified'],
+  topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified', 'forced'],
   settings: { 'odradek.schema.registry.topic': 'registry' },
 });
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
@@ -63,6 +63,30 @@ test('an import validates its file first, and resumes after an interruption', as
   assert.match(report, new RegExp(`Canceled after writing ${(await valuesIn('imported')).length} record`));
   await replay(`${command} ${/--resume \S+/.exec(report)?.[0]}`);
   assert.deepEqual(await valuesIn('imported'), values);
+});
+
+test('a second Ctrl-C prints a cursor that includes the unacknowledged records', async (t) => {
+  const path = join(directory.path, 'forced.csv');
+  const values = Array.from({ length: 500 }, (_, i) => `v${i}`);
+  writeFileSync(path, ['value', ...values].join('\n'));
+  const command = `import ${path} --to forced --yes`;
+  const child = spawn(process.execPath, argumentsOf(`${command} --rate 20`), { env, signal: t.signal });
+  await eventually('a checkpoint has passed', async () => (await valuesIn('forced')).length > 8, WAIT);
+  const fault = broker.failNext('Produce', { topic: 'forced', error: 'NOT_ENOUGH_REPLICAS', times: 1000 });
+  await eventually('a write is being retried', () => fault.struck > 0, WAIT);
+  const signals = setInterval(() => child.kill('SIGINT'), 50);
+  const [output, [exitCode]] = await Promise.all([text(child.stderr), once(child, 'exit')]);
+  clearInterval(signals);
+  fault.clear();
+  const [, count, resume] = /at least (\d+) record.*duplicating.*(--resume \S+)/s.exec(output) ?? [];
+  const writtenCount = (await valuesIn('forced')).length;
+  assert.equal(exitCode, 130);
+  assert.ok(Number(count) > 0 && Number(count) <= writtenCount, output);
+  await replay(`${command} ${resume}`);
+  assert.deepEqual(await valuesIn('forced'), [
+    ...values.slice(0, writtenCount),
+    ...values.slice(Number(count)),
+  ]);
 });
 
 test("an edited value is encoded with the original's schema instead of the latest", async () => {

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
+import { ShareConsumer } from '../../src/client/consumer/share/share-consumer.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import {
   ReplayEvent,
@@ -20,7 +22,14 @@ import { jsonClient } from '../harness/gateway/in-process.ts';
 import { RecordsFixture, valuesOf, WAIT } from '../harness/gateway/records.ts';
 import { eventually } from '../harness/wait.ts';
 
-const broker = await Broker.start();
+const broker = await Broker.start({
+  settings: {
+    'offsets.topic.num.partitions': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'group.share.min.heartbeat.interval.ms': 50,
+    'group.share.heartbeat.interval.ms': 50,
+  },
+});
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
 after(async () => {
   await fixture.close();
@@ -155,6 +164,20 @@ test('after a lost connection, the last progress event has the written offsets a
   await resume({ range, to: 'dropped-tail' }, last);
   assert.deepEqual((await valuesIn('dropped-head')).slice(0, records), numbers(records));
   assert.deepEqual(await valuesIn('dropped-tail'), ['x'.repeat(1000), ...numbers(500).slice(records)]);
+});
+
+test('a progress event follows every window of writes', async () => {
+  await createWith('fast', numbers(9000));
+  const lines = await (await post('replays', { range: { topic: 'fast' }, to: 'fast' })).text();
+  let reported = 0;
+  for (const line of lines.trimEnd().split('\n')) {
+    const event = ReplayEvent.parse(JSON.parse(line));
+    if (event.type === 'started') continue;
+    const written = event.type === 'report' ? event.written : event.records;
+    assert.ok(written - reported <= 2000, `${written} follows ${reported}`);
+    reported = written;
+  }
+  assert.equal(reported, 9000);
 });
 
 test('resuming retries the failed records and not those with an unknown outcome', async () => {
@@ -324,7 +347,7 @@ test('dead letters return to their source partition without their dead-letter he
   ]);
   const request = { deadLetters: { topic: 'dlq' } };
   const previewed = await preview(request);
-  assert.match(JSON.stringify(previewed.warnings), /without headers.*same source offset/);
+  assert.match(JSON.stringify(previewed.warnings), /no topic ID.*without headers.*same source offset/);
   const report = await resume(request, previewed);
   assert.deepEqual(problemsOf(report), [
     'failed 10-11',
@@ -334,6 +357,7 @@ test('dead letters return to their source partition without their dead-letter he
     'skipped 9-10',
   ]);
   assert.deepEqual([report.written, report.problems], [previewed.records, previewed.problems]);
+  assert.deepEqual(report.warnings, previewed.warnings);
   await fixture.createTopic('created-later', 1);
   await resume(request, report);
   assert.deepEqual(await valuesIn('created-later'), ['late']);
@@ -360,8 +384,8 @@ test('a dead letter that names unrelated source topics needs a destination', asy
   );
   const deadLetters = { topic: 'payments-dlt' };
   const previewed = await preview({ deadLetters });
-  assert.deepEqual(problemsOf(previewed), ['skipped 0-2']);
-  assert.match(JSON.stringify(previewed.warnings), /name carts, but .* named after payments/);
+  assert.deepEqual(problemsOf(previewed), ['skipped 0-2', 'skipped 3-4']);
+  assert.match(JSON.stringify(previewed.problems), /name carts, but .* named after payments/);
   await run({ deadLetters: { ...deadLetters, endOffset: '3' }, to: 'payments' });
   assert.deepEqual(valuesOf(await fixture.readAll('payments', 'partition=2')), numbers(3));
 
@@ -371,6 +395,55 @@ test('a dead letter that names unrelated source topics needs a destination', asy
   await fixture.write('second-dlq', [{ value: null, headers }]);
   const { samples } = await preview({ deadLetters: { topic: 'second-dlq' } });
   assert.equal(samples[0]?.headers.length, forwarded.length);
+});
+
+test('a Spring header in a shared dead-letter topic is checked against the record that it names', async () => {
+  await createWith('upstream', ['order']);
+  await fixture.createTopic('failures', 1);
+  const headers = springHeaders('kafka_', 'upstream', 0, 0);
+  await fixture.write('failures', [
+    { value: 'invoice', headers },
+    { value: 'order', headers },
+  ]);
+  const report = await run({ deadLetters: { topic: 'failures' } });
+  assert.deepEqual(await valuesIn('upstream'), ['order', 'order']);
+  assert.deepEqual(problemsOf(report), ['skipped 0-1']);
+  assert.match(JSON.stringify(report.warnings), /Check that upstream is the source/);
+  await fixture.createTopic('upstream.DLT', 1);
+  await fixture.write('upstream.DLT', [
+    { value: 'invoice', headers },
+    { value: 'order', headers },
+  ]);
+  const { warnings } = await preview({ deadLetters: { topic: 'upstream.DLT' } });
+  assert.match(JSON.stringify(warnings[0]), /original in upstream differs.*"records":1/);
+});
+
+test("a share group's dead letter without a copy is not restored from a recreated topic", async (t) => {
+  await createWith('queue', ['rejected']);
+  await fixture.createTopic('dlq.queue', 1, { 'errors.deadletterqueue.group.enable': 'true' });
+  const configs = { 'errors.deadletterqueue.topic.name': 'dlq.queue', 'share.auto.offset.reset': 'earliest' };
+  await alterConfigs(
+    fixture.admin,
+    [{ type: ResourceType.GROUP, name: 'workers' }],
+    Object.entries(configs).map(([name, value]) => ({ name, value, operation: ConfigOperation.SET })),
+  );
+  const ports = createPorts();
+  t.after(() => closePorts(ports));
+  const bootstrap = [broker.bootstrapServers];
+  const consumer = new ShareConsumer(ports, { bootstrap, groupId: 'workers', topics: ['queue'] });
+  for (const record of await consumer.poll(WAIT.timeoutMs)) consumer.acknowledge(record, 'reject');
+  await consumer.close();
+  await eventually('the dead letter arrives', async () => (await valuesIn('dlq.queue')).length > 0, WAIT);
+  const request = { deadLetters: { topic: 'dlq.queue' } };
+  const { samples, warnings } = await preview(request);
+  assert.deepEqual([samples[0]?.value?.data, warnings], ['rejected', []]);
+
+  await fixture.admin.deleteTopics(['queue']);
+  await fixture.createTopic('queue', 1);
+  await broker.produce('queue', 'unrelated');
+  const { problems } = await run(request);
+  assert.deepEqual(await valuesIn('queue'), ['unrelated']);
+  assert.match(JSON.stringify(problems), /queue was recreated/);
 });
 
 test('a preview requires Read on the source and Write on the destination, and nothing else', async (t) => {

@@ -79,7 +79,7 @@ export function ReportView({ reports, isFile }: ReportViewProps): VNode {
       <Notice tone={tone} action={download}>
         {summary}
         {last.cursor !== null &&
-          (isInterrupted
+          (wasInterrupted
             ? ' Later records may also have been written, and Resume would duplicate them; check the destination.'
             : ' Resume writes the remaining records without duplicates.')}
         {wasInterrupted &&

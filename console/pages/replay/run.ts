@@ -14,7 +14,7 @@ import { toast } from '../../ui/toast.tsx';
 import { INTERRUPTED } from './use-preview.ts';
 
 /** `interrupted` is built from the last checkpoint, after which more records may have been written. */
-export interface RunReport extends Omit<ReplayReport, 'outcome'> {
+export interface RunReport extends Omit<ReplayReport, 'outcome' | 'warnings'> {
   readonly outcome: ReplayReport['outcome'] | 'interrupted';
 }
 
@@ -57,6 +57,8 @@ export function useRun(dialogId: string): Run {
 export class Run {
   readonly state = new Store<RunState>({ total: 0, reports: [] });
   isDismissed = false;
+  /** The last run that lost its connection. It may still be writing if the network was down for its stop. */
+  #lostStreamId: string | undefined;
 
   async start(request: ReplayRequestInput, total: number): Promise<void> {
     const { isRunning, reports } = this.state.value;
@@ -74,6 +76,7 @@ export class Run {
         return this.state.set({ ...idle, error: message });
       // The gateway may not have noticed that the connection is gone.
       this.stop();
+      this.#lostStreamId = this.state.value.streamId ?? this.#lostStreamId;
       this.state.set({
         ...idle,
         reports: [...reports, interruptedReport(this.state.value, { code, message })],
@@ -92,6 +95,9 @@ export class Run {
   }
 
   async #follow(body: ReplayRequestInput): Promise<ReplayReport> {
+    // This fails if that run has already ended.
+    if (this.#lostStreamId !== undefined)
+      await api.post(`streams/${this.#lostStreamId}/stop`).catch(() => undefined);
     for await (const event of streamJsonLines<ReplayEvent>('replays', { body })) {
       if (event.type === 'report') return event;
       if (event.type === 'progress') this.#update({ checkpoint: event });

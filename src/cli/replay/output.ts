@@ -59,7 +59,8 @@ export function formatReport(report: ReplayReport, isFile: boolean): string[] {
   return joinSections([formatRanges(ranges), formatUnwritten(report, isFile), summary]);
 }
 
-export function formatCheckpoint({ records, failed, skipped, ranges, cursor }: ReplayCheckpoint): string[] {
+export function formatCheckpoint(checkpoint: ReplayCheckpoint): string[] {
+  const { records, failed, skipped, ranges, omitted, cursor } = checkpoint;
   const summary = [
     `Exited after writing at least ${pluralize(records, 'record')}${formatCounts({ failed, skipped })}.`,
   ];
@@ -67,7 +68,7 @@ export function formatCheckpoint({ records, failed, skipped, ranges, cursor }: R
     summary.push(
       `To continue, possibly duplicating later records, repeat the command with --resume ${cursor}`,
     );
-  return joinSections([formatRanges(ranges), summary]);
+  return joinSections([formatRanges(ranges), formatUnwritten({ problems: [], omitted }, false), summary]);
 }
 
 function formatRanges(ranges: ReplayReport['ranges']): string[] {

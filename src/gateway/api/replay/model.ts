@@ -142,6 +142,7 @@ export const ReplayReport = z.object({
   written: z.int(),
   unknown: z.int().describe('Records that were sent but not acknowledged. `cursor` excludes them.'),
   ranges: z.array(WrittenRange),
+  warnings: ReplayPreview.shape.warnings,
   ...unwritten,
   cursor: z
     .string()

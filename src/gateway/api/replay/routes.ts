@@ -36,7 +36,8 @@ export const REPLAY_ROUTES: readonly Route[] = [
     description:
       `Produces idempotently with \`acks=all\` to at most ${MAX_DESTINATIONS} existing topics. The last ` +
       'line is a `report`, also after a failure, so check its `outcome`. To cancel, stop the stream that ' +
-      'the first line names. Disconnecting also ends the run; resume from the last `progress` line.',
+      'the first line names. The run also ends once the gateway notices a disconnection. Resuming from ' +
+      'the last `progress` line loses nothing, but duplicates the records that were written after it.',
     isStoppable: true,
     worker: 'write',
     item: ReplayEvent,

@@ -2,9 +2,10 @@
 import type { Clock } from '../../../io/clock.ts';
 import type { Omission } from '../../scan/omissions.ts';
 import { encodeReplayCursor } from './cursor.ts';
-import { type Destinations, warningsFor } from './destinations.ts';
+import type { Destinations } from './destinations.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
 import type { OutgoingRecord, ReplaySource, SourcePosition } from './source.ts';
+import { type ReplayWarning, WarningCounts } from './warnings.ts';
 
 export const PROGRESS_INTERVAL_MS = 250;
 const MAX_SAMPLES = 3;
@@ -26,7 +27,7 @@ export interface ReplayPreview<Sample> {
   readonly skipped: number;
   readonly destinations: { readonly topic: string; readonly records: number }[];
   readonly samples: Sample[];
-  readonly warnings: { readonly message: string; readonly records: number }[];
+  readonly warnings: ReplayWarning[];
   readonly problems: ReplayProblem[];
   readonly omitted: Omission[];
   /** Limits a run to the previewed ranges. */
@@ -45,7 +46,7 @@ export async function* previewReplay<Sample>(
   const failed = new ProblemList('failed');
   const skipped = new ProblemList('skipped');
   const byTopic = new Map<string, number>();
-  const byWarning = new Map<string, number>();
+  const warnings = new WarningCounts(destinations);
   const samples: Sample[] = [];
   let records = 0;
   let sizeBytes = 0;
@@ -60,7 +61,7 @@ export async function* previewReplay<Sample>(
       skipped.add(item, item.skipReason);
       continue;
     }
-    const { record, warnings = [] } = item;
+    const { record } = item;
     const rejection = await destinations.rejectionOf(record);
     if (rejection !== null) {
       failed.add(item, rejection);
@@ -68,9 +69,8 @@ export async function* previewReplay<Sample>(
     }
     records++;
     sizeBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
-    increment(byTopic, record.topic);
-    for (const warning of [...warnings, ...warningsFor(record, await destinations.require(record.topic))])
-      increment(byWarning, warning);
+    byTopic.set(record.topic, (byTopic.get(record.topic) ?? 0) + 1);
+    await warnings.add(record, item.warnings);
     if (samples.length < MAX_SAMPLES) samples.push(await render(record, item));
   }
   yield {
@@ -81,13 +81,9 @@ export async function* previewReplay<Sample>(
     skipped: skipped.count,
     destinations: Array.from(byTopic, ([topic, count]) => ({ topic, records: count })),
     samples,
-    warnings: Array.from(byWarning, ([message, count]) => ({ message, records: count })),
+    warnings: warnings.list(),
     problems: [...failed.listed, ...skipped.listed],
     omitted: pass.omitted(),
     cursor: encodeReplayCursor(source.id, source.ranges),
   };
-}
-
-function increment(counts: Map<string, number>, key: string): void {
-  counts.set(key, (counts.get(key) ?? 0) + 1);
 }

@@ -1,6 +1,7 @@
 /**
  * Writes a replay's records. They are sent in windows, and each window is acknowledged before the next one
- * starts. This bounds memory, and gives every record that was read an outcome when the run stops.
+ * starts. This bounds memory, and gives every record that was read an outcome when the run stops. A
+ * checkpoint follows each window.
  */
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import { isOperationalError } from '../../../base/printable.ts';
@@ -17,6 +18,7 @@ import { PROGRESS_INTERVAL_MS, type ReplayProgress } from './preview.ts';
 import { MAX_LISTED_PROBLEMS } from './limits.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
 import type { OutgoingRecord, ReplaySource, SourceItem, SourcePass, SourcePosition } from './source.ts';
+import { type ReplayWarning, WarningCounts } from './warnings.ts';
 import { type WrittenRange, WrittenRanges } from './written-ranges.ts';
 
 const MAX_WINDOW_RECORDS = 2000;
@@ -40,6 +42,8 @@ export interface ReplayReport {
   readonly unknown: number;
   readonly skipped: number;
   readonly ranges: WrittenRange[];
+  /** About the records that were sent, since a run need not follow a preview. */
+  readonly warnings: ReplayWarning[];
   readonly problems: ReplayProblem[];
   readonly omitted: Omission[];
   /** Selects the failed and the unread records. Null if there are none. */
@@ -73,6 +77,7 @@ export class ReplayRun {
   readonly #failed = new ProblemList('failed', Number.POSITIVE_INFINITY);
   readonly #unknown = new ProblemList('unknown', MAX_WINDOW_RECORDS);
   readonly #skipped = new ProblemList('skipped');
+  readonly #warnings: WarningCounts;
   /** By source partition, the offset after the last record that was sent, rejected or skipped. */
   readonly #positions = new Map<number, number>();
   readonly #window: Delivery[] = [];
@@ -83,6 +88,7 @@ export class ReplayRun {
 
   constructor(options: RunOptions) {
     this.#options = options;
+    this.#warnings = new WarningCounts(options.destinations);
     this.#nextSendMs = options.clock.monotonicMs();
   }
 
@@ -105,7 +111,8 @@ export class ReplayRun {
     const { clock, stopSignal } = this.#options;
     let progressAtMs = clock.monotonicMs();
     for await (const item of pass.items) {
-      if (clock.monotonicMs() >= progressAtMs) {
+      const isFull = this.#window.length >= MAX_WINDOW_RECORDS || this.#windowBytes >= MAX_WINDOW_BYTES;
+      if (isFull || clock.monotonicMs() >= progressAtMs) {
         await this.#settleWindow();
         if (this.#error !== null) return;
         yield this.#checkpoint(pass);
@@ -113,8 +120,6 @@ export class ReplayRun {
       }
       const nowMs = clock.monotonicMs();
       if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
-      if (this.#window.length >= MAX_WINDOW_RECORDS || this.#windowBytes >= MAX_WINDOW_BYTES)
-        await this.#settleWindow();
       if (stopSignal.aborted || this.#error !== null) return;
       if (this.#failed.listed.length > MAX_LISTED_PROBLEMS) {
         const message = 'Too many records failed; fix the cause, or exclude them with a filter';
@@ -130,8 +135,10 @@ export class ReplayRun {
       this.#skipped.add(item, item.skipReason);
     } else {
       const rejection = await this.#options.destinations.rejectionOf(item.record);
-      if (rejection === null) this.#send(item.record, item);
-      else this.#failed.add(item, rejection);
+      if (rejection === null) {
+        await this.#warnings.add(item.record, item.warnings);
+        this.#send(item.record, item);
+      } else this.#failed.add(item, rejection);
     }
     this.#positions.set(item.partition, item.offset + 1);
   }
@@ -199,6 +206,7 @@ export class ReplayRun {
       unknown: this.#unknown.count,
       skipped: this.#skipped.count,
       ranges: this.#written.list(),
+      warnings: this.#warnings.list(),
       problems: [...this.#unknown.listed, ...this.#failed.listed, ...this.#skipped.listed],
       omitted: pass.omitted(),
       cursor,

@@ -20,6 +20,8 @@ const STRIPPED_PREFIXES: readonly string[] = [
 export interface DeadLetterOrigin {
   readonly convention: (typeof DEAD_LETTER_CONVENTIONS)[DeadLetterPrefix];
   readonly topic: string;
+  /** Only Odradek's share groups write it, and only if the dead letter has no copy of the record. */
+  readonly topicId: string | null;
   /** Null if the header is missing or malformed. */
   readonly partition: number | null;
   readonly offset: number | null;
@@ -57,6 +59,7 @@ export function findOrigins(headers: readonly Header[]): DeadLetterOrigin[] {
     origins.set(topic, {
       convention,
       topic,
+      topicId: byName.get(`${prefix}topic.id`)?.[index]?.value?.toString() ?? null,
       partition: readNumber('partition', 4),
       offset: readNumber('offset', 8),
     });

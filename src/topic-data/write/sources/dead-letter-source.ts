@@ -17,8 +17,8 @@ export interface DeadLetterReplay {
 }
 
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
-/** Spring's default names. */
-const DEAD_LETTER_TOPIC = /^(.+)(?:-dlt|\.DLT)$/;
+/** Spring's default suffixes, `-dlt` and `.DLT`, and their common variants. */
+const DEAD_LETTER_TOPIC = /^(.+)[._-]dl[tq]$/i;
 /** Duplicates are detected among this many dead letters. */
 const MAX_TRACKED_ORIGINS = 20_000;
 /** How far a producer's clock may be ahead of the broker's. */
@@ -70,7 +70,11 @@ class DeadLetterRouter {
     const restored =
       origin?.convention === 'share-group' ? await this.#restore(letter, origin, warnings) : letter;
     if (typeof restored === 'string') return { skipReason: restored };
-    if (to === undefined && origin?.convention === 'spring') warnings.push(...(await this.#checkName(topic)));
+    if (to === undefined && origin?.convention === 'spring') {
+      const conflict = await this.#checkSpringOrigin(letter, origin, warnings);
+      if (conflict !== null)
+        return { skipReason: `The headers name ${topic}, but ${conflict}; choose a destination` };
+    }
     if (origin !== null && this.#isDuplicate(origin))
       warnings.push('An earlier dead letter has the same source offset; both are written');
 
@@ -113,24 +117,47 @@ class DeadLetterRouter {
     if (letter.key === null && letter.value === null) {
       const prefix = 'The dead letter has no copy of the record.';
       if (typeof original === 'string') return `${prefix} ${original}`;
-      if (original.timestampMs <= letter.timestampMs + MAX_CLOCK_SKEW_MS) return original;
-      return `${prefix} The record at its source offset is newer, so the topic may have been recreated`;
-    }
-    if (
-      typeof original !== 'string' &&
-      isEqual(original.key, letter.key) &&
-      isEqual(original.value, letter.value)
-    )
+      if (original.timestampMs > letter.timestampMs + MAX_CLOCK_SKEW_MS)
+        return `${prefix} The record at its source offset is newer, so the topic may have been recreated`;
+      if (origin.topicId === null)
+        warnings.push(
+          `The dead letter has no copy and no topic ID; if ${origin.topic} was recreated, another record is written`,
+        );
+      else if (original.timestampMs > letter.timestampMs)
+        warnings.push(
+          'The record is newer than its dead letter; if the log was truncated, it is another record',
+        );
       return original;
+    }
+    if (typeof original !== 'string' && hasSameContent(original, letter)) return original;
     warnings.push('The original record is unavailable, so its copy is written without headers');
     return letter;
   }
 
-  /** Without `appendOriginalHeaders`, Spring keeps headers that were forwarded from another record. */
-  async #checkName(source: string): Promise<string[]> {
-    const named = DEAD_LETTER_TOPIC.exec(this.#replay.topic)?.[1] ?? source;
-    if (named === source || (await this.#context.destinations.find(named)) instanceof ClientError) return [];
-    return [`The headers name ${source}, but the dead-letter topic is named after ${named}`];
+  /**
+   * Without `appendOriginalHeaders`, Spring keeps headers that were forwarded from another record. Returns
+   * what contradicts them, or null.
+   */
+  async #checkSpringOrigin(
+    letter: StoredRecord,
+    origin: DeadLetterOrigin,
+    warnings: string[],
+  ): Promise<string | null> {
+    const named = DEAD_LETTER_TOPIC.exec(this.#replay.topic)?.[1];
+    const isNamedAfterOrigin = named === origin.topic;
+    if (named !== undefined && !isNamedAfterOrigin) {
+      const exists = !((await this.#context.destinations.find(named)) instanceof ClientError);
+      if (exists) return `the dead-letter topic is named after ${named}`;
+    }
+    const original = await this.#originals.find(origin);
+    const isDifferent = typeof original !== 'string' && !hasSameContent(original, letter);
+    if (isDifferent && !isNamedAfterOrigin) return 'the record at that offset is different';
+    // Neither result is proof: Spring reserializes records, and an application may forward one unchanged.
+    if (isDifferent)
+      warnings.push(`The original in ${origin.topic} differs; it was reserialized, or the headers are stale`);
+    else if (!isNamedAfterOrigin || typeof original === 'string')
+      warnings.push(`Check that ${origin.topic} is the source, because Spring can keep forwarded headers`);
+    return null;
   }
 
   #isDuplicate({ topic, partition, offset }: DeadLetterOrigin): boolean {
@@ -141,6 +168,10 @@ class DeadLetterRouter {
     this.#seen.add(id);
     return false;
   }
+}
+
+function hasSameContent(a: StoredRecord, b: StoredRecord): boolean {
+  return isEqual(a.key, b.key) && isEqual(a.value, b.value);
 }
 
 function isEqual(a: Buffer | null, b: Buffer | null): boolean {

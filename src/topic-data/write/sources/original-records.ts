@@ -30,13 +30,15 @@ export class OriginalRecords {
    * Returns a string that says why if the record is gone or may not be read.
    * @throws ClientError if its partition is unavailable
    */
-  async find({ topic, partition, offset }: DeadLetterOrigin): Promise<StoredRecord | string> {
+  async find({ topic, topicId, partition, offset }: DeadLetterOrigin): Promise<StoredRecord | string> {
     if (partition === null || offset === null) return 'Its headers do not name a partition and an offset';
     if (this.#readers.size > MAX_DESTINATIONS) this.#readers.clear();
     try {
       const reader = this.#readers.get(topic) ?? (await this.#context.openReader(topic));
       this.#readers.set(topic, reader);
       if (typeof reader === 'string') return reader;
+      if (topicId !== null && topicId !== reader.topicId)
+        return `Topic ${topic} was recreated, or the dead letter comes from another cluster`;
       if (partition >= reader.partitionCount) return `Topic ${topic} has no partition ${partition}`;
       const record =
         this.#cache.get(`${topic}/${partition}/${offset}`) ?? (await this.#read(reader, partition, offset));
