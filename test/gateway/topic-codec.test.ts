@@ -177,7 +177,12 @@ test("8 bytes may be an int64 unless the schema is one of the topic's", async ()
     assert.match(await showIn('counts', { logicalTypes: true }), /^undecodable: .*either an int64/);
     assert.equal(await showIn('counts', { [`${part}Format`]: 'schema' }), '{"id":8512}');
   }
-  const path = await produce('shared', { value: { encoding: 'int64', data: '25199873' } });
+  const path = await produce('shared', {
+    key: { encoding: 'hex', data: key.toString('hex') },
+    value: { encoding: 'int64', data: '25199873' },
+  });
+  const search = await gateway.api('GET', '/topics/shared/records/search?key=1&schemaContext=.');
+  assert.match(JSON.stringify(search.body), /key is either an int64/);
   assert.match((await read(`${path}?schemaContext=.`)).value.warning ?? '', /either an int64/);
 });
 

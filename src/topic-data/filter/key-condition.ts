@@ -1,5 +1,6 @@
 /** Matches an entire key as it is displayed. JSON is compared by value, so schema versions do not matter. */
 import type { RecordCursor } from '../../records/record-cursor.ts';
+import type { Decoded } from '../codec/formats.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import { type Condition, isPlain, type Verdict } from './condition.ts';
 import { type DecodedParts, type FilterRecord, Undecided } from './expression.ts';
@@ -37,6 +38,11 @@ export class KeyCondition implements Condition {
     if (key === null) return false;
     if (key.text === this.#text) return true;
     if (key.failure !== null) return new Undecided('undecodable', key.failure.message);
+    if (this.#hasEqualValue(key)) return true;
+    return key.warning === undefined ? false : new Undecided('undecodable', key.warning);
+  }
+
+  #hasEqualValue(key: Decoded): boolean {
     if (!looksLikeJson(key)) return false;
     const value = valueOf(key);
     if (typeof value !== 'string') return areEqual(value, this.#value);

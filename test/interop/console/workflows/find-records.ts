@@ -204,6 +204,8 @@ async function decoding(fixture: ConsoleFixture): Promise<void> {
   await rows(page).locator('td:nth-child(5)').getByText('Not decoded').waitFor();
   await button(page, 'Decoding (custom)').click();
   await page.getByLabel('Keys as').selectOption('Int64');
+  // The value has 8 bytes too, and the topic has no subject.
+  await page.getByLabel('Values as').selectOption('schema');
   await page.getByLabel('Schema context').selectOption('.staging');
   if (IS_FULL) await checkPage('find-decoding');
   await button(page, 'Apply').click();
