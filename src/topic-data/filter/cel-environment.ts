@@ -35,7 +35,7 @@ export function createEnvironment(): Environment {
     .registerVariable('offset', 'int')
     .registerVariable('_run', 'Evaluation');
   const functions = {
-    '_equal(dyn, dyn): bool': areEqual,
+    '_equal(dyn, dyn): bool': (a: unknown, b: unknown) => areEqual(a, b),
     '_order(dyn, dyn): double': order,
     '_in(dyn, dyn): bool': isIn,
     '_index(dyn, dyn): dyn': index,

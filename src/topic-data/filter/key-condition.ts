@@ -45,7 +45,8 @@ export class KeyCondition implements Condition {
   #hasEqualValue(key: Decoded): boolean {
     if (!looksLikeJson(key)) return false;
     const value = valueOf(key);
-    if (typeof value !== 'string') return areEqual(value, this.#value);
+    // Two spellings of a time are different keys.
+    if (typeof value !== 'string') return areEqual(value, this.#value, Object.is);
     // A string with a schema is displayed in quotes, which are optional here.
     return key.encoding !== 'text' && value === this.#text;
   }

@@ -73,6 +73,21 @@ test('expressions give the same results with either JSON parser', async () => {
   }
 });
 
+test('ISO times are equal if they are the same instant, except in a key lookup', async () => {
+  const json = '{"at":"2026-01-01T00:00:00.000Z"}';
+  const truths = [
+    'value.at == "2026-01-01T00:00:00Z" && !(value.at != "2026-01-01T01:00:00.000000+01:00")',
+    'value.at in ["x", "2026-01-01 00:00"] && "2026-01-01" == value.at && value == {"at": "2026-01-01T00:00Z"}',
+    'value.at != "2026-01-01T00:00:00.000000001Z" && "2026-13-01T00:00Z" != "2026-14-01T00:00Z"',
+    '"2026-01" != "2026-01-01"',
+  ];
+  for (const filter of truths) assert.equal(await evaluate(filter, json), true, filter);
+  assert.equal(
+    await verdictOf(filterOf({ key: json.replace('.000', '') }), { key: Buffer.from(json) }),
+    false,
+  );
+});
+
 test('64-bit integers and long decimals compare exactly, whether or not they are quoted', async () => {
   const property = fc.asyncProperty(
     fc.bigInt(-(2n ** 63n), 2n ** 64n),

@@ -11,6 +11,7 @@ const CONTAINER_START = /^\s*[[{]/;
 /** A double preserves 15 digits. */
 const LONG_NUMBER = /[:,[]\s*-?\d(?:[\d.]{15}|[\d.]{0,14}[eE])/;
 const ISO_TIME = /^\d{4}(?:-\d\d(?:-\d\d([T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?)?)?$/;
+const HOUR_END = 'YYYY-MM-DDThh'.length;
 
 /** Unlike `isJson`, does not validate plain text. */
 export function looksLikeJson(decoded: Decoded): boolean {
@@ -38,17 +39,25 @@ export function parseValue(text: string, isForDisplay = false): unknown {
   }
 }
 
-/** Two strings are equal only if they are identical, but a number equals a string that spells it. */
-export function areEqual(a: unknown, b: unknown): boolean {
+/** A number equals a string that spells it. Two strings that differ are compared by `isSameText`. */
+export function areEqual(a: unknown, b: unknown, isSameText = isSameInstant): boolean {
   if (a === b) return true;
-  if (typeof a === 'string' && typeof b === 'string') return false;
+  if (typeof a === 'string' && typeof b === 'string') return isSameText(a, b);
   if (Array.isArray(a))
-    return Array.isArray(b) && a.length === b.length && a.every((item, i) => areEqual(item, b[i]));
+    return (
+      Array.isArray(b) && a.length === b.length && a.every((item, i) => areEqual(item, b[i], isSameText))
+    );
   if (!isMap(a) || !isMap(b)) return compare(a, b) === 0;
   const entries = entriesOf(a);
   return (
-    entries.length === entriesOf(b).length && entries.every(([key, item]) => areEqual(item, memberOf(b, key)))
+    entries.length === entriesOf(b).length &&
+    entries.every(([key, item]) => areEqual(item, memberOf(b, key), isSameText))
   );
+}
+
+/** One side must have a time of day, because "2026" and "2026-01" may be identifiers. */
+function isSameInstant(a: string, b: string): boolean {
+  return (a[HOUR_END] === ':' || b[HOUR_END] === ':') && compare(a, b) === 0;
 }
 
 /** Returns a negative number, zero or a positive number, or null if the values have no order. */
