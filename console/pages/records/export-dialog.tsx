@@ -1,15 +1,16 @@
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ExportQuery } from '../../../src/gateway/api/records/model.ts';
-import type { QueryParams } from '../../shell/paths.ts';
+import { type QueryParams, withQuery } from '../../shell/paths.ts';
 import { Button } from '../../ui/button.tsx';
 import { Properties } from '../../ui/card.tsx';
+import { apiUrl } from '../../ui/data/api.ts';
 import { useMutation } from '../../ui/data/query.ts';
 import { Dialog } from '../../ui/dialog.tsx';
 import { Checkbox, Select, TextField } from '../../ui/form.tsx';
 import { formatBytes, formatCount, formatTime } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
-import { fetchExport, saveFile } from './export-file.ts';
+import { fetchExport, saveFile, startDownload } from './export-file.ts';
 import { recordsPath } from './links.ts';
 import { ReadNotices } from './notices.tsx';
 import { labelled } from './query/controls.ts';
@@ -60,11 +61,13 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
   useEffect(() => () => controller.abort(), []);
   const { run, isPending, data, error } = useMutation(async () => {
     setReceivedBytes(0);
-    const request = { body: exportParams(view, options), signal: controller.signal };
-    const file = await fetchExport(`${recordsPath(topic)}/export`, request, setReceivedBytes);
+    const [path, params] = [`${recordsPath(topic)}/export`, exportParams(view, options)];
+    const request = { body: { ...params, events: true }, signal: controller.signal };
+    const file = await fetchExport(path, request, setReceivedBytes);
     const name = `${topic}.${options.format === 'csv' ? 'csv' : 'jsonl'}`;
-    saveFile(name, options.format === 'csv' ? new Blob([BYTE_ORDER_MARK, file.blob]) : file.blob);
-    return { ...file, name };
+    if (file === null) startDownload(name, apiUrl(withQuery(path, params)));
+    else saveFile(name, options.format === 'csv' ? new Blob([BYTE_ORDER_MARK, file.blob]) : file.blob);
+    return { file, name };
   });
   const footer = (
     <>
@@ -75,12 +78,20 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
           {error.message.replace('Set onError=skip', 'Select “Skip records”')}
         </Notice>
       )}
-      {data && (
+      {data?.file === null && (
+        <Notice tone="warning">
+          The export is too large for this page, so your browser is now downloading {data.name}. Check its
+          downloads for success or failure. Records that are skipped or behind an open transaction are not
+          counted.
+        </Notice>
+      )}
+      {data?.file && (
         <>
           <Notice tone="success">
-            Exported {formatCount(data.records, 'record')} to {data.name} ({formatBytes(data.blob.size)}).
+            Exported {formatCount(data.file.records, 'record')} to {data.name} (
+            {formatBytes(data.file.blob.size)}).
           </Notice>
-          <ReadNotices topic={topic} omitted={data.omitted} />
+          <ReadNotices topic={topic} omitted={data.file.omitted} />
         </>
       )}
       <Button onClick={onClose}>{data ? 'Done' : 'Cancel'}</Button>
@@ -110,7 +121,7 @@ export function ExportDialog({ topic, view, onClose }: ExportDialogProps): VNode
 function exportParams(view: RecordView, { limit, onlyColumns, ...options }: ExportOptions): QueryParams {
   const hasColumns = onlyColumns && options.format !== 'raw' && view.column.length > 0;
   const field = hasColumns ? [...new Set([...FIXED_COLUMNS, ...view.column])] : undefined;
-  return { ...selectionParams(view), ...options, field, limit: limit || undefined, events: true };
+  return { ...selectionParams(view), ...options, field, limit: limit || undefined };
 }
 
 function SelectionSummary({ view }: { readonly view: RecordView }): VNode {

@@ -4,6 +4,7 @@ import type { Page } from 'playwright-core';
 import type { ProduceRecord } from '../../../../src/gateway/api/records/produce/model.ts';
 import { button, download, rows } from '../../../harness/console/records-page.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
+import { IS_FULL } from '../../../harness/rounds.ts';
 import { eventually } from '../../../harness/wait.ts';
 
 export const RECORD_WORKFLOWS: readonly Workflow[] = [
@@ -13,6 +14,11 @@ export const RECORD_WORKFLOWS: readonly Workflow[] = [
     run: fidelity,
   },
   { name: 'records: a search says why it stopped, continues, and is exported', run: search },
+  {
+    name: 'records: the browser downloads an export that the page cannot hold',
+    only: 'plain',
+    run: largeExport,
+  },
   { name: 'records: the live tail pauses and reports dropped rows', run: tail },
   {
     name: 'records: a silent tail is reported, and reconnects without a gap',
@@ -165,6 +171,22 @@ async function search(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Done').click();
   await page.getByLabel('Find by').selectOption('headers');
   await page.getByText('Search complete. 0 matches').waitFor();
+}
+
+async function largeExport(fixture: ConsoleFixture): Promise<void> {
+  const { page, goto, checkPage } = fixture;
+  await createTopic(fixture, 'bulky', 1);
+  const record = { value: JSON.stringify({ n: 1, text: 'x'.repeat(200_000) }) };
+  await produce(fixture, 'bulky', [record, record]);
+  await goto('topics/bulky/records?filter=value.n==1&dialog=export');
+  // Stands in for a gigabyte of records.
+  await page.evaluate("void Object.defineProperty(Blob.prototype, 'size', { value: 2 ** 31 })");
+  assert.equal((await download(button(page, 'Download'))).toString().trimEnd().split('\n').length, 2);
+  await page.getByText('your browser is now downloading bulky.jsonl').waitFor();
+  if (IS_FULL) await checkPage('records-large-export');
+  await produce(fixture, 'bulky', [{ value: '{"n":' }]);
+  const [failed] = await Promise.all([page.waitForEvent('download'), button(page, 'Download').click()]);
+  assert.notEqual(await failed.failure(), null);
 }
 
 async function tail(fixture: ConsoleFixture): Promise<void> {
