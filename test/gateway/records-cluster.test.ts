@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, test, type TestContext } from 'node:test';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { operationByName } from '../../src/security/acl/acl-names.ts';
+import { RangeScan } from '../../src/topic-data/scan/range-scan.ts';
+import { planScan, type ScanQuery } from '../../src/topic-data/scan/read-plan.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
 import { idOf, RecordsFixture, TailClient, valuesOf, WAIT } from '../harness/gateway/records.ts';
@@ -26,6 +28,24 @@ after(async () => {
 
 const inEachPartition = (value: string): { partition: number; value: string }[] =>
   [0, 1, 2].map((partition) => ({ partition, value }));
+
+/** Reads `count` records. The returned function reads the rest, and returns their number and the errors. */
+async function pauseScan(
+  t: TestContext,
+  topic: string,
+  query: ScanQuery,
+  count: number,
+): Promise<() => Promise<(number | string)[]>> {
+  const reader = await fixture.openReader(t, topic);
+  const scan = new RangeScan(reader, await planScan(reader, query), null, { maxRecords: 1 });
+  const records = scan.records();
+  for (let read = 0; read < count; ) if ((await records.next()).value !== null) read++;
+  return async () => {
+    let rest = 0;
+    for await (const record of records) if (record !== null) rest++;
+    return [rest, ...Array.from(scan.errors.values(), ({ reason }) => reason)];
+  };
+}
 
 test('a tail starts at the end, filters, finds new partitions and resumes from its last event', async () => {
   await fixture.createTopic('live', 3);
@@ -80,7 +100,7 @@ test('searches beyond the limit get a 429 until a client disconnects', async () 
   await eventually('the searches are cancelled', isAdmitted, WAIT);
 });
 
-test('reads continue after a leader change, and report an offline partition until it returns', async () => {
+test('reads continue after a leader change, and report an offline partition until it returns', async (t) => {
   await fixture.createTopic('replicated', 3, {}, 3);
   await fixture.createTopic('single', 3);
   await fixture.write('replicated', inEachPartition('before'));
@@ -88,9 +108,11 @@ test('reads continue after a leader change, and report an offline partition unti
   const firstPage = await fixture.page('replicated', 'limit=2');
   await using tail = await TailClient.open(fixture.url('replicated', '/tail'));
   await using singleTail = await TailClient.open(fixture.url('single', '/tail'));
+  const finishScan = await pauseScan(t, 'replicated', { order: 'newest-first' }, 0);
   const [single] = await fixture.admin.describeTopics(['single']);
   const node = cluster.nodes.find(({ nodeId }) => nodeId === single?.partitions[1]?.leader) ?? assert.fail();
   await node.stop();
+  assert.deepEqual(await finishScan(), [3]);
 
   const body = { records: inEachPartition('after') };
   assert.equal((await fixture.api.ok(ProduceResponse, 'POST /topics/replicated/records', body)).failed, 0);
@@ -99,6 +121,10 @@ test('reads continue after a leader change, and report an offline partition unti
   const pages = await fixture.pages('replicated', firstPage, 'next');
   const ids = pages.flatMap(({ records }) => records.map(idOf));
   assert.deepEqual(ids.sort(), ['0@0', '0@1', '1@0', '1@1', '2@0', '2@1']);
+  assert.deepEqual(
+    pages.flatMap(({ omitted }) => omitted),
+    [],
+  );
 
   const partial = await fixture.page('single', 'from=end');
   assert.deepEqual(partial.records.map(idOf).sort(), ['0@0', '2@0']);
@@ -120,7 +146,7 @@ test('reads continue after a leader change, and report an offline partition unti
   ]);
 });
 
-test('a tail reports a truncation and reads the records that replaced the lost ones', async () => {
+test('a truncation fails running scans, and cursors report it and read the replacing records', async (t) => {
   const topic = 'truncated';
   await fixture.createTopic(topic, 1, { 'min.insync.replicas': '1' }, 2);
   const describe = async () =>
@@ -133,6 +159,10 @@ test('a tail reports a truncation and reads the records that replaced the lost o
   await second.stop();
   await fixture.write(topic, [{ value: 'lost' }, { value: 'lost' }]);
   const { cursor } = await fixture.poll(topic, '');
+  const { next } = await fixture.page(topic);
+  const forward = (await fixture.search(topic, 'limit=2')).end.cursor;
+  const backward = (await fixture.search(topic, 'limit=1&order=newest-first')).end.cursor;
+  const scans = [await pauseScan(t, topic, {}, 2), await pauseScan(t, topic, { order: 'newest-first' }, 1)];
   await first.kill();
   await second.start();
   const isElected = async (): Promise<boolean> => {
@@ -151,6 +181,17 @@ test('a tail reports a truncation and reads the records that replaced the lost o
     status.omitted.map(({ reason, offset, count }) => [reason, offset, count]),
     [['truncated', '1', 2]],
   );
+  for (const finish of scans) assert.deepEqual(await finish(), [0, 'LOG_TRUNCATED']);
+  for (const [from, expected] of [
+    [forward, 'a,b,c'],
+    [backward, 'kept'],
+  ]) {
+    const { matches, end } = await fixture.search(topic, `cursor=${from}`);
+    assert.deepEqual([valuesOf(matches).join(), end.omitted[0]?.reason], [expected, 'truncated']);
+  }
+  const page = await fixture.page(topic, `cursor=${next}`);
+  assert.deepEqual([page.records, page.omitted], [records, status.omitted]);
+  assert.deepEqual((await fixture.page(topic, `cursor=${page.next}`)).omitted, []);
   await first.start();
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { after, test, type TestContext } from 'node:test';
-import { Cluster } from '../../src/client/cluster.ts';
+import { after, test } from 'node:test';
+import fc from 'fast-check';
 import { partitionForKey } from '../../src/client/producer/partitioner.ts';
 import { ExportEvent, LatestRecord, type Omission } from '../../src/gateway/api/records/model.ts';
 import { MAX_PAGE_RESPONSE_BYTES } from '../../src/gateway/api/records/page.ts';
@@ -9,12 +9,12 @@ import { Broker } from '../../src/index.ts';
 import { MAX_QUEUED_BYTES } from '../../src/topic-data/scan/partition-scan.ts';
 import { RangeScan } from '../../src/topic-data/scan/range-scan.ts';
 import { planScan } from '../../src/topic-data/scan/read-plan.ts';
-import { describeTopic, TopicReader } from '../../src/topic-data/scan/topic-reader.ts';
-import { realPorts } from '../harness/clients/real-ports.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
-import { idOf, RecordsFixture, valuesOf } from '../harness/gateway/records.ts';
+import { idOf, RecordsFixture, valuesOf, WAIT } from '../harness/gateway/records.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
+import { eventually } from '../harness/wait.ts';
 
 const broker = await Broker.start({ settings: { 'transaction.state.log.num.partitions': 1 } });
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
@@ -64,17 +64,6 @@ async function createAvroTopic(topic: string): Promise<void> {
     '{"amount":99.90,"note":null}',
     '{"amount":100000000000000000.01,"note":"=1+1"}',
   ]);
-}
-
-async function openReader(t: TestContext, topic: string): Promise<TopicReader> {
-  const { ports, close } = realPorts();
-  const cluster = new Cluster(ports, { bootstrap: [broker.bootstrapServers] });
-  t.after(() => {
-    cluster.close();
-    return close();
-  });
-  const options = { topic, isolation: 'read_committed', retryMs: 0, signal: t.signal } as const;
-  return new TopicReader(cluster, await describeTopic(cluster, topic, 0), options);
 }
 
 /** Follows the cursors to the end. */
@@ -144,6 +133,67 @@ test('the time of a transaction marker does not affect the newest-first order', 
   );
 });
 
+test('late, future and aborted records never hide a record or change the latest for a key', async () => {
+  const futureMs = Date.now() + 3_000_000;
+  const record = fc.record({
+    partition: fc.nat(2),
+    key: fc.constantFrom('a', 'b', 'c'),
+    timestampMs: fc.oneof(
+      { weight: 30, arbitrary: fc.nat(1e6) },
+      fc.nat(1e4).map((ms) => futureMs + ms),
+    ),
+  });
+  const transaction = fc.tuple(fc.array(record, { minLength: 20, maxLength: 90, size: 'max' }), fc.nat(3));
+  const producer = fixture.producer({ transactionalId: 'disorder', batchBytes: 200 });
+  for (let seed = 0; seed < (IS_FULL ? 30 : 1); seed++) {
+    const topic = `disorder-${seed}`;
+    await fixture.createTopic(topic, 3, { 'index.interval.bytes': '100' });
+    const written = [];
+    for (const [i, [drafts, outcome]] of fc
+      .sample(transaction, { seed, numRuns: 8, unbiased: true })
+      .entries()) {
+      // Event time advances, but stays far behind the time of the markers.
+      const records = drafts.map((r, j) => ({
+        ...r,
+        timestampMs: r.timestampMs + i * 5e4,
+        value: `${r.partition}/${i}/${j}`,
+      }));
+      await producer.begin();
+      await fixture.write(topic, records, producer);
+      await (outcome === 0 ? producer.abort() : producer.commit());
+      if (outcome !== 0) written.push(...records);
+    }
+    await eventually(
+      'the markers are written',
+      async () => (await fixture.page(topic, 'limit=1')).omitted.length === 0,
+      WAIT,
+    );
+    const logs = [...Map.groupBy(written, ({ partition }) => partition).values()];
+    const isBeforeEnd = ({ timestampMs }: { timestampMs: number }): boolean => timestampMs < 2e6;
+    const selections = {
+      '': written,
+      '&since=500000&until=2000000': written.filter((r) => r.timestampMs >= 5e5 && isBeforeEnd(r)),
+      '&endTimestamp=2000000': logs.flatMap((log) =>
+        log.filter((_, i) => log.slice(0, i + 1).every(isBeforeEnd)),
+      ),
+    };
+    const byPartition = (values: (string | undefined)[]): unknown =>
+      Map.groupBy(values, (value) => value?.[0]);
+    for (const [query, records] of Object.entries(selections)) {
+      const expected = byPartition(records.map(({ value }) => value));
+      assert.deepEqual(byPartition(await searchAll(topic, `limit=130${query}`)), expected, topic + query);
+      const backward = await searchAll(topic, `limit=130&order=newest-first${query}`);
+      assert.deepEqual(byPartition(backward.reverse()), expected, topic + query);
+    }
+    for (const key of ['a', 'b', 'c']) {
+      const candidates = logs.flatMap((log) => log.findLast((r) => r.key === key) ?? []);
+      const [expected] = candidates.sort((a, b) => b.timestampMs - a.timestampMs);
+      const found = await latest(topic, key);
+      assert.deepEqual([found.record?.value?.data, found.isComplete], [expected?.value, true], topic);
+    }
+  }
+});
+
 test('a timestamp in the future does not hold back its partition', async () => {
   await fixture.createTopic('future', 2);
   const times = [1, 2, Date.now() + 3_000_000, 4, 5, 6];
@@ -181,7 +231,7 @@ test('a merge stays within its memory when one record per partition exceeds it, 
     }));
     ids.push(...(await fixture.write(topic, records, producer)));
   }
-  const reader = await openReader(t, topic);
+  const reader = await fixture.openReader(t, topic);
   const plans = [await planScan(reader, {}), await planScan(reader, { order: 'newest-first' })];
   await fixture.admin.deleteRecords([{ topic, partition: 0, offset: 1 }]);
   for (const plan of plans) {
@@ -206,7 +256,7 @@ test("a batch that exceeds its partition's share of the memory is fetched at mos
     value: 'v'.repeat(99),
   }));
   await fixture.write('skewed', records, fixture.producer({ batchBytes: 1_000_000 }));
-  const reader = await openReader(t, 'skewed');
+  const reader = await fixture.openReader(t, 'skewed');
   const scan = new RangeScan(reader, await planScan(reader, {}), null);
   let count = 0;
   for await (const record of scan.records()) if (record !== null) count++;

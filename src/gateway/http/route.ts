@@ -19,6 +19,10 @@ export interface RouteContext<Params = unknown, Query = unknown, Body = unknown>
   readonly signal: AbortSignal;
   /** Requests that an `isStoppable` stream finish early. Its response stays open for a final report. */
   readonly stop: { readonly id: string; readonly signal: AbortSignal };
+  /** The last checkpoint of a stream that began in another worker. */
+  readonly checkpoint?: unknown;
+  /** See `isBoundedByRecordSize`. */
+  readonly onLargeBatch?: () => void;
   readonly config: GatewayConfig;
   readonly logger: Logger;
 }
@@ -47,9 +51,12 @@ interface RouteDescription<Params, Query, Body> {
   readonly worker?: 'read' | 'scan' | 'write';
   /**
    * Whether only the size of the records determines the memory that a read with this input needs. If a worker
-   * has too little, such a request is repeated in a larger one.
+   * has too little, such a request is repeated in a larger one. Any other input is repeated there only after
+   * the route has called `onLargeBatch`.
    */
   isBoundedByRecordSize?(input: { readonly query: unknown; readonly body: unknown }): boolean;
+  /** Tells the user what to do if the route exceeds the memory of its worker. */
+  readonly memoryAdvice?: string;
   /** Memory that the route may need to prepare its response. A request waits until the byte budget has it. */
   readonly reservedBytes?: number;
   /**
@@ -71,6 +78,8 @@ export interface StreamRoute<Params, Query, Body> extends RouteDescription<Param
   readonly produces: 'text/event-stream' | 'application/x-ndjson' | 'application/octet-stream';
   /** Lets the same user abort `context.stop` with `POST /streams/{id}/stop`. */
   readonly isStoppable?: boolean;
+  /** Whether every chunk is a `StreamEvents` that has a checkpoint or has `ended`. */
+  readonly isPausable?: boolean;
   /** The schema of one event or line. */
   readonly item?: z.ZodType;
   /** Maximum concurrent responses of this route, in total and for one signed-in user. More get a 429. */
@@ -82,8 +91,19 @@ export interface StreamRoute<Params, Query, Body> extends RouteDescription<Param
   open(context: RouteContext<Params, Query, Body>): Promise<StreamBody>;
 }
 
+/** A small chunk that a repeated request need not reproduce. It is sent entirely or not at all. */
+export interface StreamEvents {
+  readonly text: string;
+  /** Lets another worker continue after this chunk. It is copied as by `structuredClone`. */
+  readonly checkpoint?: unknown;
+  /** A stream is paused only once it has advanced in its current worker, or has nothing to read. */
+  readonly state?: 'advanced' | 'idle' | 'ended' | undefined;
+}
+
 export interface StreamBody {
-  readonly chunks: AsyncIterable<string | Uint8Array>;
+  readonly chunks: AsyncIterable<string | Uint8Array | StreamEvents>;
+  /** The checkpoint before the first chunk. */
+  readonly checkpoint?: unknown;
   /** Overrides the route's `produces`. */
   readonly contentType?: string;
   /** If set, browsers save the response under this name. */

@@ -2,7 +2,7 @@
 import type { UnderlyingSource } from 'node:stream/web';
 import type { Caller } from '../auth/caller.ts';
 import { ApiError } from './api-error.ts';
-import type { StreamBody, StreamRoute } from './route.ts';
+import type { StreamBody, StreamEvents, StreamRoute } from './route.ts';
 
 type AnyStreamRoute = StreamRoute<unknown, unknown, unknown>;
 
@@ -39,6 +39,10 @@ export class StreamSlots {
   }
 }
 
+export function bytesOf(chunk: string | Uint8Array | StreamEvents): Uint8Array {
+  return chunk instanceof Uint8Array ? chunk : Buffer.from(typeof chunk === 'string' ? chunk : chunk.text);
+}
+
 export interface StreamOptions {
   readonly produces: AnyStreamRoute['produces'];
   readonly signal: AbortSignal;
@@ -72,8 +76,7 @@ export function streamResponse(body: StreamBody, { produces, signal, onEnd }: St
       try {
         const next = await iterator.next();
         if (hasEnded) return;
-        if (next.done !== true)
-          return controller.enqueue(typeof next.value === 'string' ? Buffer.from(next.value) : next.value);
+        if (next.done !== true) return controller.enqueue(bytesOf(next.value));
         end();
         controller.close();
       } catch (error) {

@@ -1,7 +1,7 @@
 /** What the gateway and a worker exchange while the worker runs a route. */
 import type { Credentials } from '../api/session-model.ts';
 import type { ApiError } from '../http/api-error.ts';
-import type { StreamBody } from '../http/route.ts';
+import type { StreamBody, StreamEvents } from '../http/route.ts';
 import type { RegistryCall } from './remote-registry.ts';
 
 /** Request bodies and stream chunks travel in slices, because both ends copy a message. */
@@ -25,12 +25,23 @@ export interface RouteRequest {
   readonly stopId: string;
   /** What earlier workers have sent. */
   readonly resumeAt: StreamPosition;
+  readonly checkpoint: unknown;
+  /** Whether to return a `Turn` instead of writing the stream. */
+  readonly isTurn: boolean;
+}
+
+/** A short part of a pausable stream. It is returned at once, so that the worker never waits for a client. */
+export interface Turn {
+  readonly bytes: Uint8Array;
+  readonly checkpoint: unknown;
+  readonly state: NonNullable<StreamEvents['state']>;
 }
 
 export type RouteCall =
   | { readonly type: 'config' }
   /** See `Route.isBoundedByRecordSize`. Only the worker parses the body. */
   | { readonly type: 'bounded-by-record-size' }
+  | { readonly type: 'large-batch' }
   | { readonly type: 'body'; readonly position: number }
   /** Returns when the user stops the stream. */
   | { readonly type: 'await-stop' }
@@ -40,12 +51,15 @@ export type RouteCall =
       readonly type: 'write';
       readonly slice: Uint8Array;
       readonly end: StreamPosition;
+      readonly events?: Omit<StreamEvents, 'text'>;
       readonly chunkBytes: number;
       readonly isLast: boolean;
     }
   | RegistryCall;
 
-/** `json` is null for a stream. */
-export type RouteResult =
-  | { readonly json: Uint8Array | null }
-  | { readonly error: Pick<ApiError, 'status' | 'code' | 'message'> };
+export interface RouteOutput {
+  readonly json?: Uint8Array;
+  readonly turn?: Turn;
+}
+
+export type RouteResult = RouteOutput | { readonly error: Pick<ApiError, 'status' | 'code' | 'message'> };

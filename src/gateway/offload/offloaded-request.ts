@@ -1,5 +1,6 @@
 /** The gateway's side of a request that runs in a worker. */
 import type { RegistryClient } from '../../schema/registry-client.ts';
+import { formatCsvRow } from '../../topic-data/export/csv.ts';
 import type { Credentials } from '../api/session-model.ts';
 import type { GatewayConfig } from '../config.ts';
 import { ApiError } from '../http/api-error.ts';
@@ -8,7 +9,13 @@ import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '
 import { type Lane, LANES } from '../workers/lanes.ts';
 import type { Workers } from '../workers/tasks.ts';
 import { WorkerError, WorkerMemoryError } from '../workers/worker-error.ts';
-import { type RouteCall, type RouteRequest, SLICE_BYTES, type StreamPosition } from './messages.ts';
+import {
+  type RouteCall,
+  type RouteOutput,
+  type RouteRequest,
+  SLICE_BYTES,
+  type StreamPosition,
+} from './messages.ts';
 import { serveRegistryCall } from './remote-registry.ts';
 
 const NEWLINE = 0x0a;
@@ -29,22 +36,29 @@ export class OffloadedRequest {
   readonly #offload: Offload;
   readonly #lane: Lane;
   readonly #isolatedLane: Lane;
+  readonly #isPausable: boolean;
   readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
   /** The worker has at most one write in flight. Null ends the stream. */
   #nextWrite = Promise.withResolvers<Uint8Array | null>();
   #acknowledgeWrite = (): void => undefined;
   #acknowledged: Promise<void> = Promise.resolve();
   #isBoundedByRecordSize = false;
+  /** Since the stream was last paused. */
+  #hasReadLargeBatch = false;
+  #checkpoint: unknown;
+  #hasEnded = false;
   #sent: StreamPosition = { sizeBytes: 0, crc: 0 };
 
   constructor(lane: Lane, offload: Offload) {
     this.#offload = offload;
-    this.#isolatedLane = 'open' in offload.route ? LANES.isolatedStream : LANES.isolated;
+    const { route } = offload;
+    this.#isPausable = 'open' in route && route.isPausable === true;
+    this.#isolatedLane = 'open' in route && !this.#isPausable ? LANES.isolatedStream : LANES.isolated;
     this.#lane = offload.body.length > MAX_BODY_BYTES ? this.#isolatedLane : lane;
   }
 
   async json(): Promise<Response> {
-    const json = await this.#runWithRetries(this.#lane);
+    const json = await this.#runToEnd();
     // A Response would copy a buffer.
     return new Response(ReadableStream.from([json as Uint8Array]), {
       headers: { 'content-type': 'application/json' },
@@ -52,17 +66,14 @@ export class OffloadedRequest {
   }
 
   async open(produces: string): Promise<StreamBody> {
-    const finished = this.#runWithRetries(this.#lane);
+    const finished = this.#runToEnd();
     finished.catch(this.#head.reject);
     this.#offload.context.signal.addEventListener('abort', () => this.#acknowledgeWrite());
     const head = await this.#head.promise;
-    return {
-      ...head,
-      chunks: this.#chunks(finished, (head.contentType ?? produces) === 'application/x-ndjson'),
-    };
+    return { ...head, chunks: this.#chunks(finished, head.contentType ?? produces) };
   }
 
-  async *#chunks(finished: Promise<unknown>, isJsonLines: boolean): AsyncGenerator<string | Uint8Array> {
+  async *#chunks(finished: Promise<unknown>, contentType: string): AsyncGenerator<string | Uint8Array> {
     let isFinished = false;
     let isMidLine = false;
     const finish = (): void => {
@@ -81,25 +92,46 @@ export class OffloadedRequest {
       await finished;
     } catch (error) {
       // A route reports its own errors, but cannot report the end of its worker.
-      if (isJsonLines && error instanceof WorkerError)
-        yield `${isMidLine ? '\n' : ''}${JSON.stringify({ error: { code: error.code, message: error.message } })}\n`;
+      const line = error instanceof WorkerError ? errorLine(contentType, error) : null;
+      if (line !== null) yield isMidLine ? `\n${line}` : line;
       throw error;
     }
   }
 
-  async #runWithRetries(lane: Lane): Promise<Uint8Array | null> {
-    try {
-      return await this.#run(lane);
-    } catch (error) {
-      const nextLane = error instanceof WorkerError ? this.#retryLane(lane, error) : null;
-      if (nextLane === null) throw error;
-      await this.#acknowledged;
-      const sent = this.#sent;
-      return await this.#runWithRetries(nextLane).catch((next: unknown) => {
-        // A stream that could not be resumed ends with the reason for its interruption.
-        throw sent.sizeBytes > 0 && sent === this.#sent ? error : next;
-      });
+  /** Outside its own lane, a pausable stream runs in turns until it has passed the large records. */
+  async #runToEnd(): Promise<Uint8Array | undefined> {
+    for (let lane = this.#lane; ; ) {
+      const [sent, isResumed] = [this.#sent, this.#checkpoint !== undefined || this.#sent.sizeBytes > 0];
+      try {
+        const { json, turn } = await this.#run(lane);
+        if (turn === undefined) return json;
+        this.#checkpoint = turn.checkpoint;
+        await this.#write(turn.bytes, turn.bytes.length, true);
+        if (turn.state === 'ended') return undefined;
+        if (turn.state === 'idle' || !this.#hasReadLargeBatch) lane = this.#lane;
+        this.#hasReadLargeBatch = false;
+      } catch (error) {
+        if (this.#hasEnded) return undefined;
+        // It is too late for an error status, and the route has not written the error.
+        if (error instanceof ApiError && isResumed && sent === this.#sent)
+          throw new WorkerError('WORKER_FAILED', error.message);
+        if (!(error instanceof WorkerError)) throw error;
+        const nextLane = this.#retryLane(lane, error);
+        if (nextLane === null) throw this.#explain(error);
+        lane = nextLane;
+        await this.#acknowledged;
+      }
     }
+  }
+
+  #explain(error: WorkerError): WorkerError {
+    const { route, exchange } = this.#offload;
+    let { message } = error;
+    if (!exchange.isReadOnly && error.code !== 'WORKERS_BUSY')
+      message += '; some of its records may have been written';
+    if (error instanceof WorkerMemoryError && route.memoryAdvice !== undefined)
+      message += `. ${route.memoryAdvice}`;
+    return new WorkerError(error.code, message);
   }
 
   /**
@@ -109,14 +141,13 @@ export class OffloadedRequest {
   #retryLane(failed: Lane, error: WorkerError): Lane | null {
     const { route, exchange } = this.#offload;
     if (!exchange.isReadOnly || failed === LANES.oversized) return null;
-    const mayGrow = error instanceof WorkerMemoryError && this.#isBoundedByRecordSize;
-    // A repeated tail would start after the record that it failed on.
-    if ('open' in route && (!mayGrow || route.produces === 'text/event-stream')) return null;
+    const needsMemory = error instanceof WorkerMemoryError && route.isBoundedByRecordSize !== undefined;
+    if ('open' in route && !needsMemory) return null;
     if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
-    return mayGrow ? LANES.oversized : null;
+    return needsMemory && (this.#isBoundedByRecordSize || this.#hasReadLargeBatch) ? LANES.oversized : null;
   }
 
-  async #run(lane: Lane): Promise<Uint8Array | null> {
+  async #run(lane: Lane): Promise<RouteOutput> {
     const { route, context, body, credentials, exchange, workers } = this.#offload;
     const request: RouteRequest = {
       routeId: route.id,
@@ -128,32 +159,31 @@ export class OffloadedRequest {
       hasRegistry: context.registry !== null,
       stopId: context.stop.id,
       resumeAt: this.#sent,
+      checkpoint: this.#checkpoint,
+      isTurn: this.#isPausable && lane !== this.#lane,
     };
     const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
-    try {
-      const result = await workers.run('runRoute', request, {
-        lane,
-        weight: 'open' in route ? 1 : Math.min(1 + body.length / BODY_BYTES_PER_WEIGHT, MAX_WEIGHT),
-        user: exchange.user,
-        signal: context.signal,
-        onCall,
-      });
-      if ('json' in result) return result.json;
-      throw new ApiError(result.error.status, result.error.code, result.error.message);
-    } catch (error) {
-      if (exchange.isReadOnly || !(error instanceof WorkerError) || error.code === 'WORKERS_BUSY')
-        throw error;
-      throw new WorkerError(error.code, `${error.message}; some of its records may have been written`);
-    }
+    const result = await workers.run('runRoute', request, {
+      lane,
+      weight: 'open' in route ? 1 : Math.min(1 + body.length / BODY_BYTES_PER_WEIGHT, MAX_WEIGHT),
+      user: exchange.user,
+      signal: context.signal,
+      onCall,
+    });
+    if (!('error' in result)) return result;
+    throw new ApiError(result.error.status, result.error.code, result.error.message);
   }
 
   async #serve(call: RouteCall): Promise<unknown> {
-    const { context, body, exchange } = this.#offload;
+    const { context, body } = this.#offload;
     switch (call.type) {
       case 'config':
         return withoutOwnCredentials(context.config);
       case 'bounded-by-record-size':
         this.#isBoundedByRecordSize = true;
+        return undefined;
+      case 'large-batch':
+        this.#hasReadLargeBatch = true;
         return undefined;
       case 'body':
         return body.subarray(call.position, call.position + SLICE_BYTES);
@@ -164,17 +194,31 @@ export class OffloadedRequest {
           context.stop.signal.addEventListener('abort', () => resolve()),
         );
       case 'open':
+        this.#checkpoint ??= call.head.checkpoint;
         return this.#head.resolve(call.head);
       case 'write':
-        if (context.signal.aborted) return undefined;
-        exchange.holdChunk(call.chunkBytes);
-        this.#nextWrite.resolve(call.slice);
         this.#sent = call.end;
-        this.#acknowledged = new Promise((resolve) => (this.#acknowledgeWrite = resolve));
-        await this.#acknowledged;
-        return call.isLast ? exchange.holdChunk(0) : undefined;
+        this.#checkpoint = call.events?.checkpoint ?? this.#checkpoint;
+        this.#hasEnded = call.events?.state === 'ended';
+        return await this.#write(call.slice, call.chunkBytes, call.isLast);
     }
   }
+
+  /** Returns when the client is ready for more. */
+  async #write(slice: Uint8Array, chunkBytes: number, isLast: boolean): Promise<void> {
+    const { context, exchange } = this.#offload;
+    if (context.signal.aborted) return;
+    exchange.holdChunk(chunkBytes);
+    this.#nextWrite.resolve(slice);
+    this.#acknowledged = new Promise((resolve) => (this.#acknowledgeWrite = resolve));
+    await this.#acknowledged;
+    if (isLast) exchange.holdChunk(0);
+  }
+}
+
+function errorLine(contentType: string, { code, message }: WorkerError): string | null {
+  if (contentType.startsWith('text/csv')) return formatCsvRow([`Export failed: ${message}`]);
+  return contentType === 'application/x-ndjson' ? `${JSON.stringify({ error: { code, message } })}\n` : null;
 }
 
 /** A worker acts only on behalf of callers. */

@@ -1,5 +1,6 @@
 /** Runs a route in a worker, on connections of its own with the caller's credentials. */
 import type { Logger } from '../../base/logger.ts';
+import type { Clock } from '../../io/clock.ts';
 import { createWorkerPorts } from '../../io/node/ports.ts';
 import { RECORD_ROUTES } from '../api/records/routes.ts';
 import type { Credentials } from '../api/session-model.ts';
@@ -10,11 +11,14 @@ import type { GatewayConfig } from '../config.ts';
 import { reportError } from '../http/error-response.ts';
 import { validateBody } from '../http/request-input.ts';
 import { RequestScope } from '../http/request-scope.ts';
-import type { Route, RouteContext, StreamBody } from '../http/route.ts';
+import type { Route, RouteContext, StreamBody, StreamEvents } from '../http/route.ts';
+import { bytesOf } from '../http/streams.ts';
 import type { TaskContext } from '../workers/messages.ts';
-import { type RouteCall, type RouteRequest, type RouteResult, SLICE_BYTES } from './messages.ts';
+import { type RouteCall, type RouteRequest, type RouteResult, SLICE_BYTES, type Turn } from './messages.ts';
 import { remoteRegistry } from './remote-registry.ts';
 import { StreamProgress } from './stream-progress.ts';
+
+const TURN_MS = 2000;
 
 type Call = (request: RouteCall) => Promise<unknown>;
 
@@ -34,9 +38,11 @@ export async function runRoute(request: RouteRequest, task: TaskContext): Promis
     scope.signal.throwIfAborted();
     if (route.isBoundedByRecordSize?.(context) === true) void task.call({ type: 'bounded-by-record-size' });
     if (!('open' in route)) return { json: Buffer.from(JSON.stringify(await route.handle(context))) };
-    const progress = new StreamProgress(context.caller.ports.compute, request.resumeAt);
-    await sendStream(await route.open(context), progress, task.call, scope);
-    return { json: null };
+    const { clock, compute } = context.caller.ports;
+    const chunks = await sendHead(await route.open(context), task.call, scope);
+    if (request.isTurn) return { turn: await takeTurn(chunks as AsyncIterable<StreamEvents>, clock) };
+    await sendChunks(chunks, new StreamProgress(compute, request.resumeAt), task.call, scope);
+    return {};
   } catch (error) {
     scope.signal.throwIfAborted();
     const { status, code, message } = reportError(error, task.logger);
@@ -73,6 +79,8 @@ async function createContext(
     registry: request.hasRegistry ? remoteRegistry(call) : null,
     signal: scope.signal,
     stop: { id: request.stopId, signal: stop.signal },
+    checkpoint: request.checkpoint,
+    onLargeBatch: () => void call({ type: 'large-batch' }),
     config,
     logger,
   };
@@ -100,34 +108,53 @@ async function receiveBody(sizeBytes: number, call: Call): Promise<Buffer> {
   return body;
 }
 
-async function sendStream(
-  body: StreamBody,
-  progress: StreamProgress,
-  call: Call,
-  scope: RequestScope,
-): Promise<void> {
+async function sendHead(body: StreamBody, call: Call, scope: RequestScope): Promise<StreamBody['chunks']> {
   const { chunks, close, ...head } = body;
   if (close !== undefined) scope.onClose(close);
   scope.signal.throwIfAborted();
   scope.signal.addEventListener('abort', () => scope.close());
   await call({ type: 'open', head });
+  return chunks;
+}
+
+async function takeTurn(chunks: AsyncIterable<StreamEvents>, clock: Clock): Promise<Turn> {
+  const deadlineMs = clock.monotonicMs() + TURN_MS;
+  let output = '';
+  for await (const { text, checkpoint, state } of chunks) {
+    output += text;
+    const isOver = state === 'idle' || output.length >= SLICE_BYTES || clock.monotonicMs() >= deadlineMs;
+    if (isOver && state !== undefined) return { bytes: Buffer.from(output), checkpoint, state };
+  }
+  return { bytes: Buffer.from(output), checkpoint: undefined, state: 'ended' };
+}
+
+async function sendChunks(
+  chunks: StreamBody['chunks'],
+  progress: StreamProgress,
+  call: Call,
+  scope: RequestScope,
+): Promise<void> {
   // The next chunk is prepared while one is in transit.
   let written: Promise<unknown> = Promise.resolve();
   try {
     for await (const chunk of chunks) {
-      const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      const bytes = bytesOf(chunk);
+      const write = { type: 'write', chunkBytes: bytes.length } as const;
+      if (typeof chunk === 'object' && 'text' in chunk) {
+        await written;
+        scope.signal.throwIfAborted();
+        const events = { checkpoint: chunk.checkpoint, state: chunk.state };
+        if (!progress.isCatchingUp)
+          written = call({ ...write, slice: bytes, end: progress.position, events, isLast: true });
+        continue;
+      }
       for (let position = 0; position < bytes.length; position += SLICE_BYTES) {
         await written;
         scope.signal.throwIfAborted();
         const slice = progress.advance(bytes.subarray(position, position + SLICE_BYTES));
         if (slice.length === 0) continue;
-        written = call({
-          type: 'write',
-          slice,
-          end: progress.position,
-          chunkBytes: bytes.length,
-          isLast: position + SLICE_BYTES >= bytes.length,
-        });
+        const isLast = position + SLICE_BYTES >= bytes.length;
+        written = call({ ...write, slice, end: progress.position, isLast });
       }
     }
     progress.end();

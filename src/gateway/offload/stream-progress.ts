@@ -13,6 +13,10 @@ export class StreamProgress {
     this.#resumeAt = resumeAt;
   }
 
+  get isCatchingUp(): boolean {
+    return this.position.sizeBytes < this.#resumeAt.sizeBytes;
+  }
+
   /**
    * Returns the part of the next bytes that has not been sent.
    * @throws ApiError if the stream has changed
@@ -29,7 +33,7 @@ export class StreamProgress {
 
   /** @throws ApiError if the stream is shorter than what was sent */
   end(): void {
-    if (this.position.sizeBytes < this.#resumeAt.sizeBytes) throw streamChanged();
+    if (this.isCatchingUp) throw streamChanged();
   }
 
   #add({ buffer, byteOffset, length }: Uint8Array): void {

@@ -1,5 +1,4 @@
 /** Filters the records of one batch at a time, in either direction. */
-import type { ClientPorts } from '../../client/cluster.ts';
 import { type BatchView, isCrcValid } from '../../records/batch.ts';
 import { openBlock, type RecordBlock } from '../../records/reader.ts';
 import { RecordCursor } from '../../records/record-cursor.ts';
@@ -10,6 +9,7 @@ import { Pacer } from '../pacer.ts';
 import { malformedBatch } from './chunk.ts';
 import { lazyHeadersOf, type LogRecord, logRecordAt } from './log-record.ts';
 import type { PartitionTime } from './partition-time.ts';
+import type { TopicReader } from './topic-reader.ts';
 
 export interface BatchRange {
   readonly partition: number;
@@ -37,7 +37,7 @@ export class BatchScanner {
   scannedRecords = 0;
   /** After decompression. */
   scannedBytes = 0;
-  readonly #ports: ClientPorts;
+  readonly #reader: TopicReader;
   readonly #filter: RecordFilter | null;
   readonly #pacer: Pacer;
   readonly #cursor = new RecordCursor();
@@ -45,16 +45,17 @@ export class BatchScanner {
   #starts = new Int32Array(0);
   #timesMs = new Float64Array(0);
 
-  constructor(ports: ClientPorts, filter: RecordFilter | null) {
-    this.#ports = ports;
+  constructor(reader: TopicReader, filter: RecordFilter | null) {
+    this.#reader = reader;
     this.#filter = filter;
-    this.#pacer = new Pacer(ports.clock);
+    this.#pacer = new Pacer(reader.ports.clock);
   }
 
   /** @throws ClientError if the batch is corrupt */
   *scan(batch: BatchView, range: BatchRange): Scan {
     const { partition } = range;
     const block = yield* this.#open(batch);
+    this.#reader.reportBatchSize(block.length);
     const count = this.#index(batch, block, range);
     const cursor = this.#cursor;
     for (let i = 0; i < count; i++) {
@@ -111,7 +112,7 @@ export class BatchScanner {
   }
 
   *#open({ buffer, start, sizeBytes, baseOffset }: BatchView): Scan<Buffer> {
-    const { compute } = this.#ports;
+    const { compute } = this.#reader.ports;
     if (!isCrcValid(compute, buffer, start, sizeBytes))
       throw malformedBatch(baseOffset, 'has an invalid CRC');
     const outcome: { block?: RecordBlock | null; error?: Error | null } = {};

@@ -39,7 +39,7 @@ export interface Cursor {
   readonly positions: ReadonlyMap<number, number>;
   /** For a newest-first scan, the offsets at which it ends. */
   readonly floors?: ReadonlyMap<number, number> | undefined;
-  /** For a tail, the leader epochs of the positions. */
+  /** The leader epochs of the positions, by which a truncation is detected. */
   readonly epochs?: ReadonlyMap<number, number> | undefined;
 }
 

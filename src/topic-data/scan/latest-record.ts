@@ -9,7 +9,7 @@ import { RegistryError } from '../../schema/registry-client.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import { filterOf } from '../filter/record-filter.ts';
 import type { LogRecord } from './log-record.ts';
-import { RangeScan } from './range-scan.ts';
+import { RangeScan, SHORT_READ_QUEUED_BYTES } from './range-scan.ts';
 import { planScan, type StartQuery } from './read-plan.ts';
 import type { TopicReader } from './topic-reader.ts';
 
@@ -32,7 +32,10 @@ export async function findLatestRecord(
   const { clock } = reader.ports;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   const plan = await planScan(reader, { partition, order: 'newest-first' });
-  const scan = new RangeScan(reader, plan, filterOf({ key }, codec), { maxRecords: 1 });
+  const scan = new RangeScan(reader, plan, filterOf({ key }, codec), {
+    maxRecords: 1,
+    maxQueuedBytes: SHORT_READ_QUEUED_BYTES,
+  });
   scan.prefer(partitionForKey(await likelyBytesOf(key, codec), reader.partitionCount));
   let latest: LogRecord | null = null;
   for await (const record of scan.records()) {

@@ -7,10 +7,9 @@ import { deletedOffsets, type Omissions } from './omissions.ts';
 import { PartitionTime } from './partition-time.ts';
 import { type Fetched, type FetchTarget, MAX_FETCH_BYTES, type TimedOffset } from './topic-reader.ts';
 
-/** The partitions share this equally. Hits that do not fit are fetched again later. */
 export const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 /** Shared by the partitions that exceed their share to finish a batch, instead of fetching it repeatedly. */
-const MAX_EXCESS_BYTES = MAX_QUEUED_BYTES / 2;
+const EXCESS_RATIO = 0.5;
 const HIT_OVERHEAD_BYTES = 300;
 const MIN_FETCH_BYTES = 32 * 1024;
 const INITIAL_FETCH_BYTES = 512 * 1024;
@@ -29,6 +28,8 @@ export interface ScanState {
   readonly nowMs: number;
   /** The number of partitions that are read at the same time. */
   readonly width: number;
+  /** The partitions share this equally. Hits that do not fit are fetched again later. */
+  readonly maxQueuedBytes: number;
   readonly maxQueuedRecords: number;
   readonly isAtScanLimit: () => boolean;
   queuedBytes: number;
@@ -46,6 +47,8 @@ export class PartitionScan {
   /** Set if the next hit did not fit. It is fetched again only when the merge needs it. */
   isDeferred = false;
   hasFailed = false;
+  /** The leader epoch in which `position` is known to be valid, or -1. */
+  epoch = -1;
   /** When reading backward, the record that determines the partition time at the start of the window. */
   #peak: TimedOffset | null = null;
   #usesTimeIndex = true;
@@ -255,13 +258,13 @@ export class PartitionScan {
 
   /** A first hit may exceed the share. The total stays below twice the limit plus one record. */
   #offer(hit: Hit, mayExceedShare: boolean): boolean {
-    const { width, maxQueuedRecords, queuedBytes, excessBytes } = this.#state;
+    const { width, maxQueuedBytes, maxQueuedRecords, queuedBytes, excessBytes } = this.#state;
     const hasRoom =
-      this.#queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES / width ||
-      (mayExceedShare && this.hasHits && excessBytes + sizeOf(hit) <= MAX_EXCESS_BYTES);
+      this.#queuedBytes + sizeOf(hit) <= maxQueuedBytes / width ||
+      (mayExceedShare && this.hasHits && excessBytes + sizeOf(hit) <= maxQueuedBytes * EXCESS_RATIO);
     const fits = this.hasHits
       ? hasRoom && this.#queuedRecords < maxQueuedRecords
-      : hasRoom || this.isDeferred || queuedBytes + sizeOf(hit) <= MAX_QUEUED_BYTES;
+      : hasRoom || this.isDeferred || queuedBytes + sizeOf(hit) <= maxQueuedBytes;
     this.isDeferred = !fits && !this.hasHits;
     if (!fits) return false;
     const { offset, partitionTimeMs, outcome } = hit;
@@ -273,7 +276,7 @@ export class PartitionScan {
   }
 
   get #excessBytes(): number {
-    return Math.max(0, this.#queuedBytes - Math.floor(MAX_QUEUED_BYTES / this.#state.width));
+    return Math.max(0, this.#queuedBytes - Math.floor(this.#state.maxQueuedBytes / this.#state.width));
   }
 
   #account(hit: Hit, sign: 1 | -1): void {

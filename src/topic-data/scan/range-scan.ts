@@ -11,7 +11,7 @@ import { BatchScanner } from './batch-scanner.ts';
 import { encodeCursor } from './cursor.ts';
 import type { LogRecord } from './log-record.ts';
 import { Omissions } from './omissions.ts';
-import { PartitionScan, type ScanState } from './partition-scan.ts';
+import { MAX_QUEUED_BYTES, PartitionScan, type ScanState } from './partition-scan.ts';
 import { findPartitionTimes } from './partition-time.ts';
 import type { ReadPlan } from './read-plan.ts';
 import {
@@ -26,11 +26,16 @@ import {
 export interface ScanOptions {
   /** The most records that the caller will take from one partition. It limits the read-ahead. */
   readonly maxRecords?: number | undefined;
+  /** Limits the hits that await the merge. At worst they take twice as much, plus one record. */
+  readonly maxQueuedBytes?: number;
   /** The scan ends once `scannedBytes` has reached this. */
   readonly maxScannedBytes?: number;
   /** Reads one partition after the other, which fetches less if there are many with large batches. */
   readonly isByPartition?: boolean;
 }
+
+/** `maxQueuedBytes` for a read that returns few records, many of which run concurrently. */
+export const SHORT_READ_QUEUED_BYTES = 4 * 1024 * 1024;
 
 interface Round {
   readonly targets: readonly FetchTarget[];
@@ -62,25 +67,31 @@ export class RangeScan {
     this.#maxScannedBytes = options.maxScannedBytes ?? Number.POSITIVE_INFINITY;
     this.errors = new Map(plan.errors);
     for (const omission of plan.omissions) this.omissions.add(omission);
-    const { readsBackward: isBackward, positions, floors } = plan.cursor;
+    const { readsBackward: isBackward, positions, floors, epochs } = plan.cursor;
     const ranges = [...plan.bounds].map(([partition, { startOffset, endOffset }]) => {
       const position = positions.get(partition) as number;
       if (!isBackward) return { partition, from: position, to: endOffset };
       return { partition, from: floors?.get(partition) ?? startOffset, to: Math.min(position, endOffset) };
     });
     this.#state = {
-      scanner: new BatchScanner(reader.ports, filter),
+      scanner: new BatchScanner(reader, filter),
       omissions: this.omissions,
       isBackward,
       nowMs: reader.ports.clock.wallMs(),
       width: this.#isByPartition ? 1 : ranges.filter(({ from, to }) => from < to).length,
+      maxQueuedBytes: options.maxQueuedBytes ?? MAX_QUEUED_BYTES,
       maxQueuedRecords: options.maxRecords ?? Number.POSITIVE_INFINITY,
       isAtScanLimit: () => this.isAtScanLimit,
       queuedBytes: 0,
       excessBytes: 0,
     };
-    for (const { partition, from, to } of ranges)
-      this.#partitions.set(partition, new PartitionScan(this.#state, partition, from, to));
+    for (const { partition, from, to } of ranges) {
+      const scan = new PartitionScan(this.#state, partition, from, to);
+      scan.epoch = epochs?.get(partition) ?? -1;
+      // A request may start beyond the end of the log.
+      if (scan.epoch < 0 && from <= to) scan.epoch = reader.leaderEpochOf(partition);
+      this.#partitions.set(partition, scan);
+    }
     this.#pending = [...this.#partitions.values()];
     this.totalOffsets = this.#remainingOffsets;
   }
@@ -119,8 +130,16 @@ export class RangeScan {
     return positions;
   }
 
+  /** The part of the plan after the record last yielded. */
+  get remainingPlan(): ReadPlan {
+    const epochs = new Map(this.#plan.cursor.epochs);
+    for (const { partition, epoch } of this.#partitions.values()) epochs.set(partition, epoch);
+    const cursor = { ...this.#plan.cursor, positions: this.positions, epochs };
+    return { ...this.#plan, cursor, omissions: this.omissions.list() };
+  }
+
   get cursor(): string {
-    return encodeCursor({ ...this.#plan.cursor, positions: this.positions, epochs: undefined });
+    return encodeCursor(this.remainingPlan.cursor);
   }
 
   /** Reads this partition before all others. Null restores the merge. */
@@ -195,6 +214,7 @@ export class RangeScan {
       if (result instanceof ClientError) this.#fail(scan, result);
       else chunks.set(scan, result);
     }
+    await this.#checkNewLeaders(chunks);
     if (this.#state.isBackward && this.#state.width > 1) await this.#findPeaks(chunks);
     const targets = this.#nextTargets(chunks);
     this.#readAhead = targets.length === 0 ? null : this.#send(targets);
@@ -236,6 +256,24 @@ export class RangeScan {
     // The scan may end before it awaits its read-ahead.
     results.catch(() => undefined);
     return { targets, results };
+  }
+
+  /** Drops the chunks of the partitions whose leader has changed, because either leader may have sent them. */
+  async #checkNewLeaders(chunks: Map<PartitionScan, Fetched>): Promise<void> {
+    const positions = Array.from(chunks.keys(), ({ partition, position, epoch }) => ({
+      partition,
+      offset: position,
+      epoch,
+    }));
+    for (const [partition, result] of await this.#reader.validate(positions)) {
+      const scan = this.#partitions.get(partition) as PartitionScan;
+      chunks.delete(scan);
+      if (result instanceof ClientError) this.#fail(scan, result);
+      else if (result.offset < scan.position) {
+        const message = `${this.#reader.topic}-${partition} was truncated to offset ${result.offset} while it was being read`;
+        this.#fail(scan, new ClientError('LOG_TRUNCATED', message));
+      } else scan.epoch = result.epoch;
+    }
   }
 
   async #findPeaks(chunks: ReadonlyMap<PartitionScan, Fetched>): Promise<void> {

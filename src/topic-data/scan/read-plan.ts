@@ -5,7 +5,8 @@ import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
 import { MAX_READ_PARTITIONS } from '../query-limits.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { type Cursor, decodeCursor, type Start, UNRESOLVED } from './cursor.ts';
-import { deletedOffsets, type Omission, unstableOffsets } from './omissions.ts';
+import { deletedOffsets, type Omission, truncatedOffsets, unstableOffsets } from './omissions.ts';
+import { findVisibleByTime } from './time-lookup.ts';
 import type { TopicReader } from './topic-reader.ts';
 
 /** Offsets and times are decimal strings. */
@@ -57,10 +58,7 @@ export async function cursorOf(
   maxPartitions: number,
 ): Promise<Cursor> {
   const cursor = query.cursor === undefined ? newCursor(reader, query) : decodeCursor(query.cursor);
-  if (cursor.topicId !== reader.topicId) {
-    const message = `The cursor belongs to another topic, or ${reader.topic} was deleted and created again`;
-    throw new TopicDataError('conflict', 'STALE_CURSOR', message);
-  }
+  checkTopicId(reader, cursor);
   const highest = Math.max(...cursor.positions.keys());
   if (highest >= reader.partitionCount) await reader.refresh();
   if (highest >= reader.partitionCount) {
@@ -72,6 +70,12 @@ export async function cursorOf(
   for (let i = positions.size; cursor.hasAllPartitions && i < reader.partitionCount; i++) positions.set(i, 0);
   checkPartitionCount(positions.size, maxPartitions);
   return { ...cursor, positions };
+}
+
+export function checkTopicId(reader: TopicReader, cursor: Cursor): void {
+  if (cursor.topicId === reader.topicId) return;
+  const message = `The cursor belongs to another topic, or ${reader.topic} was deleted and created again`;
+  throw new TopicDataError('conflict', 'STALE_CURSOR', message);
 }
 
 export function checkPartitionCount(count: number, maxPartitions: number): void {
@@ -119,6 +123,43 @@ function startOf({ from, offset, timestamp, last, direction }: StartQuery): Star
 /** Plans a scan of the query's range. A cursor continues in its own order. */
 export async function planScan(reader: TopicReader, query: ScanQuery): Promise<ReadPlan> {
   const cursor = await cursorOf(reader, query, MAX_READ_PARTITIONS);
+  return await planValidated(reader, cursor, (valid) => planInOrder(reader, valid, query));
+}
+
+export async function planPage(reader: TopicReader, query: StartQuery): Promise<ReadPlan> {
+  const cursor = await cursorOf(reader, query, MAX_READ_PARTITIONS);
+  // The range of a search does not apply to a page that starts at its cursor.
+  return await planValidated(reader, { ...cursor, floors: undefined }, (valid) => planRead(reader, valid));
+}
+
+/** Rewinds and reports the positions that were truncated. The scan retries those that cannot be checked. */
+async function planValidated(
+  reader: TopicReader,
+  cursor: Cursor,
+  planFrom: (valid: Cursor) => Promise<ReadPlan>,
+): Promise<ReadPlan> {
+  const positions = new Map(cursor.positions);
+  const epochs = new Map(cursor.epochs);
+  const truncations: Omission[] = [];
+  const results = await reader.validate(
+    Array.from(positions, ([partition, offset]) => ({
+      partition,
+      offset,
+      epoch: epochs.get(partition) ?? -1,
+    })),
+  );
+  for (const [partition, result] of results) {
+    if (result instanceof ClientError) continue;
+    const position = positions.get(partition) as number;
+    if (result.offset < position) truncations.push(truncatedOffsets(partition, result.offset, position));
+    positions.set(partition, result.offset);
+    epochs.set(partition, result.epoch);
+  }
+  const plan = await planFrom({ ...cursor, positions, epochs });
+  return { ...plan, omissions: [...plan.omissions, ...truncations] };
+}
+
+async function planInOrder(reader: TopicReader, cursor: Cursor, query: ScanQuery): Promise<ReadPlan> {
   const { floors } = cursor;
   const starts = new Map(
     [...cursor.positions].map(([partition, position]) => [partition, floors?.get(partition) ?? position]),
@@ -180,8 +221,19 @@ export async function planRead(reader: TopicReader, cursor: Cursor, limits: Limi
       ? await lookUp(start.value)
       : null;
   const since = limits.since === undefined ? null : await lookUp(toSafeInteger(limits.since));
-  const endsByTime =
-    limits.endTimestamp === undefined ? null : await lookUp(toSafeInteger(limits.endTimestamp));
+  const endTimeMs = limits.endTimestamp === undefined ? null : toSafeInteger(limits.endTimestamp);
+  const endsByTime = new Map<number, number>();
+  if (endTimeMs !== null) {
+    for (const [partition, from] of await lookUp(endTimeMs)) {
+      const end = await findVisibleByTime(
+        reader,
+        { partition, from, to: ends.get(partition) ?? 0 },
+        endTimeMs,
+      );
+      if (end instanceof ClientError) errors.set(partition, end);
+      else endsByTime.set(partition, end);
+    }
+  }
 
   const bounds = new Map<number, Bounds>();
   const omissions: Omission[] = [];
@@ -191,7 +243,7 @@ export async function planRead(reader: TopicReader, cursor: Cursor, limits: Limi
     const logEnd = ends.get(partition) ?? 0;
     const maxEnd = Math.min(
       limits.endOffsetOf?.(partition) ?? Infinity,
-      endsByTime?.get(partition) ?? Infinity,
+      endsByTime.get(partition) ?? Infinity,
     );
     bounds.set(partition, { startOffset, endOffset: Math.min(logEnd, maxEnd) });
     const first = {

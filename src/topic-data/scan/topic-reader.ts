@@ -24,6 +24,8 @@ export interface ReaderOptions {
   /** How long an unavailable partition is retried before its error is returned. */
   readonly retryMs: number;
   readonly signal: AbortSignal;
+  /** Called when a batch, as fetched or decompressed, exceeds `MAX_FETCH_BYTES`. */
+  readonly onLargeBatch?: (() => void) | undefined;
 }
 
 export interface FetchTarget {
@@ -45,6 +47,13 @@ export interface Fetched extends Chunk {
 export interface TimedOffset {
   readonly offset: number;
   readonly timestampMs: number;
+}
+
+export interface EpochPosition {
+  readonly partition: number;
+  readonly offset: number;
+  /** A leader epoch in which the log had reached `offset`, or -1. */
+  readonly epoch: number;
 }
 
 export type ByPartition<T> = Map<number, T | ClientError>;
@@ -72,6 +81,7 @@ export class TopicReader {
   readonly #cluster: Cluster;
   readonly #isolationLevel: IsolationLevel;
   readonly #retryMs: number;
+  readonly #onLargeBatch: ReaderOptions['onLargeBatch'];
   #isAuthorized = false;
 
   /** @param info the result of `describeTopic` on the same cluster */
@@ -87,6 +97,11 @@ export class TopicReader {
         ? IsolationLevel.READ_COMMITTED
         : IsolationLevel.READ_UNCOMMITTED;
     this.#retryMs = options.retryMs;
+    this.#onLargeBatch = options.onLargeBatch;
+  }
+
+  reportBatchSize(sizeBytes: number): void {
+    if (sizeBytes > MAX_FETCH_BYTES) this.#onLargeBatch?.();
   }
 
   /** @throws ClientError if the request was cancelled */
@@ -173,15 +188,35 @@ export class TopicReader {
    * of the size limits, but each leader returns at least one batch or error.
    */
   fetch(targets: readonly FetchTarget[]): Promise<ByPartition<Fetched>> {
-    return this.#retry(
-      targets.map(({ partition }) => partition),
-      async (pending) => {
-        const remaining = targets.filter(({ partition }) => pending.includes(partition));
-        const byLeader = [...Map.groupBy(remaining, ({ partition }) => this.leaderOf(partition))];
-        const results = await Promise.all(byLeader.map(([id, group]) => this.#fetchExisting(id, group)));
-        return new Map(results.flatMap((result) => [...result]));
-      },
-    );
+    return this.#retryByLeader(targets, (leader, group) => this.#fetchExisting(leader, group));
+  }
+
+  /**
+   * Checks the positions whose leader has changed since their epoch, and returns them in the current epoch.
+   * A lower offset means that the log was truncated to it, even if it has grown back.
+   */
+  validate(positions: readonly EpochPosition[]): Promise<ByPartition<EpochPosition>> {
+    const targets = positions
+      .filter(
+        ({ partition, offset, epoch }) => offset >= 0 && epoch >= 0 && epoch < this.leaderEpochOf(partition),
+      )
+      .map(({ partition, offset, epoch }) => ({ partition, offset, maxBytes: 1, lastEpoch: epoch }));
+    return this.#retryByLeader(targets, async (leader, group) => {
+      const current = group.map(({ partition, offset }) => ({
+        partition,
+        offset,
+        epoch: this.leaderEpochOf(partition),
+      }));
+      const chunks = await this.fetchFrom(leader, group, 0);
+      const resultOf = (position: EpochPosition): EpochPosition | ClientError => {
+        const chunk = chunks.get(position.partition) as Fetched | ClientError;
+        if (chunk instanceof ClientError) return chunk;
+        if (chunk.gap === 'truncated') return { ...position, offset: chunk.nextOffset };
+        const isThrottled = chunk.gap === undefined && chunk.highWatermark < 0;
+        return isThrottled ? this.#fetchError(position.partition, ErrorCode.OFFSET_NOT_AVAILABLE) : position;
+      };
+      return new Map(current.map((position) => [position.partition, resultOf(position)]));
+    });
   }
 
   /** Sends one Fetch request. An offset below the log start gets an empty chunk up to it. */
@@ -271,6 +306,7 @@ export class TopicReader {
       }
       const aborted = (isCommitted ? data?.abortedTransactions : null) ?? [];
       const bytes = data?.records ?? NO_BYTES;
+      this.reportBatchSize(bytes.length);
       const chunk = toChunk({ partition, fetchOffset, bytes, aborted }, this.ports.compute);
       const endOffset = (isCommitted ? data?.lastStableOffset : data?.highWatermark) ?? -1;
       results.set(
@@ -309,6 +345,21 @@ export class TopicReader {
     }
     this.throwIfCancelled();
     return results;
+  }
+
+  #retryByLeader<T>(
+    targets: readonly FetchTarget[],
+    attempt: (leader: number, group: readonly FetchTarget[]) => Promise<ByPartition<T>>,
+  ): Promise<ByPartition<T>> {
+    return this.#retry(
+      targets.map(({ partition }) => partition),
+      async (pending) => {
+        const remaining = targets.filter(({ partition }) => pending.includes(partition));
+        const byLeader = [...Map.groupBy(remaining, ({ partition }) => this.leaderOf(partition))];
+        const results = await Promise.all(byLeader.map(([leader, group]) => attempt(leader, group)));
+        return new Map(results.flatMap((result) => [...result]));
+      },
+    );
   }
 
   async #retry<T>(

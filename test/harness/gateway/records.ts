@@ -1,6 +1,8 @@
 /** A cluster with a gateway, and clients for the paged and streaming records routes. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
 import {
   Producer,
   type ProducerOptions,
@@ -12,6 +14,7 @@ import {
   TailEvent,
   type TopicRecord,
 } from '../../../src/gateway/api/records/model.ts';
+import { describeTopic, TopicReader } from '../../../src/topic-data/scan/topic-reader.ts';
 import { realPorts } from '../clients/real-ports.ts';
 import { eventually } from '../wait.ts';
 import { ApiCalls } from './api-calls.ts';
@@ -85,6 +88,18 @@ export class RecordsFixture {
         return `${partition}@${offset}`;
       }),
     );
+  }
+
+  async openReader(t: TestContext, topic: string): Promise<TopicReader> {
+    const cluster = new Cluster(this.#client.ports, { bootstrap: this.#bootstrap });
+    t.after(() => cluster.close());
+    const options = {
+      topic,
+      isolation: 'read_committed',
+      retryMs: WAIT.timeoutMs,
+      signal: t.signal,
+    } as const;
+    return new TopicReader(cluster, await describeTopic(cluster, topic, WAIT.timeoutMs), options);
   }
 
   url(topic: string, rest: string): string {

@@ -1,7 +1,7 @@
 /** The Kafka clients that the records routes use on behalf of a caller. */
 import { Cluster } from '../../../client/cluster.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
-import type { RouteContext } from '../../http/route.ts';
+import type { RouteContext, StreamBody } from '../../http/route.ts';
 import { describeTopic, type ReaderOptions, TopicReader } from '../../../topic-data/scan/topic-reader.ts';
 
 export type ReadContext<Query = unknown> = RouteContext<
@@ -36,8 +36,8 @@ export async function withSharedReader<T>(
 export async function withStreamReader(
   context: ReadContext,
   retryMs: number,
-  open: (reader: TopicReader) => Promise<AsyncIterable<string>>,
-): Promise<{ readonly chunks: AsyncIterable<string>; readonly close: () => void }> {
+  open: (reader: TopicReader) => Promise<StreamBody>,
+): Promise<StreamBody> {
   const cluster = newCluster(context.caller);
   const close = (): void => {
     context.signal.removeEventListener('abort', close);
@@ -45,7 +45,7 @@ export async function withStreamReader(
   };
   context.signal.addEventListener('abort', close);
   try {
-    return { chunks: await open(await openReader(cluster, context, retryMs)), close };
+    return { ...(await open(await openReader(cluster, context, retryMs))), close };
   } catch (error) {
     close();
     throw error;
@@ -53,7 +53,13 @@ export async function withStreamReader(
 }
 
 async function openReader(cluster: Cluster, context: ReadContext, retryMs: number): Promise<TopicReader> {
-  const { params, query, signal } = context;
+  const { params, query, signal, onLargeBatch } = context;
   const info = await describeTopic(cluster, params.topic, PAGE_RETRY_MS);
-  return new TopicReader(cluster, info, { topic: params.topic, isolation: query.isolation, retryMs, signal });
+  return new TopicReader(cluster, info, {
+    topic: params.topic,
+    isolation: query.isolation,
+    retryMs,
+    signal,
+    onLargeBatch,
+  });
 }

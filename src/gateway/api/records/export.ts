@@ -8,11 +8,12 @@ import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
 import { planScan } from '../../../topic-data/scan/read-plan.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
-import type { StreamBody } from '../../http/route.ts';
+import type { StreamBody, StreamEvents } from '../../http/route.ts';
 import { type ReadContext, withStreamReader } from './clients.ts';
 import { codecOf } from './codec.ts';
 import type { ExportEvent, ExportQuery } from './model.ts';
 import { omittedOf, type Problem, problemOf } from './problem.ts';
+import { restorePlan, type SavedPlan, savePlan } from './saved-plan.ts';
 
 /** With JSON escapes, a larger record could exceed the maximum length of a string. */
 export const MAX_EXPORT_RECORD_BYTES = 64 * 1024 * 1024;
@@ -29,14 +30,18 @@ export async function openExport(context: ReadContext<ExportQuery>): Promise<Str
   const headers: Record<string, string> = {};
   const stream = await withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
     const options = { maxRecords: query.limit, isByPartition: query.order === 'by-partition' };
-    const scan = new RangeScan(reader, await planScan(reader, query), filter, options);
+    // A line can be too large to send at once, so another worker repeats the export from its start.
+    const saved = context.checkpoint as SavedPlan | undefined;
+    const plan = saved === undefined ? await planScan(reader, query) : restorePlan(reader, saved);
+    const scan = new RangeScan(reader, plan, filter, options);
+    const checkpoint = savePlan(scan);
     const run = new Export(context, scan, exporter);
-    if (query.events === true) return run.events();
+    if (query.events === true) return { checkpoint, chunks: run.events() };
     const counts = scan.omissions.list().map(({ reason, count }) => `${reason}=${count}`);
     if (counts.length > 0) headers['odradek-omitted'] = counts.join(', ');
     const chunks = run.chunks();
     // A failure before the first chunk can still be reported with an error status.
-    return asFile((await chunks.next()).value ?? '', chunks, query.format);
+    return { checkpoint, chunks: asFile((await chunks.next()).value ?? '', chunks, query.format) };
   });
   if (query.events === true) return stream;
   return query.format === 'csv'
@@ -75,11 +80,14 @@ class Export {
     this.#pending = exporter.header;
   }
 
-  async *events(): Chunks {
+  async *events(): AsyncGenerator<string | StreamEvents, void, void> {
     const line = (event: ExportEvent): string => `${JSON.stringify(event)}\n`;
     let error: Problem | null = null;
     try {
-      for await (const text of this.chunks()) yield line({ type: 'data', text });
+      for await (const text of this.chunks()) {
+        const data = line({ type: 'data', text });
+        yield text === '' ? { text: data } : data;
+      }
     } catch (cause) {
       error = problemOf(cause);
       yield line({ type: 'data', text: this.#pending });
@@ -103,8 +111,10 @@ class Export {
       this.#pending += line;
       if (record !== null && ++this.#records === query.limit) break;
       if (record === null ? clock.monotonicMs() < flushAtMs : this.#pending.length < CHUNK_LENGTH) continue;
-      yield this.#pending;
-      this.#pending = '';
+      // A repeated export must reproduce its events, so only the empty ones may depend on timing.
+      const isKeepAlive = record === null && query.events === true;
+      yield isKeepAlive ? '' : this.#pending;
+      if (!isKeepAlive) this.#pending = '';
       flushAtMs = clock.monotonicMs() + FLUSH_INTERVAL_MS;
     }
     this.#throwIfIncomplete();

@@ -1,9 +1,8 @@
 /** Pages of records, and single records. */
-import { MAX_READ_PARTITIONS } from '../../../topic-data/query-limits.ts';
 import { encodeCursor } from '../../../topic-data/scan/cursor.ts';
 import type { LogRecord } from '../../../topic-data/scan/log-record.ts';
-import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
-import { cursorOf, planRead, type ReadPlan, toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
+import { RangeScan, SHORT_READ_QUEUED_BYTES } from '../../../topic-data/scan/range-scan.ts';
+import { planPage, type ReadPlan, toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
 import { readRecordAt } from '../../../topic-data/scan/single-record.ts';
 import { type ReadContext, withSharedReader } from './clients.ts';
 import { codecOf } from './codec.ts';
@@ -21,19 +20,18 @@ export function readPage(context: ReadContext<PageQuery>): Promise<RecordPage> {
   const { query } = context;
   const renderer = new ListRenderer(codecOf(context, context.params.topic, query), query.field);
   return withSharedReader(context, async (reader) => {
-    const cursor = await cursorOf(reader, query, MAX_READ_PARTITIONS);
-    // From the cursor of a search or a tail, only the positions apply.
-    const plan = await planRead(reader, { ...cursor, floors: undefined, epochs: undefined });
+    const plan = await planPage(reader, query);
     const scan = new RangeScan(reader, plan, null, {
       maxRecords: query.limit,
+      maxQueuedBytes: SHORT_READ_QUEUED_BYTES,
       maxScannedBytes: MAX_PAGE_READ_BYTES,
     });
     const { records, farPositions } = await takePage(scan, renderer, query.limit, plan.cursor.readsBackward);
 
     const { listsBackward, readsBackward, positions } = plan.cursor;
-    const older = sideOf(plan, readsBackward ? farPositions : positions, true);
-    const newer = sideOf(plan, readsBackward ? positions : farPositions, false);
-    const [previous, next] = listsBackward ? [newer, older] : [older, newer];
+    const near = sideOf(plan, positions, !readsBackward);
+    const far = sideOf(scan.remainingPlan, farPositions, readsBackward);
+    const [previous, next] = listsBackward === readsBackward ? [near, far] : [far, near];
     return {
       records: listsBackward === readsBackward ? records : records.reverse(),
       direction: listsBackward ? 'backward' : 'forward',

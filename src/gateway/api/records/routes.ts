@@ -88,6 +88,7 @@ const searchRoute = {
   path: '/topics/{topic}/records/search',
   description: SEARCHING,
   produces: 'application/x-ndjson',
+  isPausable: true,
   item: SearchEvent,
   maxConcurrent: MAX_SCANS,
 } as const;
@@ -104,6 +105,7 @@ const tailRoute = {
     `${TRUNCATION} ` +
     concurrency(MAX_TAILS),
   produces: 'text/event-stream',
+  isPausable: true,
   item: TailEvent,
   maxConcurrent: MAX_TAILS,
 } as const;

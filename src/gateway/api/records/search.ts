@@ -3,12 +3,13 @@ import { filterOf, type RecordFilter } from '../../../topic-data/filter/record-f
 import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
 import { planScan } from '../../../topic-data/scan/read-plan.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
-import type { StreamBody } from '../../http/route.ts';
+import type { StreamBody, StreamEvents } from '../../http/route.ts';
 import { type ReadContext, withStreamReader } from './clients.ts';
 import { codecOf } from './codec.ts';
 import { ListRenderer } from './list-renderer.ts';
 import type { SearchEvent, SearchQuery } from './model.ts';
 import { omittedOf, partitionErrors, type Problem, problemOf } from './problem.ts';
+import { restorePlan, type SavedPlan, savePlan } from './saved-plan.ts';
 
 /** The scan limits of one request. Its cursor continues the search. */
 export const MAX_SCAN_BYTES = 32 * 1024 ** 3;
@@ -18,45 +19,79 @@ const CHUNK_LENGTH = 256 * 1024;
 
 type Progress = Omit<Extract<SearchEvent, { type: 'progress' }>, 'type'>;
 
+const NO_TOTALS = { records: 0, bytes: 0, offsets: 0, matches: 0, undecodedRecords: 0, elapsedMs: 0 };
+type Totals = Readonly<typeof NO_TOTALS>;
+
+interface Checkpoint {
+  readonly plan: SavedPlan;
+  readonly totals: Totals;
+}
+
+interface Search {
+  readonly scan: RangeScan;
+  readonly filter: RecordFilter | null;
+  readonly renderer: ListRenderer;
+  /** What earlier workers have done. */
+  readonly before: Totals;
+}
+
 export function openSearch(context: ReadContext<SearchQuery>): Promise<StreamBody> {
   const { params, query } = context;
   const codec = codecOf(context, params.topic, query);
   const filter = filterOf(query, codec);
   const renderer = new ListRenderer(codec, query.field);
+  const saved = context.checkpoint as Checkpoint | undefined;
+  const before = saved?.totals ?? NO_TOTALS;
   const options = {
-    maxRecords: query.limit,
-    maxScannedBytes: Math.min(query.maxScanBytes ?? MAX_SCAN_BYTES, MAX_SCAN_BYTES),
+    maxRecords: query.limit - before.matches,
+    maxScannedBytes: Math.min(query.maxScanBytes ?? MAX_SCAN_BYTES, MAX_SCAN_BYTES) - before.bytes,
   };
   return withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
-    const scan = new RangeScan(reader, await planScan(reader, query), filter, options);
-    return searchLines(context, scan, filter, renderer);
+    const plan = saved === undefined ? await planScan(reader, query) : restorePlan(reader, saved.plan);
+    const scan = new RangeScan(reader, plan, filter, options);
+    return {
+      checkpoint: { plan: savePlan(scan), totals: before } satisfies Checkpoint,
+      chunks: searchLines(context, { scan, filter, renderer, before }),
+    };
   });
 }
 
 async function* searchLines(
   { query, caller }: ReadContext<SearchQuery>,
-  scan: RangeScan,
-  filter: RecordFilter | null,
-  renderer: ListRenderer,
-): AsyncGenerator<string, void, void> {
+  { scan, filter, renderer, before }: Search,
+): AsyncGenerator<StreamEvents, void, void> {
   const { clock } = caller.ports;
-  const deadlineMs = clock.monotonicMs() + MAX_SCAN_MS;
+  const startMs = clock.monotonicMs() - before.elapsedMs;
+  const deadlineMs = startMs + MAX_SCAN_MS;
   let nextProgressMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
-  let matches = 0;
+  let { matches } = before;
   let pending = '';
   let error: Problem | null = null;
-  const progress = (): Progress => ({
-    scannedRecords: scan.scannedRecords,
-    scannedBytes: scan.scannedBytes,
-    scannedOffsets: String(scan.scannedOffsets),
-    totalOffsets: String(scan.totalOffsets),
+  const totals = (): Totals => ({
+    records: before.records + scan.scannedRecords,
+    bytes: before.bytes + scan.scannedBytes,
+    offsets: before.offsets + scan.scannedOffsets,
     matches,
-    undecodedRecords: filter?.undecodedRecords ?? 0,
+    undecodedRecords: before.undecodedRecords + (filter?.undecodedRecords ?? 0),
+    elapsedMs: clock.monotonicMs() - startMs,
+  });
+  const progress = ({ records, bytes, offsets, undecodedRecords } = totals()): Progress => ({
+    scannedRecords: records,
+    scannedBytes: bytes,
+    scannedOffsets: String(offsets),
+    totalOffsets: String(before.offsets + scan.totalOffsets),
+    matches,
+    undecodedRecords,
     omitted: omittedOf(scan.omissions.list()),
     cursor: scan.isComplete ? null : scan.cursor,
   });
+  const report = (): StreamEvents => ({
+    text: pending + line({ type: 'progress', ...progress() }),
+    checkpoint: { plan: savePlan(scan), totals: totals() } satisfies Checkpoint,
+    state: scan.scannedOffsets > 0 ? 'advanced' : undefined,
+  });
 
-  yield line({ type: 'progress', ...progress() });
+  yield report();
   try {
     for await (const record of scan.records()) {
       if (record !== null) {
@@ -67,7 +102,7 @@ async function* searchLines(
       if (nowMs >= deadlineMs) break;
       if (nowMs < nextProgressMs && pending.length < CHUNK_LENGTH) continue;
       nextProgressMs = nowMs + PROGRESS_INTERVAL_MS;
-      yield pending + line({ type: 'progress', ...progress() });
+      yield report();
       pending = '';
     }
   } catch (cause) {
@@ -80,8 +115,8 @@ async function* searchLines(
   const reason = scan.isComplete ? 'complete' : error === null ? (limit ?? 'error') : 'error';
   const [first] = errors;
   if (reason === 'error' && first !== undefined) error ??= { code: first.code, message: first.message };
-  yield pending +
-    line({ type: 'end', reason, ...progress(), error: reason === 'error' ? error : null, errors });
+  const end = line({ type: 'end', reason, ...progress(), error: reason === 'error' ? error : null, errors });
+  yield { text: pending + end, state: 'ended' };
 }
 
 function line(event: SearchEvent): string {

@@ -4,10 +4,11 @@ import { SchemaEpoch } from '../../../topic-data/codec/schema-epoch.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import { BatchScanner } from '../../../topic-data/scan/batch-scanner.ts';
 import type { Chunk } from '../../../topic-data/scan/chunk.ts';
+import type { Omission } from '../../../topic-data/scan/omissions.ts';
 import { cursorOf, planRead, type StartQuery } from '../../../topic-data/scan/read-plan.ts';
 import { MAX_TAIL_PARTITIONS, TopicFollower } from '../../../topic-data/scan/topic-follower.ts';
 import type { TopicReader } from '../../../topic-data/scan/topic-reader.ts';
-import type { StreamBody } from '../../http/route.ts';
+import type { StreamBody, StreamEvents } from '../../http/route.ts';
 import { PAGE_RETRY_MS, type ReadContext, withSharedReader, withStreamReader } from './clients.ts';
 import { codecOf } from './codec.ts';
 import { ListRenderer, renderedBytes } from './list-renderer.ts';
@@ -20,21 +21,31 @@ const MAX_EVENT_BYTES = 256 * 1024;
 /** With `follow=false`, no fetch starts after this time. */
 const MAX_POLL_MS = 1000;
 
+interface Checkpoint {
+  readonly cursor: string;
+  readonly scannedRecords: number;
+  readonly omissions: readonly Omission[];
+}
+
 export async function openTail(context: ReadContext<TailQuery>): Promise<StreamBody> {
   const { params, query } = context;
   const { follow = true } = query;
   const schemaEpoch = new SchemaEpoch(context.caller.ports.clock);
   const codec = codecOf(context, params.topic, query, { schemaEpoch });
-  const scanner = new BatchScanner(context.caller.ports, filterOf(query, codec));
+  const filter = filterOf(query, codec);
   const renderer = new ListRenderer(codec, query.field);
-  const open = async (reader: TopicReader): Promise<AsyncIterable<string>> => {
-    const plan = await planRead(reader, await cursorOf(reader, startOf(context), MAX_TAIL_PARTITIONS));
-    const follower = new TopicFollower(reader, plan, follow);
-    return new Tail(reader, follower, scanner, renderer).events(follow, schemaEpoch);
+  const saved = context.checkpoint as Checkpoint | undefined;
+  const open = async (reader: TopicReader): Promise<StreamBody> => {
+    const cursor = await cursorOf(reader, saved ?? startOf(context), MAX_TAIL_PARTITIONS);
+    const plan = await planRead(reader, cursor);
+    const omissions = [...(saved?.omissions ?? []), ...plan.omissions];
+    const scanner = new BatchScanner(reader, filter);
+    scanner.scannedRecords = saved?.scannedRecords ?? 0;
+    const follower = new TopicFollower(reader, { ...plan, omissions }, follow);
+    const tail = new Tail(reader, follower, scanner, renderer);
+    return { checkpoint: tail.checkpoint, chunks: tail.events(follow, schemaEpoch) };
   };
-  return follow
-    ? await withStreamReader(context, PAGE_RETRY_MS, open)
-    : { chunks: await withSharedReader(context, open) };
+  return await (follow ? withStreamReader(context, PAGE_RETRY_MS, open) : withSharedReader(context, open));
 }
 
 /** An EventSource reconnects with its original URL, so `Last-Event-ID` overrides the query. */
@@ -55,15 +66,24 @@ class Tail {
   #recordsBytes = 0;
   #heartbeatAtMs = 0;
   #reportedState = '';
+  /** Up to the follower's positions, which the scanner may have passed. */
+  #scannedRecords: number;
+  #hasAdvanced = false;
 
   constructor(reader: TopicReader, follower: TopicFollower, scanner: BatchScanner, renderer: ListRenderer) {
     this.#reader = reader;
     this.#follower = follower;
     this.#scanner = scanner;
     this.#renderer = renderer;
+    this.#scannedRecords = scanner.scannedRecords;
   }
 
-  async *events(follow: boolean, schemaEpoch: SchemaEpoch): AsyncGenerator<string, void, void> {
+  get checkpoint(): Checkpoint {
+    const { cursor, omissions } = this.#follower;
+    return { cursor, scannedRecords: this.#scannedRecords, omissions: omissions.list() };
+  }
+
+  async *events(follow: boolean, schemaEpoch: SchemaEpoch): AsyncGenerator<StreamEvents, void, void> {
     const { topic, ports } = this.#reader;
     const { clock } = ports;
     const deadlineMs = clock.monotonicMs() + MAX_POLL_MS;
@@ -80,16 +100,22 @@ class Tail {
         if (follow) await schemaEpoch.onFetch(chunks.map((chunk) => ({ ...chunk, topic })));
         else await schemaEpoch.advance({ isCaughtUp: false });
         for (const chunk of chunks) yield* this.#process(chunk);
+        this.#hasAdvanced ||= this.#follower.hasFetchedAll;
       } while (!isDone());
       this.#heartbeatAtMs = 0;
-      yield* this.#flush();
+      yield { text: Array.from(this.#flush(), ({ text }) => text).join(''), state: 'ended' };
     } catch (error) {
       if (this.#records.length > 0) yield this.#takeRecords();
-      yield this.#format({ type: 'end', error: problemOf(error) });
+      yield { ...this.#format({ type: 'end', error: problemOf(error) }), state: 'ended' };
     }
   }
 
-  async *#process({ partition, bytes, batches, nextOffset }: Chunk): AsyncGenerator<string, void, void> {
+  async *#process({
+    partition,
+    bytes,
+    batches,
+    nextOffset,
+  }: Chunk): AsyncGenerator<StreamEvents, void, void> {
     const follower = this.#follower;
     const batch = new BatchView();
     const range = {
@@ -107,13 +133,19 @@ class Tail {
         } else {
           if ('bytes' in step.outcome) this.#add(await this.#renderer.render(step.outcome));
           else follower.omissions.addRecord(partition, step.offset, step.outcome);
-          follower.positions.set(partition, step.offset + 1);
+          this.#advance(partition, step.offset + 1, this.#scanner.scannedRecords + 1);
         }
         const isFull = this.#records.length >= MAX_EVENT_RECORDS || this.#recordsBytes >= MAX_EVENT_BYTES;
         if (isFull || step instanceof Promise) yield* this.#flush();
       }
     }
-    follower.positions.set(partition, nextOffset);
+    this.#advance(partition, nextOffset, this.#scanner.scannedRecords);
+  }
+
+  #advance(partition: number, offset: number, scannedRecords: number): void {
+    this.#follower.positions.set(partition, offset);
+    this.#scannedRecords = scannedRecords;
+    this.#hasAdvanced = true;
   }
 
   #add(record: TopicRecord): void {
@@ -122,7 +154,7 @@ class Tail {
   }
 
   /** Sends the pending records, and the status if it is due or has changed. */
-  *#flush(): Generator<string, void, void> {
+  *#flush(): Generator<StreamEvents, void, void> {
     if (this.#records.length > 0) yield this.#takeRecords();
     const { errors, positions } = this.#follower;
     const state = `${positions.size}/${[...errors.keys()].join()}`;
@@ -140,14 +172,19 @@ class Tail {
     });
   }
 
-  #takeRecords(): string {
+  #takeRecords(): StreamEvents {
     const records = this.#records;
     this.#records = [];
     this.#recordsBytes = 0;
     return this.#format({ type: 'records', records });
   }
 
-  #format(event: TailEvent): string {
-    return `event: ${event.type}\nid: ${this.#follower.cursor}\ndata: ${JSON.stringify(event)}\n\n`;
+  #format(event: TailEvent): StreamEvents {
+    const { checkpoint } = this;
+    return {
+      text: `event: ${event.type}\nid: ${checkpoint.cursor}\ndata: ${JSON.stringify(event)}\n\n`,
+      checkpoint,
+      state: this.#follower.lag === 0 ? 'idle' : this.#hasAdvanced ? 'advanced' : undefined,
+    };
   }
 }
