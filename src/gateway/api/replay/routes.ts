@@ -12,6 +12,7 @@ const replayRoute = {
   maxBodyBytes: 1.5 * MAX_IMPORT_BYTES,
   produces: 'application/x-ndjson',
   maxConcurrent: { total: 4, perUser: 3 },
+  memoryAdvice: 'Use odradek replay for very large records',
 } as const;
 
 export const REPLAY_ROUTES: readonly Route[] = [
