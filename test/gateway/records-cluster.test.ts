@@ -163,6 +163,12 @@ test('a truncation fails running scans, and cursors report it and read the repla
   const forward = (await fixture.search(topic, 'limit=2')).end.cursor;
   const backward = (await fixture.search(topic, 'limit=1&order=newest-first')).end.cursor;
   const scans = [await pauseScan(t, topic, {}, 2), await pauseScan(t, topic, { order: 'newest-first' }, 1)];
+  const previewCopy = async (endOffset: string): Promise<object> => {
+    const request = { range: { topic, endOffset }, to: topic };
+    const { body } = await fixture.gateway.api('POST', '/replays/preview', request);
+    return { ...request, cursor: /"cursor":"(.+?)"/.exec(body)?.[1] };
+  };
+  const [keptCopy, lostCopy] = [await previewCopy('1'), await previewCopy('3')];
   await first.kill();
   await second.start();
   const isElected = async (): Promise<boolean> => {
@@ -180,6 +186,11 @@ test('a truncation fails running scans, and cursors report it and read the repla
   assert.deepEqual(
     status.omitted.map(({ reason, offset, count }) => [reason, offset, count]),
     [['truncated', '1', 2]],
+  );
+  await fixture.api.fails(/^409 SOURCE_CHANGED.*truncated to offset 1/, 'POST /replays', lostCopy);
+  assert.match(
+    (await fixture.gateway.api('POST', '/replays/preview', keptCopy)).body,
+    /"preview","records":1,/,
   );
   for (const finish of scans) assert.deepEqual(await finish(), [0, 'LOG_TRUNCATED']);
   for (const [from, expected] of [

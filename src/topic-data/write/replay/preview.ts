@@ -84,6 +84,6 @@ export async function* previewReplay<Sample>(
     warnings: warnings.list(),
     problems: [...failed.listed, ...skipped.listed],
     omitted: pass.omitted(),
-    cursor: encodeReplayCursor(source.id, source.ranges),
+    cursor: encodeReplayCursor(source, source.ranges),
   };
 }

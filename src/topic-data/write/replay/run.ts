@@ -191,7 +191,7 @@ export class ReplayRun {
       return startOffset < range.endOffset ? [{ ...range, startOffset }] : [];
     });
     const remaining = [...this.#failed.listed, ...unread];
-    return remaining.length === 0 ? null : encodeReplayCursor(source.id, remaining);
+    return remaining.length === 0 ? null : encodeReplayCursor(source, remaining);
   }
 
   #report(pass: SourcePass): ReplayReport {

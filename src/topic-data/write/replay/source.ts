@@ -41,6 +41,8 @@ export interface ReplaySource {
   readonly id: string;
   /** Disjoint, and ascending within a partition. Fixed when the source is opened. */
   readonly ranges: readonly SourceRange[];
+  /** By partition, a leader epoch in which the log contained the ranges. */
+  readonly epochs?: ReadonlyMap<number, number>;
   /** Starts a pass over the ranges. */
   read(): SourcePass;
 }

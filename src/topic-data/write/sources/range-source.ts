@@ -1,10 +1,10 @@
 /** Reads a filtered range of a topic. Its end offsets are fixed, so a copy into the same topic ends. */
-import type { ClientError } from '../../../client/client-error.ts';
+import { ClientError } from '../../../client/client-error.ts';
 import type { CodecOptions } from '../../codec/formats.ts';
 import { type FilterQuery, filterOf } from '../../filter/record-filter.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
 import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
-import type { TopicReader } from '../../scan/topic-reader.ts';
+import type { EpochPosition, TopicReader } from '../../scan/topic-reader.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
 import type { Conversion, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
@@ -65,11 +65,15 @@ export async function openRange(
     const message = `${reader.topic}-${partition} now ends before offset ${endOffset}; it may have been truncated`;
     throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
   }
+  const epochs = new Map(ranges.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
+  const ends = spansOf(resumed ?? []).map((span) => ({ ...span, offset: span.endOffset }));
+  await requireUntruncated(reader, ends);
   return {
     id,
     ranges,
+    epochs,
     read() {
-      const scan = new RangeScan(reader, plan, filter);
+      const scan = new RangeScan(reader, { ...plan, cursor: { ...plan.cursor, epochs } }, filter);
       return {
         items: convertAll(scan, ranges, newConverter()),
         fractionRead: () => scan.scannedOffsets / Math.max(1, scan.totalOffsets),
@@ -77,6 +81,18 @@ export async function openRange(
       };
     },
   };
+}
+
+/** A truncated log may have grown back, with other records at the same offsets. */
+async function requireUntruncated(reader: TopicReader, ends: readonly EpochPosition[]): Promise<void> {
+  const results = await reader.validate(ends);
+  for (const { partition, offset } of ends) {
+    const result = results.get(partition);
+    if (result instanceof ClientError) throw result;
+    if (result === undefined || result.offset >= offset) continue;
+    const message = `${reader.topic}-${partition} was truncated to offset ${result.offset}; start a new replay`;
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
+  }
 }
 
 async function* convertAll(
@@ -112,8 +128,8 @@ function rangesOf({ cursor, bounds }: ReadPlan): SourceRange[] {
 }
 
 /** Returns one range for each partition that covers all of its ranges. */
-function spansOf(ranges: readonly SourceRange[]): SourceRange[] {
-  const spans = new Map<number, SourceRange>();
+function spansOf<Range extends SourceRange>(ranges: readonly Range[]): Range[] {
+  const spans = new Map<number, Range>();
   for (const range of ranges)
     spans.set(range.partition, { ...(spans.get(range.partition) ?? range), endOffset: range.endOffset });
   return [...spans.values()];
