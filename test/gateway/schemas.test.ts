@@ -145,6 +145,11 @@ test('the subject list is complete when the registry returns shorter pages than 
   assert.deepEqual(names, (await capped.subjects()).sort());
 });
 
+test('the subject list includes every context', async () => {
+  const { id } = await ok('POST', '/schemas', { subject: ':.eu:a', type: 'AVRO', schema: '"int"' });
+  assert.equal((await listed(':.eu:a'))?.latestId, id);
+});
+
 test('without a registry, the error says how to configure one', async (t) => {
   const bare = await startTestGateway({ bootstrap: broker.bootstrapServers });
   t.after(() => bare.close());

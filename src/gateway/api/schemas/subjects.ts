@@ -7,6 +7,7 @@ import {
   unlessNotFound,
   type VersionSelector,
 } from '../../../schema/registry-client.ts';
+import { CONTEXT_WILDCARD } from '../../../schema/subjects.ts';
 import { mapConcurrently } from './map-concurrently.ts';
 import {
   type CompatibilityCheck,
@@ -40,8 +41,16 @@ async function addLatestVersions(
   deleted: boolean,
   bySubject: Map<string, SubjectSummary>,
 ): Promise<boolean> {
+  // A registry without contexts would take the wildcard literally.
+  const scope = (await registry.contexts()).length > 1 ? { subjectPrefix: CONTEXT_WILDCARD } : {};
   for (let offset = 0; offset < MAX_LISTED_SUBJECTS; ) {
-    const page = await registry.schemas({ latestOnly: true, deleted, offset, limit: SCHEMAS_PER_REQUEST });
+    const page = await registry.schemas({
+      ...scope,
+      latestOnly: true,
+      deleted,
+      offset,
+      limit: SCHEMAS_PER_REQUEST,
+    });
     // A short page is not the last one if the registry's limit is lower than ours.
     if (page.length === 0) return true;
     for (const { subject, schemaType: type, version, id } of page) {
