@@ -1,5 +1,6 @@
 /** The limits and the message format that the Avro and JSON Schema compatibility checks share. */
 import { Budget } from './budget.ts';
+import { SchemaError } from './format.ts';
 
 /** Maximum number of elements that one check compares. */
 export const MAX_COMPARISON_STEPS = 2_000_000;
@@ -10,35 +11,16 @@ export const MAX_INCOMPATIBILITIES = 100;
 
 export const DIFFERENT_SCHEMA_TYPE = 'Incompatible because of different schema type';
 
-/** Ends a check that cannot reach a verdict. The schemas then count as incompatible. */
-export class ComparisonAborted extends Error {
-  override readonly name = 'ComparisonAborted';
-  readonly errorType: string;
-
-  constructor(errorType: string, description: string) {
-    super(description);
-    this.errorType = errorType;
-  }
-}
-
-export function tooComplex(reason: string): ComparisonAborted {
-  return new ComparisonAborted('SCHEMA_TOO_COMPLEX', `The schemas are too complex to compare: ${reason}`);
+function tooComplex(reason: string): SchemaError {
+  return new SchemaError('SCHEMA_INVALID', `The schemas are too complex to compare: ${reason}`);
 }
 
 export function checkComparisonDepth(depth: number): void {
   if (depth > MAX_COMPARISON_DEPTH) throw tooComplex(`more than ${MAX_COMPARISON_DEPTH} levels of nesting`);
 }
 
-/** Runs a check, which returns its messages, within the step limit. */
-export function runComparison(check: (budget: Budget) => string[]): string[] {
-  try {
-    return check(
-      new Budget(MAX_COMPARISON_STEPS, () => tooComplex(`more than ${MAX_COMPARISON_STEPS} steps`)),
-    );
-  } catch (error) {
-    if (error instanceof ComparisonAborted) return [incompatibilityMessage(error.errorType, error.message)];
-    throw error;
-  }
+export function comparisonBudget(): Budget {
+  return new Budget(MAX_COMPARISON_STEPS, () => tooComplex(`more than ${MAX_COMPARISON_STEPS} steps`));
 }
 
 /** Uses the layout of Confluent's messages, in which tools look for the `errorType`. */

@@ -62,7 +62,7 @@ export interface ParsedSchema {
   readonly type: SchemaType;
   /** The fully qualified record or message name, or the JSON Schema title. */
   readonly name: string | null;
-  /** The text that the registry stores and returns. Sources with the same canonical text share an ID. */
+  /** Sources with the same canonical text match the same version of a subject. */
   readonly canonicalText: string;
   /**
    * Why the types of a stored schema could not be resolved, or null if they were. The methods that need them
@@ -71,12 +71,15 @@ export interface ParsedSchema {
   readonly defect: string | null;
   /** The canonical text after normalization, for `normalize=true`. */
   normalizedText(): string;
+  /** Only for Protobuf: either text with the default JSON names that the source declares, as in Confluent. */
+  textWithJsonNames?(isNormalized: boolean): string;
   /** The text for a `format` query parameter, such as `serialized`, or null if the format is unknown. */
   formattedText(format: string): string | null;
   /**
    * Lists the reasons why this schema cannot read data that was written with `writer`, a schema of the same
    * type. An empty list means that it is backward compatible with `writer`. A JSON Schema's patterns can
    * backtrack indefinitely, so compare untrusted schemas in a worker.
+   * @throws SchemaError `SCHEMA_INVALID` if a limit, an unsupported pattern or a defect prevents a verdict
    */
   incompatibilitiesWith(writer: ParsedSchema): string[];
   /**

@@ -13,6 +13,7 @@ import {
   sharedWorkers,
   startTestRegistry,
 } from '../harness/gateway/registry.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { IS_FULL } from '../harness/rounds.ts';
 
 const broker = await Broker.start();
@@ -72,7 +73,7 @@ test('a descriptor is stored without custom options, and finds a version with or
     `syntax = "proto3";\n\nimport "options.proto";\n\nmessage M {\n  .M m = 1${options};\n}\n`;
   const body = (options: string): object => ({ ...WITH_OPTIONS, schema: descriptorOf(text(options)) });
   const annotated = body(' [(level) = 1, lazy = true]');
-  assert.equal((await api.ok('POST /subjects/fresh/versions', annotated)).schema, text(''));
+  assert.equal((await api.ok('POST /subjects/fresh/versions', annotated)).schema, text(' [json_name = "m"]'));
   await assertFinds(api, 'confluent', annotated, await seed(api, 'confluent', text(''), WITH_OPTIONS));
 
   const released = [' [(level) = 1]', '', ' [(level) = 2]'];
@@ -94,7 +95,7 @@ test('a descriptor is stored without custom options, and finds a version with or
 });
 
 test('a descriptor finds the version from which Confluent removed groups, an edition or MessageSet', async (t) => {
-  const api = open(t);
+  const { api, logs } = startTestRegistry(t, broker.bootstrapServers);
   for (const [subject, sent, stored] of [
     ['group', 'message M { optional group G = 1 {} }', 'message M { optional .M.G g = 1; message G {} }'],
     ['edition', 'edition = "2023"; message M { int32 a = 1; }', 'message M { optional int32 a = 1; }'],
@@ -107,6 +108,28 @@ test('a descriptor finds the version from which Confluent removed groups, an edi
     const body = { ...PROTOBUF, schema: descriptorOf(sent) };
     await assertFinds(api, subject, body, await seed(api, subject, stored, PROTOBUF));
     assert.ok((await api.ok(`POST /subjects/new-${subject}/versions`, body)).schema.includes(subject));
+  }
+  assert.equal(logs.filter(isEvent('registry.schema_not_portable')).length, 3);
+});
+
+test('default JSON names are stored as Confluent stores them, and ignored when matching', async (t) => {
+  const api = open(t);
+  const text = (name: string, options = ' [json_name = "aB"]'): string =>
+    `syntax = "proto3";\n\nmessage ${name} {\n  int32 a_b = 1${options};\n}\n`;
+  for (const [name, schema, query] of [
+    ['Text', text('Text'), ''],
+    ['Descriptor', descriptorOf(text('Descriptor')), ''],
+    ['Normalized', descriptorOf(text('Normalized')), '?normalize=true'],
+  ] as const) {
+    const stored = await api.ok(`POST /subjects/${name}/versions${query}`, { ...PROTOBUF, schema });
+    assert.equal(stored.schema, text(name));
+    for (const sent of [schema, text(name, '')])
+      await assertFinds(api, name, { ...PROTOBUF, schema: sent }, stored.id);
+  }
+  const id = await seed(api, 'Released', text('Released', ''), PROTOBUF);
+  for (const [index, schema] of [text('Released'), descriptorOf(text('Released'))].entries()) {
+    await assertFinds(api, 'Released', { ...PROTOBUF, schema }, id);
+    assert.equal((await api.register(`Released${index}`, schema, PROTOBUF)).id, id);
   }
 });
 
@@ -210,6 +233,25 @@ test('a check that exceeds its budget registers nothing, and the next one runs',
   assert.equal(await api.code(verbose, { ...JSON_SCHEMA, schema }), 42201);
   await assert.rejects(api.register('costly', schema, JSON_SCHEMA), /42201.*too complex to check.*CPU time/);
   assert.equal((await open(t).register('costly', '{}', JSON_SCHEMA)).version, 2);
+});
+
+test('a check without a verdict is an error, unless another version is incompatible', async (t) => {
+  const api = open(t);
+  const patternProperties = { '\\p{Nothing}': {} };
+  const body = {
+    ...JSON_SCHEMA,
+    schema: JSON.stringify({ type: 'object', patternProperties, properties: { a: { type: 'string' } } }),
+  };
+  await seed(api, 'undecided', '{"type":"string"}', JSON_SCHEMA);
+  await seed(api, 'undecided', JSON.stringify({ type: 'object', patternProperties }), {
+    ...JSON_SCHEMA,
+    version: 2,
+  });
+  const path = '/subjects/undecided/versions';
+  for (const each of [path, `/compatibility${path}`, `/compatibility${path}/2?verbose=true`])
+    await assert.rejects(api.ok(`POST ${each}`, body), /42201.*Cannot determine.*version 2.*unsupported/);
+  await api.ok('PUT /config/undecided', { compatibility: 'BACKWARD_TRANSITIVE' });
+  assert.equal(await api.code(`POST ${path}`, body), 409);
 });
 
 test('a schema with thousands of large patterns can evolve', async (t) => {

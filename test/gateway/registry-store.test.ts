@@ -14,7 +14,7 @@ import { registerConcurrently } from '../harness/gateway/registry-scenarios.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
 
-const COMPACTED = { 'cleanup.policy': 'compact' };
+const COMPACTED = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '0' };
 const A = avroRecord('A');
 const B = avroRecord('B');
 const C = avroRecord('C');
@@ -138,7 +138,7 @@ test('an existing topic loads, whatever wrote it, and invalid records are skippe
   assert.equal((await api.register('legacy', A)).id, 1);
   assert.equal(await api.code('GET /schemas/ids/4?format=resolved'), 42201);
   assert.equal((await api.ok('GET /schemas/ids/5')).schema, '{');
-  assert.equal(await api.code('POST /subjects/unparsable/versions', { schema: A }), 409);
+  assert.equal(await api.code('POST /subjects/unparsable/versions', { schema: A }), 42201);
   assert.equal((await api.register('new', avroRecord('New'))).id, 41);
 });
 
@@ -247,7 +247,7 @@ test('after its topic is deleted, the registry is read-only until it is restored
     assert.equal(await instance.code('POST /subjects/b/versions', { schema: B }), 42205);
   assert.match(JSON.stringify(await api.ok('GET /mode')), /READONLY.*missing from deleted: the topic was/);
 
-  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 3 });
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 3, restoredChanges: 3 });
   const restarted = open(t, 'deleted').api;
   assert.deepEqual(await listSchemas(restarted), before);
   assert.deepEqual(await restarted.ok('GET /config/a'), { compatibilityLevel: 'FULL' });
@@ -293,7 +293,7 @@ test('a loss is reported even if the topic cannot be created again', async (t) =
   await admin.createTopics([
     { name: 'forbidden', numPartitions: 1, replicationFactor: 1, configs: COMPACTED },
   ]);
-  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 1 });
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 1, restoredChanges: 0 });
 });
 
 test('a loss ends if a peer restores a version and deletes it before the next poll', async (t) => {
@@ -307,13 +307,13 @@ test('a loss ends if a peer restores a version and deletes it before the next po
     [key, value],
     [key, null],
   ]);
-  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 0 });
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 0, restoredChanges: 0 });
   assert.equal((await api.register('b', B)).id, 2);
 });
 
 test('a stale write that is accepted after producer expiry has no effect, even after compaction', async (t) => {
   const settings = { 'producer.id.expiration.ms': '1', 'producer.id.expiration.check.interval.ms': '10' };
-  const forgetful = await Broker.start({ settings });
+  const forgetful = await Broker.start({ settings, topics: { _schemas: { configs: COMPACTED } } });
   t.after(() => forgetful.close());
   const start = (clientId: string) => startTestRegistry(t, forgetful.bootstrapServers, { clientId }).api;
   const [slow, fast] = [start('slow'), start('fast')];

@@ -25,6 +25,7 @@ export function startRegistry(options: RegistryOptions): RegistryService {
       analyzer,
       registrations: new SubjectQueue(),
       access: new AccessControl(lifetime),
+      logger: options.logger,
     },
     options,
   );

@@ -130,7 +130,7 @@ test('a check reports a bounded number of incompatibilities and has a bounded de
     for (let i = length - 1; i >= 0; i--) type = record(`n${i}.R`, field('next', type));
     return avro(type);
   };
-  assert.match(cycle(31).incompatibilitiesWith(cycle(29)).join(), /SCHEMA_TOO_COMPLEX/);
+  assert.throws(() => cycle(31).incompatibilitiesWith(cycle(29)), /too complex to compare/);
 });
 
 test('values round-trip through their binary encoding', () => {

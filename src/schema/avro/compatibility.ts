@@ -4,12 +4,11 @@
  */
 import type { Budget } from '../budget.ts';
 import {
-  ComparisonAborted,
   checkComparisonDepth,
+  comparisonBudget,
   incompatibilityMessage,
   MAX_INCOMPATIBILITIES,
   PairMap,
-  runComparison,
 } from '../comparison.ts';
 import {
   type AvroType,
@@ -43,12 +42,23 @@ type Problems = readonly Problem[];
 
 const NONE: Problems = [];
 
+/** Ends the check. The Java library throws here, which Confluent reports as an incompatibility. */
+class AmbiguousAlias extends Error {
+  override readonly name = 'AmbiguousAlias';
+}
+
 export function findIncompatibilities(reader: AvroType, writer: AvroType): string[] {
-  return runComparison((budget) =>
-    new Checker(budget).check(reader, writer).map(({ errorType, path, description, additionalInfo }) => {
-      return incompatibilityMessage(errorType, `${description} (path '${path || '/'}')`, additionalInfo);
-    }),
-  );
+  try {
+    return new Checker(comparisonBudget())
+      .check(reader, writer)
+      .map(({ errorType, path, description, additionalInfo }) =>
+        incompatibilityMessage(errorType, `${description} (path '${path || '/'}')`, additionalInfo),
+      );
+  } catch (error) {
+    if (error instanceof AmbiguousAlias)
+      return [incompatibilityMessage('AMBIGUOUS_FIELD_ALIAS', error.message)];
+    throw error;
+  }
 }
 
 class Checker {
@@ -165,7 +175,7 @@ class Checker {
     const matches = [field.name, ...field.aliases].flatMap((name) => writer.fields.get(name) ?? []);
     if (matches.length <= 1) return matches[0];
     const description = `Field '${field.name}' and its aliases match several fields of ${writer.name.full}`;
-    throw new ComparisonAborted('AMBIGUOUS_FIELD_ALIAS', description);
+    throw new AmbiguousAlias(description);
   }
 }
 

@@ -172,8 +172,11 @@ test('a partially open content model must cover added and removed properties', (
       'TYPE_CHANGED #/properties/a',
       'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL #/properties/a',
     ],
-    [open({}, unknownClass), open({ a: STRING }, unknownClass), 'PATTERN_UNSUPPORTED'],
   ]);
+  assert.throws(
+    () => differences(open({}, unknownClass), open({ a: STRING }, unknownClass)),
+    /SchemaError.*unsupported syntax/,
+  );
 });
 
 test('dependencies may only shrink', () => {
@@ -282,7 +285,7 @@ test('the work is bounded', () => {
   };
   assert.deepEqual(differences(chain(60, INTEGER), chain(60, NUMBER)), []);
   assert.equal(differences(chain(60, NUMBER), chain(60, INTEGER)).length, 100);
-  assert.deepEqual(differences(chain(5_000, NUMBER), chain(5_000, NUMBER)), ['SCHEMA_TOO_COMPLEX']);
+  assert.throws(() => differences(chain(5_000, NUMBER), chain(5_000, NUMBER)), /too complex.*nesting/);
   const constants = (start: number): object => ({
     oneOf: Array.from({ length: 3_000 }, (_, i) => ({ const: start + i })),
   });
@@ -290,5 +293,5 @@ test('the work is bounded', () => {
   const enums = (last: number): object => ({
     anyOf: Array.from({ length: 100 }, (_, i) => ({ enum: [...Array(300).keys(), last - i] })),
   });
-  assert.deepEqual(differences(enums(-1), enums(-1_000)), ['SCHEMA_TOO_COMPLEX']);
+  assert.throws(() => differences(enums(-1), enums(-1_000)), /too complex.*steps/);
 });

@@ -1,13 +1,13 @@
 /** Decides whether a JSON Schema accepts the data of another, by the rules of Confluent's strict policy. */
 import type { Budget } from '../budget.ts';
 import {
-  ComparisonAborted,
   checkComparisonDepth,
+  comparisonBudget,
   incompatibilityMessage,
   MAX_INCOMPATIBILITIES,
   PairMap,
-  runComparison,
 } from '../comparison.ts';
+import { SchemaError } from '../format.ts';
 import { compareArrays, compareObjects } from './container-rules.ts';
 import { COMPATIBLE, type Comparer, type Differences, difference } from './difference.ts';
 import { UnsupportedPatternError } from './pattern.ts';
@@ -21,19 +21,15 @@ import {
 } from './value-rules.ts';
 
 export function findIncompatibilities(reader: Subschema, writer: Subschema): string[] {
-  return runComparison((budget) => {
-    try {
-      return new Comparison(budget)
-        .run(writer, reader)
-        .map(({ type, path, description }) =>
-          incompatibilityMessage(type, `${description} (path '#${path || '/'}')`),
-        );
-    } catch (error) {
-      throw error instanceof UnsupportedPatternError
-        ? new ComparisonAborted('PATTERN_UNSUPPORTED', error.message)
-        : error;
-    }
-  });
+  try {
+    return new Comparison(comparisonBudget())
+      .run(writer, reader)
+      .map(({ type, path, description }) =>
+        incompatibilityMessage(type, `${description} (path '#${path || '/'}')`),
+      );
+  } catch (error) {
+    throw error instanceof UnsupportedPatternError ? new SchemaError('SCHEMA_INVALID', error.message) : error;
+  }
 }
 
 /** A pair whose comparison is in progress. A recursive use assumes that it is compatible. */

@@ -35,17 +35,19 @@ import {
   typeName,
 } from './types.ts';
 
-export function normalize(pool: Pool, file: LinkedFile): FileNode {
-  return new Normalizer(pool, file).normalize();
+export function normalize(pool: Pool, file: LinkedFile, keepJsonNames = false): FileNode {
+  return new Normalizer(pool, file, keepJsonNames).normalize();
 }
 
 class Normalizer {
   readonly #pool: Pool;
   readonly #file: LinkedFile;
+  readonly #keepJsonNames: boolean;
 
-  constructor(pool: Pool, file: LinkedFile) {
+  constructor(pool: Pool, file: LinkedFile, keepJsonNames: boolean) {
     this.#pool = pool;
     this.#file = file;
+    this.#keepJsonNames = keepJsonNames;
   }
 
   normalize(): FileNode {
@@ -114,8 +116,9 @@ class Normalizer {
       const isVerbatim = type.kind === 'enum' || value instanceof SchemaError;
       special.push({ path: ['default'], value: isVerbatim ? defaultValue : value });
     }
-    if (node.jsonName !== null) {
-      special.push({ path: ['json_name'], value: { kind: 'string', bytes: Buffer.from(node.jsonName) } });
+    const jsonName = this.#keepJsonNames ? node.declaredJsonName : node.jsonName;
+    if (jsonName !== null) {
+      special.push({ path: ['json_name'], value: { kind: 'string', bytes: Buffer.from(jsonName) } });
     }
     return {
       ...node,

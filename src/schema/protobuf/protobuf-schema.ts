@@ -120,10 +120,18 @@ class ProtobufSchema implements ParsedSchema {
     return guarded('SCHEMA_INVALID', '', () => printProto(normalize(this.#pool, this.#file)));
   }
 
+  textWithJsonNames(isNormalized: boolean): string {
+    return guarded('SCHEMA_INVALID', '', () =>
+      isNormalized
+        ? printProto(normalize(this.#pool, this.#file, true))
+        : printProto(this.#node, { keepJsonNames: true }),
+    );
+  }
+
   formattedText(format: string): string | null {
     const name = format.toLowerCase();
     if (name === 'serialized') return encodeMessage(toDescriptor(this.#pool, this.#file)).toString('base64');
-    if (name === 'ignore_extensions') return printProto(this.#node, true);
+    if (name === 'ignore_extensions') return printProto(this.#node, { ignoreExtensions: true });
     return name === 'default' ? this.canonicalText : null;
   }
 

@@ -107,7 +107,10 @@ export class Analysis {
     return spellings;
   }
 
-  /** Returns the first of `versions` that the candidate is not compatible with. */
+  /**
+   * Returns the first of `versions` that the candidate is not compatible with.
+   * @throws RegistryError if there is none, but a comparison has no verdict
+   */
   findIncompatible(
     state: RegistryState,
     candidate: SubjectSchema,
@@ -116,16 +119,19 @@ export class Analysis {
   ): { readonly version: number; readonly reasons: readonly string[] } | undefined {
     const source = this.#source(state, candidate);
     const pending: KeyedTask[] = [];
+    const failures: string[] = [];
     const compare = (entry: StoredVersion): readonly string[] => {
       if (entry.schemaType !== candidate.schemaType)
         return [`The schema type changed from ${entry.schemaType} to ${candidate.schemaType}`];
-      const failure = `Cannot compare with version ${entry.version}.`;
+      const undecided = (reason: string): [] => {
+        failures.push(`Cannot determine compatibility with version ${entry.version}. ${reason}`);
+        return [];
+      };
       const previous = this.#storedSource(state, entry);
-      if (typeof previous === 'string') return [`${failure} ${previous}`];
+      if (typeof previous === 'string') return undecided(previous);
       const task = { kind: 'compare', sources: [source, previous], ...directions } as const;
       const result = this.#known(task);
-      if (result !== undefined)
-        return 'invalid' in result ? [`${failure} ${result.invalid}`] : result.reasons;
+      if (result !== undefined) return 'invalid' in result ? undecided(result.invalid) : result.reasons;
       pending.push(task);
       return [];
     };
@@ -136,6 +142,7 @@ export class Analysis {
       break;
     }
     if (pending.length > 0) throw new ResultsPending(pending);
+    if (failures[0] !== undefined) throw registryError('INVALID_SCHEMA', failures[0]);
     return undefined;
   }
 

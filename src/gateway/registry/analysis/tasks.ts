@@ -2,7 +2,13 @@
  * Everything for which the registry parses a schema. These functions run in a worker and retain nothing,
  * because a parsed schema is about 100 times as large as its text.
  */
-import { attempt, type ParsedSchema, SchemaError } from '../../../schema/format.ts';
+import {
+  attempt,
+  MAX_SCHEMA_BYTES,
+  orThrow,
+  type ParsedSchema,
+  SchemaError,
+} from '../../../schema/format.ts';
 import { parseSchema, parseStoredSchema } from '../../../schema/parse-schema.ts';
 import { isDescriptor } from '../../../schema/protobuf/descriptor/from-descriptor.ts';
 import { confluentText, storedText } from '../../../schema/protobuf/descriptor/stored-text.ts';
@@ -50,9 +56,15 @@ export function runSchemaTask(task: SchemaTask): TaskResult {
     if (task.kind === 'spell') return { spellings: spell(parsed, task.forms) };
     if (task.kind === 'format') return { text: parsed.formattedText(task.format) };
     const previous = parse(task.sources[1]);
-    const backward = task.isBackward ? parsed.incompatibilitiesWith(previous) : [];
-    const forward = task.isForward ? previous.incompatibilitiesWith(parsed) : [];
-    return { reasons: [...backward.slice(0, MAX_REASONS), ...forward.slice(0, MAX_REASONS)] };
+    const verdicts = [
+      task.isBackward ? attempt(() => parsed.incompatibilitiesWith(previous)) : [],
+      task.isForward ? attempt(() => previous.incompatibilitiesWith(parsed)) : [],
+    ];
+    const reasons = verdicts.flatMap((each) =>
+      each instanceof SchemaError ? [] : each.slice(0, MAX_REASONS),
+    );
+    // One incompatible direction decides, even if the other has no verdict.
+    return { reasons: reasons.length > 0 ? reasons : verdicts.flatMap(orThrow) };
   });
   return result instanceof SchemaError ? { invalid: result.message } : result;
 }
@@ -77,7 +89,9 @@ function canonicalizeDescriptor(source: Source, form: Form): Canonical {
   const complete = describe(source, forms);
   const text = storedText(source.text);
   const isComplete = text === complete.canonicalText;
-  const stored = isComplete ? complete : describe({ ...source, text }, forms);
+  const stored = isComplete
+    ? complete
+    : describe({ ...source, text: ifStorable(() => storedText(source.text, true)) ?? text }, forms);
   const spellings = [...complete.spellings];
   if (isComplete) spellings.push({ form: 'descriptorText', value: text });
   else spellings.push(...stored.spellings);
@@ -86,8 +100,9 @@ function canonicalizeDescriptor(source: Source, form: Form): Canonical {
     const lossy = attempt(() => parse({ ...source, text: lossyText }));
     if (!(lossy instanceof SchemaError)) spellings.push(...spell(lossy, [form]));
   }
-  const completeText = isComplete ? undefined : complete.schema;
-  return { schema: stored.schema, completeText, mistake: stored.mistake, defect: stored.defect, spellings };
+  const { schema, mistake, defect } = stored;
+  const equivalentTexts = [...new Set([...complete.equivalentTexts, ...stored.equivalentTexts])];
+  return { schema, equivalentTexts, isUnportable: lossyText !== text, mistake, defect, spellings };
 }
 
 /** @param forms the first is the form to store */
@@ -98,7 +113,17 @@ function describe(source: Source, forms: readonly Form[]): Canonical & { readonl
   const { canonicalText, defect } = parsed;
   const usable = defect === null ? forms : (['canonical'] as const);
   const spellings = usable.map((form) => ({ form, value: FORMS[form](parsed) }));
-  return { schema: spellings[0]?.value ?? canonicalText, canonicalText, mistake, defect, spellings };
+  const { form, value: plain } = spellings[0] ?? { form: 'canonical', value: canonicalText };
+  // Confluent's lookups and GUIDs depend on the default JSON names, so they are stored.
+  const schema = ifStorable(() => parsed.textWithJsonNames?.(form === 'normalized')) ?? plain;
+  if (schema !== plain) spellings.unshift({ form, value: schema });
+  const equivalentTexts = source.type === 'PROTOBUF' ? [...new Set([schema, plain])] : [];
+  return { schema, equivalentTexts, canonicalText, mistake, defect, spellings };
+}
+
+function ifStorable(print: () => string | undefined): string | undefined {
+  const text = attempt(print);
+  return typeof text === 'string' && Buffer.byteLength(text) <= MAX_SCHEMA_BYTES ? text : undefined;
 }
 
 /** Omits the forms that a schema lacks because of a defect or its size. */

@@ -28,8 +28,10 @@ export interface Spelling {
 export interface Canonical {
   /** The text to store. */
   readonly schema: string;
-  /** A descriptor's text with the options that `schema` lacks, as earlier releases stored it. */
-  readonly completeText?: string | undefined;
+  /** Protobuf texts whose ID it shares, best first. They differ in custom options or default JSON names. */
+  readonly equivalentTexts: readonly string[];
+  /** Set for a descriptor whose meaning Confluent cannot store, and which it therefore cannot match. */
+  readonly isUnportable?: boolean;
   /** Why the schema is not valid as a new one. */
   readonly mistake: string | null;
   /** See `ParsedSchema.defect`. */
@@ -38,7 +40,7 @@ export interface Canonical {
   readonly spellings: readonly Spelling[];
 }
 
-/** The result for a schema that cannot be parsed. */
+/** The result for a schema that cannot be parsed or compared. */
 export interface Invalid {
   readonly invalid: string;
 }

@@ -1,6 +1,7 @@
 /** One request to the REST API: its parameters, and the registry on behalf of its caller. */
 import type { Context } from 'hono';
 import type { z } from 'zod';
+import type { Logger } from '../../../base/logger.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { safeParseBounded } from '../../http/validation.ts';
 import type { AccessControl, SubjectOperation } from '../access.ts';
@@ -13,7 +14,7 @@ import { type Decision, LATEST, type RegistryState } from '../state/registry-sta
 import { contextOf, DEFAULT_CONTEXT, qualify, type Scope } from '../../../schema/subjects.ts';
 import type { Lifetime } from '../store/lifetime.ts';
 import type { StoreReader } from '../store/store-reader.ts';
-import type { StoreWriter } from '../store/store-writer.ts';
+import type { Restoration, StoreWriter } from '../store/store-writer.ts';
 
 export interface RegistryParts {
   readonly reader: StoreReader;
@@ -22,6 +23,7 @@ export interface RegistryParts {
   readonly analyzer: Analyzer;
   readonly registrations: SubjectQueue;
   readonly access: AccessControl;
+  readonly logger: Logger;
 }
 
 export interface RegistryEnv {
@@ -61,6 +63,7 @@ export class Call {
   readonly caller: Caller;
   readonly reader: StoreReader;
   readonly analysis: Analysis;
+  readonly logger: Logger;
   readonly #parts: RegistryParts;
   readonly #request: Context<RegistryEnv>['req'];
 
@@ -68,6 +71,7 @@ export class Call {
     this.caller = context.env.caller;
     this.reader = parts.reader;
     this.analysis = new Analysis(parts.analyzer, parts.lifetime, this.caller.name);
+    this.logger = parts.logger;
     this.#parts = parts;
     this.#request = context.req;
   }
@@ -175,7 +179,7 @@ export class Call {
     return this.#parts.writer.write(decide);
   }
 
-  restore(): Promise<number> {
+  restore(): Promise<Restoration> {
     return this.#parts.writer.restore();
   }
 }

@@ -35,7 +35,7 @@ async function removeContext(call: Call): Promise<null> {
 
 async function restoreSchemas(call: Call): Promise<object> {
   await call.requireAdmin();
-  return { restoredVersions: await call.restore() };
+  return await call.restore();
 }
 
 async function getClusterIds(call: Call): Promise<object> {

@@ -2,8 +2,8 @@
 import { isRegistryError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import { incompatibilities } from '../state/compatibility.ts';
 import { deleteSubject, deleteVersion } from '../state/deletion.ts';
-import { canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
-import { findRegistered, register } from '../state/registration.ts';
+import { type Candidate, canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
+import { findRegistered, type Registered, register } from '../state/registration.ts';
 import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
 import {
   CONTEXT_WILDCARD,
@@ -71,9 +71,16 @@ async function registerVersion(call: Call): Promise<object> {
   if (request.id !== undefined) await call.requireAdmin();
   if (request.force) await call.require('ALTER_CONFIGS', [subject]);
   // Most requests repeat a registration. They need no write and should not wait behind one.
-  const entry =
+  const entry: Registered =
     (await call.analyze(state, (current) => findRegistered(current, call.analysis, request))) ??
     (await call.writeAnalyzed(subject, (current) => register(current, call.analysis, request)));
+  if (entry.isUnportable)
+    call.logger.warn('Confluent Schema Registry could not match this Protobuf descriptor after a migration', {
+      event: 'registry.schema_not_portable',
+      subject,
+      version: entry.version,
+      reason: 'it uses groups, editions or MessageSet',
+    });
   const json = await schemaJson(call, call.reader.state, entry);
   return { id: entry.id, ...json, subject: undefined, ts: undefined, deleted: undefined };
 }
@@ -139,15 +146,16 @@ async function testCompatibility(call: Call): Promise<object> {
     const versions =
       version === null ? current.versions(subject) : [current.version(subject, version) ?? []].flat();
     if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
+    let candidate: Candidate;
     try {
-      const candidate = canonicalize(current, call.analysis, request);
+      candidate = canonicalize(current, call.analysis, request);
       validateAsNew(current, candidate);
-      return incompatibilities(current, call.analysis, candidate, versions);
     } catch (error) {
       // An exceeded budget is not a verdict, and is thrown outside this function.
       if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;
       return [error.message];
     }
+    return incompatibilities(current, call.analysis, candidate, versions);
   });
   return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
 }

@@ -81,7 +81,7 @@ const VALUES = {
   CLEAR_SUBJECT: z.object({}),
   CONTEXT: z.object({}),
   MAX_ID: z.object({ id: z.int32() }),
-  COMMIT: z.object({ writeId: z.string(), baseOffset: z.int().optional() }),
+  COMMIT: z.object({ writeId: z.string() }),
 };
 
 export type RecordKey =
@@ -95,7 +95,7 @@ export type RecordKey =
   | { readonly type: 'CONTEXT'; readonly context: string }
   /** Preserves a context's highest ID after compaction has removed its schema. */
   | { readonly type: 'MAX_ID'; readonly context: string }
-  /** Ends every batch. Identifies its writer, and the offset at which the batch is valid. */
+  /** Ends every batch and identifies its writer. */
   | { readonly type: 'COMMIT' };
 
 export type DecodedRecord = {

@@ -1,6 +1,7 @@
 /** Decides the ID and version of a schema that is registered or imported. */
 import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
 import type { Analysis } from '../analysis/analysis.ts';
+import type { Canonical } from '../analysis/types.ts';
 import { registryError } from '../errors.ts';
 import { incompatibilities } from './compatibility.ts';
 import { guidOf, isSameContent, type SchemaContent } from './content.ts';
@@ -27,6 +28,9 @@ export interface Registration extends SchemaRequest {
   /** Skips the compatibility check. */
   readonly force: boolean;
 }
+
+/** A version that was just created also has the result of its analysis. */
+export type Registered = SchemaVersion & Pick<Canonical, 'isUnportable'>;
 
 const MAX_INT32 = 0x7fff_ffff;
 
@@ -59,7 +63,7 @@ export function register(
   state: RegistryState,
   analysis: Analysis,
   request: Registration,
-): Decision<SchemaVersion> {
+): Decision<Registered> {
   const { subject, id, version } = request;
   const existing = findRegistered(state, analysis, request);
   if (existing !== undefined) return { records: [], response: existing };
@@ -92,12 +96,7 @@ function withSchema(state: RegistryState, request: SchemaRequest): SchemaRequest
   return { ...request, schemaType: latest.schemaType, schema: latest.schema, references: latest.references };
 }
 
-function evolve(
-  state: RegistryState,
-  analysis: Analysis,
-  request: Registration,
-  next: number,
-): SchemaVersion {
+function evolve(state: RegistryState, analysis: Analysis, request: Registration, next: number): Registered {
   const { subject, version, force } = request;
   const context = contextOf(subject);
   const complete = withSchema(state, request);
@@ -122,9 +121,9 @@ function evolve(
   const content = isPinned
     ? { ...candidate, metadata: withPinnedVersion(candidate.metadata, next) }
     : candidate;
-  const [twin] = [content.completeText ?? [], content.schema]
-    .flat()
-    .flatMap((schema) => withContent(state, context, { ...content, schema }));
+  const [twin] = [...new Set([...content.equivalentTexts, content.schema])].flatMap((schema) =>
+    withContent(state, context, { ...content, schema }),
+  );
   const { id, schema } = twin ?? { id: state.maxId(context) + 1, schema: content.schema };
   return { ...content, schema, id, version: next, deleted: false };
 }
@@ -157,7 +156,7 @@ function importVersion(
   return { subject, version, id, schemaType, schema, references, metadata, ruleSet, deleted: false };
 }
 
-function store(state: RegistryState, entry: SchemaVersion): Decision<SchemaVersion> {
+function store(state: RegistryState, entry: Registered): Decision<Registered> {
   const context = contextOf(entry.subject);
   const contextRecords = state.contexts().includes(context)
     ? []

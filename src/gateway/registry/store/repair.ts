@@ -1,5 +1,6 @@
 /** Computes the records that bring the schemas topic back in line with a state in memory (ADR 47). */
 import { registryError } from '../errors.ts';
+import { isSameJson } from '../state/content.ts';
 import {
   encodeKey,
   encodeRecord,
@@ -10,7 +11,15 @@ import {
   TENANT,
 } from '../state/records.ts';
 import type { RegistryState, StoredVersion } from '../state/registry-state.ts';
+import { requireUnreferenced } from '../state/settings.ts';
 import { contextOf } from '../../../schema/subjects.ts';
+
+/** The topic's contents after a loss. */
+interface Reloaded {
+  readonly state: RegistryState;
+  /** The keys that were written since. */
+  readonly newerKeys: ReadonlySet<string>;
+}
 
 /** Returns the record, or the tombstone, that gives a key the value it has in `state`. */
 export function currentRecord(state: RegistryState, key: RecordKey): StoreRecord {
@@ -39,7 +48,6 @@ function settingValue(state: RegistryState, key: RecordKey): object | undefined 
  * recording in each version whether it is deleted.
  */
 export function keysAffectedBy(state: RegistryState, key: RecordKey): RecordKey[] {
-  if (key.type === 'COMMIT') return [];
   return key.type === 'DELETE_SUBJECT' ? [...state.versions(key.subject, true).map(schemaKey), key] : [key];
 }
 
@@ -52,10 +60,36 @@ export function idReservations(maxIds: ReadonlyMap<string, number>, stored: Regi
 
 /** Returns the versions of `retained` that `stored` lacks. */
 export function lostVersions(retained: RegistryState, stored: RegistryState): StoredVersion[] {
-  return retained
-    .subjects()
-    .flatMap((subject) => retained.versions(subject, true))
-    .filter((version) => !hasVersion(stored, version));
+  return allVersions(retained).filter((version) => !hasVersion(stored, version));
+}
+
+/** Returns the keys of the settings and deletions whose latest change only `retained` has. */
+export function lostChanges(retained: RegistryState, { state: stored, newerKeys }: Reloaded): RecordKey[] {
+  const usedContexts = new Set(stored.subjects().map(contextOf));
+  const settings = [retained, stored]
+    .flatMap(settingKeys)
+    .filter((key) => key.type !== 'CONTEXT' || !usedContexts.has(key.context))
+    .filter((key) => !isSameJson(settingValue(retained, key), settingValue(stored, key)));
+  const deletions = allVersions(stored).filter((entry) => {
+    const { subject, version, deleted } = entry;
+    if (!hasVersion(retained, entry)) return true;
+    if (deleted && newerKeys.has(encodeKey({ type: 'DELETE_SUBJECT', subject }))) return false;
+    return retained.version(subject, version, true)?.deleted !== deleted;
+  });
+  const byName = new Map([...settings, ...deletions.map(schemaKey)].map((key) => [encodeKey(key), key]));
+  return [...byName].flatMap(([name, key]) => (newerKeys.has(name) ? [] : key));
+}
+
+function settingKeys(state: RegistryState): RecordKey[] {
+  return [
+    ...state.contexts().map((context): RecordKey => ({ type: 'CONTEXT', context })),
+    ...state.scopesWithConfig().map((subject): RecordKey => ({ type: 'CONFIG', subject })),
+    ...state.scopesWithMode().map((subject): RecordKey => ({ type: 'MODE', subject })),
+  ];
+}
+
+function allVersions(state: RegistryState): StoredVersion[] {
+  return state.subjects().flatMap((subject) => state.versions(subject, true));
 }
 
 export function hasVersion(state: RegistryState, { subject, version, id, guid }: StoredVersion): boolean {
@@ -64,26 +98,36 @@ export function hasVersion(state: RegistryState, { subject, version, id, guid }:
 }
 
 /**
- * Yields the records that add to `stored` what only `retained` has. The schemas come last, because instances
- * accept writes again as soon as all schemas are restored.
- * @throws RegistryError if a lost version or ID now belongs to another schema
+ * Yields the records that repeat the changes that only `retained` has.
+ * @throws RegistryError if a lost version or ID now belongs to another schema, or a deleted one is referenced
  */
-export function* restorationRecords(retained: RegistryState, stored: RegistryState): Generator<StoreRecord> {
+export function* restorationRecords(retained: RegistryState, reloaded: Reloaded): Generator<StoreRecord> {
+  const stored = reloaded.state;
   const versions = lostVersions(retained, stored);
-  for (const lost of versions) requireVacant(stored, lost);
-  const settings: RecordKey[] = [
-    ...retained.contexts().map((context): RecordKey => ({ type: 'CONTEXT', context })),
-    ...retained.scopesWithConfig().map((subject): RecordKey => ({ type: 'CONFIG', subject })),
-    ...retained.scopesWithMode().map((subject): RecordKey => ({ type: 'MODE', subject })),
-  ];
-  for (const key of settings) if (settingValue(stored, key) === undefined) yield currentRecord(retained, key);
+  const purged = new Set<StoredVersion>();
+  const changed: RecordKey[] = [];
+  for (const key of lostChanges(retained, reloaded)) {
+    const entry = key.type === 'SCHEMA' ? stored.version(key.subject, key.version, true) : undefined;
+    if (entry === undefined || hasVersion(retained, entry)) changed.push(key);
+    else purged.add(entry);
+  }
+  requireUnreferenced(stored, [...purged], true);
+  for (const lost of versions) requireVacant(stored, lost, purged);
+  for (const entry of purged) yield* stored.tombstones(schemaKey(entry));
+  for (const key of changed) {
+    const record = currentRecord(retained, key);
+    if (record.value === null) yield* stored.tombstones(key).filter((other) => !other.key.equals(record.key));
+    yield record;
+  }
   for (const version of versions) yield schemaRecord(version);
 }
 
-function requireVacant(stored: RegistryState, { subject, version, id, schema }: StoredVersion): void {
-  const other =
-    stored.version(subject, version, true) ??
-    stored.withId(contextOf(subject), id).find((entry) => entry.schema !== schema);
+function requireVacant(stored: RegistryState, lost: StoredVersion, purged: ReadonlySet<StoredVersion>): void {
+  const { subject, version, id, schema } = lost;
+  const other = [
+    stored.version(subject, version, true),
+    ...stored.withId(contextOf(subject), id).filter((entry) => entry.schema !== schema),
+  ].find((entry) => entry !== undefined && !purged.has(entry));
   if (other === undefined) return;
   throw registryError(
     'OPERATION_NOT_PERMITTED',

@@ -21,9 +21,14 @@ export const REGISTRY_PRODUCER_ID = 0x000f_5343_4845_4d41;
 const ATTEMPT_TIMEOUT_MS = 3_000;
 const MAX_FETCH_BYTES = 1024 * 1024;
 const FIRST_FETCH_VERSION_WITH_DIVERGENCE = 12;
+/** Every record has it, because compaction can remove any other record of the batch. */
+const EXPECTED_OFFSET_HEADER = 'odradek.offset';
 
 export interface FetchedBatch {
   readonly baseOffset: number;
+  /** The log end offset that the writer's decision was based on. The batch is stale at any other offset. */
+  readonly expectedOffset: number;
+  readonly leaderEpoch: number;
   /** The sequence number that follows this batch, or null if another producer wrote it. */
   readonly nextSequence: number | null;
   readonly records: readonly RecordView[];
@@ -102,11 +107,12 @@ export class SchemasPartition {
   }
 
   /** Success proves only that some batch with this sequence number is committed, not that it is this one. */
-  async append(records: readonly StoreRecord[], baseSequence: number): Promise<void> {
+  async append(records: readonly StoreRecord[], baseSequence: number, expectedOffset: number): Promise<void> {
     const { metadata, ports } = this.#cluster;
     const name = this.#topic;
     const timestampMs = ports.clock.wallMs();
-    const input = records.map((record) => ({ ...record, timestampMs }));
+    const headers = [{ key: EXPECTED_OFFSET_HEADER, value: Buffer.from(String(expectedOffset)) }];
+    const input = records.map((record) => ({ ...record, timestampMs, headers }));
     const batch = buildBatch(
       { records: input, producerId: REGISTRY_PRODUCER_ID, producerEpoch: 0, baseSequence },
       ports.compute,
@@ -152,10 +158,16 @@ function groupByBatch(bytes: Buffer, { records, nextOffset }: DecodedRecords): F
     if (batch.sizeBytes < BATCH_HEADER_BYTES || batch.endOffset > nextOffset) break;
     const start = end;
     while ((records[end]?.offset ?? nextOffset) < batch.endOffset) end++;
+    const members = records.slice(start, end);
+    const isOwn = batch.producerId === REGISTRY_PRODUCER_ID;
+    const header = members[0]?.headers.find(({ key }) => String(key) === EXPECTED_OFFSET_HEADER);
     batches.push({
       baseOffset: batch.baseOffset,
-      nextSequence: batch.producerId === REGISTRY_PRODUCER_ID ? addToSequence(batch.lastSequence, 1) : null,
-      records: records.slice(start, end),
+      // A batch from another producer may be a copy, whose offsets differ from the original's.
+      expectedOffset: isOwn && header?.value ? Number(header.value.toString()) : batch.baseOffset,
+      leaderEpoch: batch.partitionLeaderEpoch,
+      nextSequence: isOwn ? addToSequence(batch.lastSequence, 1) : null,
+      records: members,
     });
   }
   return batches;

@@ -5,6 +5,7 @@ import { Admin } from '../../../client/admin/admin.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
 import {
   alterConfigs,
+  type ConfigChange,
   ConfigOperation,
   describeConfigs,
   ResourceType,
@@ -26,6 +27,12 @@ const ADMIN_TIMEOUT_MS = 5_000;
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
 /** An ID must be on disk before it is returned, because records that use it may outlive a power failure. */
 const FLUSH_EVERY_WRITE = { name: 'flush.messages', operation: ConfigOperation.SET, value: '1' };
+/** Compaction would keep a stale batch instead of the winner's records, so it must wait for the repair. */
+const COMPACTION_LAG = {
+  name: 'min.compaction.lag.ms',
+  operation: ConfigOperation.SET,
+  value: String(30 * 24 * 60 * 60 * 1000),
+};
 
 export class SchemasTopic {
   readonly #name: string;
@@ -55,10 +62,16 @@ export class SchemasTopic {
       'max.message.bytes': String(MAX_MESSAGE_BYTES),
     };
     const topic = this.#name;
-    const [result] = await this.#admin.createTopics([
-      { name: topic, numPartitions: 1, replicationFactor, configs },
-    ]);
-    const error = result?.error ?? null;
+    const createWith = async (extra: Record<string, string>): Promise<ClientError | null> => {
+      const [result] = await this.#admin.createTopics([
+        { name: topic, numPartitions: 1, replicationFactor, configs: { ...configs, ...extra } },
+      ]);
+      return result?.error ?? null;
+    };
+    let error = await createWith({ [COMPACTION_LAG.name]: COMPACTION_LAG.value });
+    // The cluster may limit the compaction lag.
+    if (error?.errorCode === ErrorCode.INVALID_CONFIG || error?.errorCode === ErrorCode.POLICY_VIOLATION)
+      error = await createWith({});
     if (error === null)
       this.#logger.info('Created the schemas topic', {
         event: 'registry.topic_created',
@@ -85,30 +98,45 @@ export class SchemasTopic {
       const message = `Topic ${topic} has cleanup.policy=${policy}, which deletes schemas. Set it to compact.`;
       throw registryError('STORE_ERROR', message);
     }
-    if (!this.#isReadOnly && configs.get(FLUSH_EVERY_WRITE.name) !== FLUSH_EVERY_WRITE.value)
-      await this.#enableFlushing();
+    if (this.#isReadOnly) return;
+    if (configs.get(FLUSH_EVERY_WRITE.name) !== FLUSH_EVERY_WRITE.value) await this.#enableFlushing();
+    const lag = result?.configs.find(({ name }) => name === COMPACTION_LAG.name);
+    if (lag?.isDefault && Number(lag.value) < Number(COMPACTION_LAG.value)) await this.#delayCompaction();
   }
 
   close(): void {
     this.#admin.close();
   }
 
-  /** A failure is tolerated, because the registry may lack the ACL and managed clusters may forbid this. */
   async #enableFlushing(): Promise<void> {
+    const error = await this.#tryAlter(FLUSH_EVERY_WRITE);
+    if (error === null) return;
+    this.#logger.warn('Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas', {
+      event: 'registry.flush_not_enabled',
+      topic: this.#name,
+      reason: error.message,
+    });
+  }
+
+  async #delayCompaction(): Promise<void> {
+    const error = await this.#tryAlter(COMPACTION_LAG);
+    if (error === null) return;
+    this.#logger.warn('Cannot set min.compaction.lag.ms on the schemas topic', {
+      event: 'registry.compaction_not_delayed',
+      topic: this.#name,
+      reason: error.message,
+    });
+  }
+
+  /** A failure is tolerated, because the registry may lack the ACL and managed clusters may forbid this. */
+  async #tryAlter(change: ConfigChange): Promise<ClientError | null> {
     const topic = { type: ResourceType.TOPIC, name: this.#name };
     try {
-      const [result] = await alterConfigs(this.#admin, [topic], [FLUSH_EVERY_WRITE]);
-      if (result?.error) throw result.error;
+      const [result] = await alterConfigs(this.#admin, [topic], [change]);
+      return result?.error ?? null;
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-      this.#logger.warn(
-        'Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas',
-        {
-          event: 'registry.flush_not_enabled',
-          topic: this.#name,
-          reason: error.message,
-        },
-      );
+      if (error instanceof ClientError) return error;
+      throw error;
     }
   }
 

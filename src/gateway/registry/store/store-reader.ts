@@ -1,14 +1,15 @@
 /** Keeps the registry's state up to date with the schemas topic. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { LogFields, Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
 import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
+import { encodeKey } from '../state/records.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
-import { lostVersions } from './repair.ts';
+import { lostChanges, lostVersions } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
 import { SchemasTopic } from './schemas-topic.ts';
 import { StoreImage } from './store-image.ts';
@@ -20,12 +21,13 @@ export const RETRY_BACKOFF_MS = 100;
 const POLL_INTERVAL_MS = 1_000;
 /** Retriable failures are normal during startup and leader changes, and are not logged before this time. */
 const QUIET_PERIOD_MS = 20_000;
+const MAX_LISTED_KEYS = 100;
 
 type Failure = ClientError | RegistryError;
 
-/** The topic no longer contains schemas that this instance has read from it. */
+/** The topic no longer contains changes that this instance has read from it. */
 interface Loss {
-  readonly retained: RegistryState;
+  readonly retained: StoreImage;
   readonly reason: string;
   /** The offset at which the topic was last compared with `retained`. */
   comparedOffset: number | null;
@@ -43,6 +45,7 @@ export class StoreReader {
   readonly #lifetime: Lifetime;
   #image: StoreImage;
   #loss: Loss | null = null;
+  #hasLoggedUnknownKeys = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<Failure | null> | null = null;
   #outage: { readonly sinceMs: number; failure: Failure; isLogged: boolean } | null = null;
@@ -58,7 +61,7 @@ export class StoreReader {
 
   /** The state to serve. After a loss, it is the state before the loss. */
   get state(): RegistryState {
-    return this.#loss?.retained ?? this.#image.state;
+    return this.#loss?.retained.state ?? this.#image.state;
   }
 
   /** The topic's actual contents. */
@@ -68,9 +71,9 @@ export class StoreReader {
 
   /** Why the registry is read-only after a loss, or null if there is none. */
   get readOnlyReason(): string | null {
-    if (this.#loss === null) return null;
+    if (this.#loss === null) return this.#describeUnknownKeys();
     return (
-      `The registry is read-only because schemas are missing from ${this.#options.topic}: ` +
+      `The registry is read-only because changes are missing from ${this.#options.topic}: ` +
       `${this.#loss.reason}. It serves them from memory. Send POST /restore to the registry to write them ` +
       'back; restarting it discards them.'
     );
@@ -166,6 +169,23 @@ export class StoreReader {
     }
     this.#image.isLoaded = true;
     if (this.#loss !== null) this.#assessLoss(this.#loss);
+    const reason = this.#describeUnknownKeys();
+    if (reason !== null && !this.#hasLoggedUnknownKeys) this.#logLoss({ reason });
+    this.#hasLoggedUnknownKeys = reason !== null;
+  }
+
+  #describeUnknownKeys(): string | null {
+    const { unknownKeys } = this.#image;
+    if (unknownKeys.size === 0) return null;
+    const names = [...unknownKeys.values()]
+      .slice(0, MAX_LISTED_KEYS)
+      .map((key) => (key.type === 'SCHEMA' ? `version ${key.version} of ${key.subject}` : encodeKey(key)));
+    if (unknownKeys.size > names.length) names.push(`and ${unknownKeys.size - names.length} more`);
+    return (
+      `The registry is read-only because compaction may have removed ${names.join(', ')} from ` +
+      `${this.#options.topic} after a conflicting write. An instance that has them in memory writes them ` +
+      'back. If there is none, send POST /restore to the registry to continue without them.'
+    );
   }
 
   async #fetchToEnd(image: StoreImage): Promise<void> {
@@ -173,14 +193,18 @@ export class StoreReader {
     const operation = `read ${this.#options.topic}`;
     const endOffset = await partition.offset('LATEST');
     // ListOffsets refreshes the metadata when it retries.
-    if ((await partition.describe())?.topicId !== image.topicId)
-      throw responseError(operation, ErrorCode.UNKNOWN_TOPIC_ID);
-    while (image.offset !== endOffset) {
+    const topic = await partition.describe();
+    if (topic?.topicId !== image.topicId) throw responseError(operation, ErrorCode.UNKNOWN_TOPIC_ID);
+    // A new leader's log can differ even if it ends at the same offset.
+    const leaderEpoch = topic.partitions[0]?.leaderEpoch;
+    while (image.offset !== endOffset || image.validatedEpoch !== leaderEpoch) {
       const fetched = await partition.fetch(image.offset, image.lastEpoch);
       if (fetched === null)
         this.#startOver(image.topicId, await partition.offset('EARLIEST'), 'the log was truncated');
-      if (fetched === null || fetched.nextOffset === image.offset)
+      if (fetched === null || (fetched.nextOffset === image.offset && image.offset !== endOffset))
         throw responseError(operation, ErrorCode.OFFSET_NOT_AVAILABLE);
+      image.validatedEpoch = leaderEpoch;
+      if (fetched.nextOffset === image.offset) break;
       for (const batch of fetched.batches) {
         const writeId = image.apply(batch, this.#loss?.retained ?? null);
         if (writeId !== null) this.onCommit(writeId);
@@ -197,7 +221,7 @@ export class StoreReader {
   #startOver(topicId: Uuid | null, startOffset: number, reason: string): void {
     if (this.#image.topicId !== null) {
       this.#logger.warn('Reloading the schemas topic', { event: 'registry.reloading', reason });
-      this.#loss = { retained: this.state, reason, comparedOffset: null };
+      this.#loss = { retained: this.#loss?.retained ?? this.#image, reason, comparedOffset: null };
       const { state } = this.#image;
       for (const context of state.contextsWithIds())
         this.earlierMaxIds.set(context, Math.max(state.maxId(context), this.earlierMaxIds.get(context) ?? 0));
@@ -205,23 +229,22 @@ export class StoreReader {
     this.#image = new StoreImage(topicId, startOffset, this.#logger);
   }
 
-  /** Logs missing schemas once, and leaves read-only mode when the topic contains them all again. */
+  /** Logs missing changes once, and leaves read-only mode when the topic contains them all again. */
   #assessLoss(loss: Loss): void {
     const { state, offset } = this.#image;
     if (loss.comparedOffset === offset) return;
     const isReported = loss.comparedOffset !== null;
     loss.comparedOffset = offset;
-    const versions = lostVersions(loss.retained, state).length;
-    if (versions === 0) {
+    const versions = lostVersions(loss.retained.state, state).length;
+    const changes = lostChanges(loss.retained.state, this.#image).length;
+    if (versions + changes === 0) {
       this.#loss = null;
       if (isReported) this.#logger.info('Schema registry recovered', { event: 'registry.recovered' });
-    } else if (!isReported) {
-      this.#logger.error('The schemas topic has lost schemas', {
-        event: 'registry.schemas_lost',
-        versions,
-        reason: this.readOnlyReason,
-      });
-    }
+    } else if (!isReported) this.#logLoss({ versions, changes, reason: this.readOnlyReason });
+  }
+
+  #logLoss(fields: LogFields): void {
+    this.#logger.error('The schemas topic has lost schemas', { event: 'registry.schemas_lost', ...fields });
   }
 
   #reportFailure(failure: Failure): void {

@@ -12,7 +12,7 @@ import { registryError } from '../errors.ts';
 import { encodeRecord, type StoreRecord } from '../state/records.ts';
 import type { Decision, RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
-import { currentRecord, idReservations, lostVersions, restorationRecords } from './repair.ts';
+import { currentRecord, idReservations, lostChanges, lostVersions, restorationRecords } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
 import { RETRY_BACKOFF_MS, STORE_TIMEOUT_MS, storeError, type StoreReader } from './store-reader.ts';
 
@@ -33,6 +33,12 @@ const SIZE_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.RECORD_LIST_TOO_LARGE,
 ]);
+
+export interface Restoration {
+  readonly restoredVersions: number;
+  /** Configs, modes, contexts and deleted versions. */
+  readonly restoredChanges: number;
+}
 
 interface PendingWrite {
   readonly deadlineMs: number;
@@ -79,18 +85,20 @@ export class StoreWriter {
   }
 
   /**
-   * Writes back what the topic has lost, and returns the number of schema versions among it.
+   * Writes back what the topic has lost, and gives up the keys whose values are unknown.
    * @throws RegistryError
    */
-  async restore(): Promise<number> {
+  async restore(): Promise<Restoration> {
     const reader = this.#reader;
-    const versions = lostVersions(await reader.catchUp(), reader.image.state).length;
+    const retained = await reader.catchUp();
+    const restoredVersions = lostVersions(retained, reader.image.state).length;
+    const restoredChanges = lostChanges(retained, reader.image).length;
     for (let isDone = false; !isDone; )
       isDone = await this.#enqueue(() => {
-        const records = takeBatch(restorationRecords(reader.state, reader.image.state), MAX_BATCH_WRITES);
+        const records = takeBatch(this.#restoration(), MAX_BATCH_WRITES);
         return { records, response: records.length === 0 };
       });
-    return versions;
+    return { restoredVersions, restoredChanges };
   }
 
   /** Writes the pending repairs without waiting for a request. A failure leaves them to the next call. */
@@ -159,6 +167,13 @@ export class StoreWriter {
     const { image, earlierMaxIds } = this.#reader;
     for (const key of image.staleKeys.values()) yield currentRecord(image.state, key);
     yield* idReservations(earlierMaxIds, image.state);
+    if (image.unknownKeys.size > 0) yield* idReservations(image.unknownMaxIds, image.state);
+  }
+
+  *#restoration(): Generator<StoreRecord> {
+    const { state, image } = this.#reader;
+    yield* restorationRecords(state, image);
+    for (const key of image.unknownKeys.values()) yield currentRecord(state, key);
   }
 
   /** Each write is decided on the state that the writes before it in the batch produce. */
@@ -192,7 +207,7 @@ export class StoreWriter {
     const { image } = reader;
     const { offset: baseOffset, nextSequence: sequence } = image;
     const writeId = secrets.random(16).toString('base64url');
-    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId, baseOffset })];
+    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId })];
     let isCommitted = false;
     reader.onCommit = (id) => {
       isCommitted ||= id === writeId;
@@ -200,7 +215,7 @@ export class StoreWriter {
     let reason = 'the request expired';
     while (clock.monotonicMs() < deadlineMs) {
       try {
-        await this.#partition.append(marked, sequence);
+        await this.#partition.append(marked, sequence, baseOffset);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         const isConflict = CONFLICT_ERRORS.has(error.errorCode);

@@ -19,9 +19,12 @@ const DROPPED_OPTIONS = new Set([
 /** The fields that Confluent drops although they change the schema's meaning. */
 const LOST_FIELDS = new Set(['message_set_wire_format', 'visibility', 'option_dependency']);
 
-/** Returns the canonical text that this registry stores for a valid descriptor. It has no custom options. */
-export function storedText(base64: string): string {
-  return printProto(fromDescriptor(withoutDroppedOptions(base64)));
+/**
+ * Returns the text of a valid descriptor without its custom options.
+ * @param keepJsonNames keeps the default JSON names, which the canonical text lacks
+ */
+export function storedText(base64: string, keepJsonNames = false): string {
+  return printProto(fromDescriptor(withoutDroppedOptions(base64, keepJsonNames)));
 }
 
 /** Returns the text that Confluent stores, which also lacks groups, editions and the MessageSet format. */
@@ -37,14 +40,14 @@ export function confluentText(base64: string): string {
   return printProto(fromDescriptor(file));
 }
 
-function withoutDroppedOptions(base64: string): Message {
+function withoutDroppedOptions(base64: string, keepJsonNames = false): Message {
   // The only custom options in the base pool are Confluent's.
   const file = decodeDescriptor(base64, basePool());
   visitFields(file, (message, field) => {
     const { name } = field.node;
     const isImplied =
       name === 'json_name' && message.string(name) === defaultJsonName(message.string('name'));
-    if (isImplied || DROPPED_OPTIONS.has(name)) message.values.delete(field);
+    if ((isImplied && !keepJsonNames) || DROPPED_OPTIONS.has(name)) message.values.delete(field);
   });
   return file;
 }

@@ -68,6 +68,8 @@ export interface FieldNode {
   readonly defaultValue: OptionValue | null;
   /** Null unless it differs from the default JSON name. */
   readonly jsonName: string | null;
+  /** The JSON name in the source, even if it is the default one. */
+  readonly declaredJsonName: string | null;
   /** The body of a proto2 group. */
   readonly group: MessageNode | null;
 }
@@ -159,7 +161,7 @@ export function emptyMessage(name: string, visibility: Visibility = null): Messa
 }
 
 export function plainField(label: Label | null, type: string, name: string, number: number): FieldNode {
-  const unset = { mapKeyType: null, defaultValue: null, jsonName: null, group: null };
+  const unset = { mapKeyType: null, defaultValue: null, jsonName: null, declaredJsonName: null, group: null };
   return { label, type, name, number, options: [], ...unset };
 }
 

@@ -184,10 +184,15 @@ class Parser {
     }
     const json = special.get('json_name');
     if (json !== undefined && json.kind !== 'string') throw tokens.syntaxError('json_name must be a string');
-    // Some clients' descriptors spell out every JSON name. They must get the same ID as the others.
+    // Some clients' descriptors spell out every JSON name. They must match the same version as the others.
     const jsonName = json?.bytes.toString() ?? null;
     const isDefault = jsonName === defaultJsonName(type === 'group' ? name.toLowerCase() : name);
-    return { ...field, jsonName: isDefault ? null : jsonName, defaultValue: special.get('default') ?? null };
+    return {
+      ...field,
+      jsonName: isDefault ? null : jsonName,
+      declaredJsonName: jsonName,
+      defaultValue: special.get('default') ?? null,
+    };
   }
 
   #oneof(): OneofNode {

@@ -38,12 +38,16 @@ const ESCAPES = new Map([
   ['"', '\\"'],
 ]);
 
-/**
- * @param ignoreExtensions omit extensions, extension ranges, and custom options other than Confluent's
- * @throws SchemaError if the text would be too long to be parsed again
- */
-export function printProto(file: FileNode, ignoreExtensions = false): string {
-  return new Printer(file, ignoreExtensions).print();
+interface PrintOptions {
+  /** Omits extensions, extension ranges, and custom options other than Confluent's. */
+  readonly ignoreExtensions?: boolean;
+  /** Keeps the default JSON names that the source declares. */
+  readonly keepJsonNames?: boolean;
+}
+
+/** @throws SchemaError if the text would be too long to be parsed again */
+export function printProto(file: FileNode, options: PrintOptions = {}): string {
+  return new Printer(file, options).print();
 }
 
 /** Escapes every byte that is not printable ASCII, as the default of a `bytes` field in a descriptor does. */
@@ -64,14 +68,16 @@ function quote(value: Buffer | string): string {
 class Printer {
   readonly #file: FileNode;
   readonly #ignoreExtensions: boolean;
+  readonly #keepJsonNames: boolean;
   readonly #chunks: string[] = [];
   #sizeBytes = 0;
   #indent = '';
   #isAtLineStart = true;
 
-  constructor(file: FileNode, ignoreExtensions: boolean) {
+  constructor(file: FileNode, { ignoreExtensions = false, keepJsonNames = false }: PrintOptions) {
     this.#file = file;
     this.#ignoreExtensions = ignoreExtensions;
+    this.#keepJsonNames = keepJsonNames;
   }
 
   print(): string {
@@ -132,7 +138,8 @@ class Printer {
 
   #fieldSection(fields: readonly FieldNode[]): void {
     this.#section(fields, (field) => {
-      const { label, mapKeyType, defaultValue, jsonName, group } = field;
+      const { label, mapKeyType, defaultValue, group } = field;
+      const jsonName = this.#keepJsonNames ? field.declaredJsonName : field.jsonName;
       const type = mapKeyType === null ? field.type : `map<${mapKeyType}, ${field.type}>`;
       const declaration = group === null ? `${type} ${field.name}` : `group ${group.name}`;
       this.#write(`${label === null ? '' : `${label} `}${declaration} = ${field.number}`);

@@ -1,0 +1,123 @@
+/** What the schema registry does when compaction or truncation threatens acknowledged changes. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { Broker } from '../../src/index.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+import { avroRecord, type RegistryApi, startTestRegistry } from '../harness/gateway/registry.ts';
+import { eventually } from '../harness/wait.ts';
+
+const FIRST = avroRecord('R');
+const WINNER = avroRecord('R', 'winner?');
+const LOSER = avroRecord('R', 'loser?');
+const WAIT = { timeoutMs: 10_000 };
+
+/** Lets a write lose against version 2 of `a`, compacts before any repair, and starts a new instance. */
+async function compactStaleWrite(
+  t: TestContext,
+  configs: Record<string, string>,
+  write: (api: RegistryApi) => Promise<number>,
+): Promise<RegistryApi> {
+  const broker = await Broker.start({
+    settings: { 'producer.id.expiration.ms': '1', 'producer.id.expiration.check.interval.ms': '10' },
+    topics: { _schemas: { configs: { 'cleanup.policy': 'compact', ...configs } } },
+  });
+  t.after(() => broker.close());
+  const slow = startTestRegistry(t, broker.bootstrapServers, { clientId: 'slow' });
+  const fast = startTestRegistry(t, broker.bootstrapServers);
+  await slow.api.register('a', FIRST);
+  await fast.api.ok('POST /compatibility/subjects/a/versions', { schema: WINNER });
+  const fault = broker.failNext('Produce', { delayMs: 1_000, clientId: 'slow' });
+  const delayed = write(slow.api);
+  await eventually('the write is in flight', () => fault.struck === 1, WAIT);
+  broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'slow', times: 1_000 });
+  assert.equal((await fast.api.register('a', WINNER)).id, 2);
+  await fast.close();
+  assert.equal(await delayed, 50001);
+  await slow.close();
+  await broker.compact('_schemas');
+  return startTestRegistry(t, broker.bootstrapServers).api;
+}
+
+function registerLoser(api: RegistryApi): Promise<number> {
+  return api.code('POST /subjects/a/versions', { schema: LOSER });
+}
+
+describe('compaction before a stale write is repaired', { concurrency: true }, () => {
+  test('keeps the winner', async (t) => {
+    const api = await compactStaleWrite(t, {}, registerLoser);
+    assert.equal((await api.ok('GET /subjects/a/versions/2')).schema, WINNER);
+    assert.equal((await api.register('a', LOSER)).id, 3);
+  });
+
+  test('is reported if the topic has no compaction lag, and frees no ID', async (t) => {
+    expectErrors('registry.schemas_lost');
+    const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, registerLoser);
+    await assert.rejects(api.register('a', LOSER), /42205.*compaction may have removed version 2 of a/);
+    await api.ok('POST /restore');
+    assert.ok((await api.register('a', LOSER)).id > 2);
+  });
+
+  test('keeps the schema of a stale soft deletion', async (t) => {
+    const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, (slow) =>
+      slow.code('DELETE /subjects/a/versions/1'),
+    );
+    assert.equal((await api.register('a', LOSER)).id, 3);
+    assert.equal((await api.ok('GET /schemas/ids/1')).schema, FIRST);
+  });
+});
+
+test('a restore repeats the changes in a truncated tail, and keeps later ones', async (t) => {
+  expectErrors('registry.schemas_lost', 'log.records_missing_at_end');
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'registry-recovery-'));
+  let broker = await Broker.start({ dataDirectory });
+  t.after(() => broker.close().then(() => rmSync(dataDirectory, { recursive: true })));
+  const { api } = startTestRegistry(t, broker.bootstrapServers);
+  for (const subject of ['soft', 'purged', 'replaced']) await api.register(subject, FIRST);
+  for (const subject of ['changed', 'removed', 'later'])
+    await api.ok(`PUT /config/${subject}`, { compatibility: 'NONE' });
+  await api.ok('PUT /mode/changed', { mode: 'IMPORT' });
+  const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' });
+  const segment = join(dataDirectory, files.find((path) => /_schemas-0.*\.log$/.test(path)) ?? '');
+  const loseChanges = async (change: () => Promise<unknown>): Promise<RegistryApi> => {
+    const { size } = statSync(segment);
+    await change();
+    const { port } = broker;
+    await broker.close();
+    truncateSync(segment, size);
+    broker = await Broker.start({ dataDirectory, port });
+    return startTestRegistry(t, broker.bootstrapServers).api;
+  };
+
+  const peer = await loseChanges(async () => {
+    for (const subject of ['changed', 'later'])
+      await api.ok(`PUT /config/${subject}`, { compatibility: 'FULL' });
+    await api.ok('DELETE /config/removed');
+    await api.ok('PUT /mode/changed', { mode: 'READONLY' });
+    for (const path of ['soft', 'purged', 'purged?permanent=true']) await api.ok(`DELETE /subjects/${path}`);
+  });
+  await peer.ok('PUT /config/later', { compatibility: 'FORWARD' });
+  await peer.register('later', FIRST);
+  assert.equal(await api.code('PUT /config', { normalize: true }), 42205);
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 0, restoredChanges: 5 });
+  assert.deepEqual(await peer.ok('GET /config/changed'), { compatibilityLevel: 'FULL' });
+  assert.deepEqual(await peer.ok('GET /config/later'), { compatibilityLevel: 'FORWARD' });
+  assert.equal(await peer.code('GET /config/removed'), 40408);
+  assert.deepEqual(await peer.ok('GET /mode/changed'), { mode: 'READONLY' });
+  assert.deepEqual(await peer.ok('GET /subjects'), ['later', 'replaced']);
+  assert.deepEqual(await peer.ok('GET /subjects?deletedOnly=true'), ['soft']);
+
+  const restarted = await loseChanges(async () => {
+    for (const query of ['', '?permanent=true']) await api.ok(`DELETE /subjects/replaced${query}`);
+    await api.register('replaced', WINNER);
+  });
+  assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 1, restoredChanges: 1 });
+  assert.equal((await restarted.ok('GET /subjects/replaced/versions/1')).schema, WINNER);
+
+  // The log regains its length before this instance reads it again.
+  const rival = await loseChanges(() => api.ok('PUT /config/later', { compatibility: 'NONE' }));
+  await rival.register('rival', LOSER);
+  assert.equal(await api.code('POST /subjects/rival/versions', { schema: FIRST }), 42205);
+});
