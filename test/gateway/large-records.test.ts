@@ -85,6 +85,22 @@ describe('records of 63 MiB', { skip: !IS_FULL && 'runs in the soak', timeout: 6
     );
   });
 
+  test('end a replay with a pointer to the CLI, and without repeating a write', async () => {
+    await fixture.createTopic('copy', 1);
+    const response = await fetch(`${fixture.gateway.url}api/v1/replays`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ range: { topic: 'large', filter: 'value.endsWith("b")' }, to: 'copy' }),
+    });
+    let text = '';
+    await assert.rejects(async () => {
+      for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) text += chunk;
+    });
+    assert.match(text, /may have been written\. Use odradek replay/);
+    const { partitions } = await fixture.page('copy', 'offset=1000');
+    assert.ok(Number(partitions[0]?.endOffset) < values.length);
+  });
+
   test('do not entitle an expression over small records to the large worker', async () => {
     const field = 'value.split("").map(c, (value + c).upperAscii())';
     await fixture.api.fails(/^413 .* (192|256) MiB/, `POST ${path}/query`, { limit: 1, field: [field] });

@@ -7,7 +7,7 @@ import { MAX_PAGE_RESPONSE_BYTES } from '../../src/gateway/api/records/page.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker } from '../../src/index.ts';
 import { MAX_QUEUED_BYTES } from '../../src/topic-data/scan/partition-scan.ts';
-import { RangeScan } from '../../src/topic-data/scan/range-scan.ts';
+import { RangeScan, SHORT_READ_QUEUED_BYTES } from '../../src/topic-data/scan/range-scan.ts';
 import { planScan } from '../../src/topic-data/scan/read-plan.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
@@ -235,10 +235,11 @@ test('a merge stays within its memory when one record per partition exceeds it, 
   const plans = [await planScan(reader, {}), await planScan(reader, { order: 'newest-first' })];
   await fixture.admin.deleteRecords([{ topic, partition: 0, offset: 1 }]);
   for (const plan of plans) {
-    const scan = new RangeScan(reader, plan, null);
+    const maxQueuedBytes = plan.cursor.readsBackward ? SHORT_READ_QUEUED_BYTES : MAX_QUEUED_BYTES;
+    const scan = new RangeScan(reader, plan, null, { maxQueuedBytes });
     const found: string[] = [];
     for await (const record of scan.records()) {
-      assert.ok(scan.queuedBytes < MAX_QUEUED_BYTES + 1_000_000);
+      assert.ok(scan.queuedBytes < maxQueuedBytes + 1_000_000);
       if (record !== null) found.push(`${record.partition}@${record.offset}`);
     }
     assert.deepEqual(plan.cursor.readsBackward ? found.reverse() : found, ids.slice(1));

@@ -258,7 +258,7 @@ export class RangeScan {
     return { targets, results };
   }
 
-  /** Drops the chunks of the partitions whose leader has changed, because either leader may have sent them. */
+  /** Drops the chunks of the partitions whose leader has changed, because either may have sent them. */
   async #checkNewLeaders(chunks: Map<PartitionScan, Fetched>): Promise<void> {
     const positions = Array.from(chunks.keys(), ({ partition, position, epoch }) => ({
       partition,

@@ -1,4 +1,4 @@
-/** The rest of a scan, in a form that can be sent to another worker. Unlike a cursor, it has the end offsets. */
+/** The rest of a scan, for another worker. Unlike a cursor, it has the end offsets. */
 import { ClientError } from '../../../client/client-error.ts';
 import type { RangeScan } from '../../../topic-data/scan/range-scan.ts';
 import { checkTopicId, type ReadPlan } from '../../../topic-data/scan/read-plan.ts';
