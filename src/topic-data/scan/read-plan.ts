@@ -221,18 +221,12 @@ export async function planRead(reader: TopicReader, cursor: Cursor, limits: Limi
       ? await lookUp(start.value)
       : null;
   const since = limits.since === undefined ? null : await lookUp(toSafeInteger(limits.since));
-  const endTimeMs = limits.endTimestamp === undefined ? null : toSafeInteger(limits.endTimestamp);
   const endsByTime = new Map<number, number>();
-  if (endTimeMs !== null) {
-    for (const [partition, from] of await lookUp(endTimeMs)) {
-      const end = await findVisibleByTime(
-        reader,
-        { partition, from, to: ends.get(partition) ?? 0 },
-        endTimeMs,
-      );
-      if (end instanceof ClientError) errors.set(partition, end);
-      else endsByTime.set(partition, end);
-    }
+  const endTimeMs = toSafeInteger(limits.endTimestamp ?? '0');
+  for (const [partition, from] of limits.endTimestamp === undefined ? [] : await lookUp(endTimeMs)) {
+    const end = await findVisibleByTime(reader, { partition, from, to: ends.get(partition) ?? 0 }, endTimeMs);
+    if (end instanceof ClientError) errors.set(partition, end);
+    else endsByTime.set(partition, end);
   }
 
   const bounds = new Map<number, Bounds>();
