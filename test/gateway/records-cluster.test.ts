@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
+import { Empty } from '../../src/gateway/api/common.ts';
+import { SkipPreview } from '../../src/gateway/api/groups/model.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { operationByName } from '../../src/security/acl/acl-names.ts';
 import { RangeScan } from '../../src/topic-data/scan/range-scan.ts';
 import { planScan, type ScanQuery } from '../../src/topic-data/scan/read-plan.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
+import { GroupMembers } from '../harness/gateway/group-members.ts';
 import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
 import { idOf, RecordsFixture, TailClient, valuesOf, WAIT } from '../harness/gateway/records.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
@@ -17,7 +20,7 @@ let cluster: Cluster;
 let fixture: RecordsFixture;
 
 before(async () => {
-  cluster = await Broker.startCluster({ nodes: 3 });
+  cluster = await Broker.startCluster({ nodes: 3, settings: { 'offsets.topic.num.partitions': 1 } });
   fixture = await RecordsFixture.start(cluster.bootstrapServers);
 });
 
@@ -156,19 +159,33 @@ test('a truncation fails running scans, and cursors report it and read the repla
   );
   assert.ok(first !== undefined && second !== undefined);
   await fixture.write(topic, [{ value: 'kept' }]);
+  const groups = new GroupMembers(cluster.bootstrapServers);
+  t.after(() => groups.close());
+  await groups.commit('kept', topic, [0]);
+  await groups.commit('lost', topic, [1]);
   await second.stop();
   await fixture.write(topic, [{ value: 'lost' }, { value: 'lost' }]);
   const { cursor } = await fixture.poll(topic, '');
   const { next } = await fixture.page(topic);
+  const { previous } = await fixture.page(topic, 'direction=backward');
   const forward = (await fixture.search(topic, 'limit=2')).end.cursor;
   const backward = (await fixture.search(topic, 'limit=1&order=newest-first')).end.cursor;
   const scans = [await pauseScan(t, topic, {}, 2), await pauseScan(t, topic, { order: 'newest-first' }, 1)];
-  const previewCopy = async (endOffset: string): Promise<object> => {
-    const request = { range: { topic, endOffset }, to: topic };
+  const preview = async (source: object): Promise<object> => {
+    const request = { ...source, to: topic };
     const { body } = await fixture.gateway.api('POST', '/replays/preview', request);
     return { ...request, cursor: /"cursor":"(.+?)"/.exec(body)?.[1] };
   };
-  const [keptCopy, lostCopy] = [await previewCopy('1'), await previewCopy('3')];
+  const previewsUpTo = async (offset: number): Promise<object[]> => [
+    await preview({ range: { topic, endOffset: String(offset + 1) } }),
+    await preview({ record: { topic, partition: 0, offset: String(offset) } }),
+  ];
+  const [keptReplays, lostReplays] = [await previewsUpTo(0), await previewsUpTo(1)];
+  const previewSkip = async (groupId: string): Promise<object> => {
+    const request = `POST /group/skip/preview?groupId=${groupId}`;
+    return { skip: (await fixture.api.ok(SkipPreview, request, { topic, partition: 0 })).skip };
+  };
+  const [keptSkip, lostSkip] = [await previewSkip('kept'), await previewSkip('lost')];
   await first.kill();
   await second.start();
   const isElected = async (): Promise<boolean> => {
@@ -187,11 +204,15 @@ test('a truncation fails running scans, and cursors report it and read the repla
     status.omitted.map(({ reason, offset, count }) => [reason, offset, count]),
     [['truncated', '1', 2]],
   );
-  await fixture.api.fails(/^409 SOURCE_CHANGED.*truncated to offset 1/, 'POST /replays', lostCopy);
-  assert.match(
-    (await fixture.gateway.api('POST', '/replays/preview', keptCopy)).body,
-    /"preview","records":1,/,
-  );
+  for (const replay of lostReplays)
+    await fixture.api.fails(/^409 SOURCE_CHANGED.*truncated to offset 1/, 'POST /replays', replay);
+  for (const replay of keptReplays)
+    assert.match(
+      (await fixture.gateway.api('POST', '/replays/preview', replay)).body,
+      /"preview","records":1,/,
+    );
+  await fixture.api.fails(/^409 RECORD_CHANGED/, 'POST /group/skip?groupId=lost', lostSkip);
+  await fixture.api.ok(Empty, 'POST /group/skip?groupId=kept', keptSkip);
   for (const finish of scans) assert.deepEqual(await finish(), [0, 'LOG_TRUNCATED']);
   for (const [from, expected] of [
     [forward, 'a,b,c'],
@@ -203,6 +224,8 @@ test('a truncation fails running scans, and cursors report it and read the repla
   const page = await fixture.page(topic, `cursor=${next}`);
   assert.deepEqual([page.records, page.omitted], [records, status.omitted]);
   assert.deepEqual((await fixture.page(topic, `cursor=${page.next}`)).omitted, []);
+  const newer = await fixture.page(topic, `cursor=${previous}`);
+  assert.deepEqual([valuesOf(newer.records), newer.omitted], [['c', 'b', 'a'], status.omitted]);
   await first.start();
 });
 

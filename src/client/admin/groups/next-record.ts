@@ -27,7 +27,7 @@ interface FoundRecord {
 
 export type NextRecord =
   /** With `transaction`, the record begins an open transaction, where `read_committed` consumers wait. */
-  | ({ readonly kind: 'record' | 'transaction' } & FoundRecord)
+  | ({ readonly kind: 'record' | 'transaction'; readonly leaderEpoch: number } & FoundRecord)
   /** Only transaction markers, aborted records and compacted offsets remain. */
   | { readonly kind: 'none' }
   /** The error is null if the search reached one of its limits. */
@@ -165,7 +165,8 @@ async function advance(cursor: Cursor, data: PartitionData, compute: Compute): P
     if (batch.endOffset <= cursor.offset) continue;
     const found = isSkipped ? null : await findInBatch(batch, cursor.offset, compute);
     if (found === 'unreadable') return unreadable(cursor);
-    if (found !== null) return { kind: cursor.isAtTransaction ? 'transaction' : 'record', ...found };
+    const kind = cursor.isAtTransaction ? 'transaction' : 'record';
+    if (found !== null) return { kind, leaderEpoch: batch.partitionLeaderEpoch, ...found };
     cursor.offset = batch.endOffset;
   }
   if (cursor.offset >= data.highWatermark) return { kind: 'none' };

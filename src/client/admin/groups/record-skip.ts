@@ -23,6 +23,8 @@ export interface Skip extends TopicPartition {
   /** Null if the group has none, in which case the first record of the log is skipped. */
   readonly committedOffset: number | null;
   readonly recordOffset: number;
+  /** A record that takes the same offset after a truncation has another leader epoch. */
+  readonly recordEpoch: number;
 }
 
 export interface PlannedSkip extends Skip {
@@ -147,6 +149,7 @@ async function planFrom(
     topicId: metadata.topics[0]?.topicId ?? '',
     committedOffset: stored?.offset ?? null,
     recordOffset: next.offset,
+    recordEpoch: next.leaderEpoch,
     redeliveredRecords: lag === null ? null : Math.max(0, endOffset - offset - lag),
   };
 }
@@ -162,7 +165,11 @@ async function storedOffset(
 
 async function requireSameRecord(target: SkipTarget, skip: Skip): Promise<void> {
   const current = await planFrom(target, skip, await requireUnmoved(target, skip, false));
-  if (current.topicId !== skip.topicId || current.recordOffset !== skip.recordOffset)
+  if (
+    current.topicId !== skip.topicId ||
+    current.recordOffset !== skip.recordOffset ||
+    current.recordEpoch !== skip.recordEpoch
+  )
     throw new BrokerError(
       'RECORD_CHANGED',
       `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,

@@ -21,7 +21,7 @@ class Timeline {
     kind: NextRecord['kind'] = 'record',
   ): Promise<string> {
     this.clock.runFor(seconds * 1_000);
-    const next = { kind, offset, timestampMs: this.clock.wallMs() - 3_600_000, error: null };
+    const next = { kind, offset, timestampMs: this.clock.wallMs() - 3_600_000, leaderEpoch: 0, error: null };
     const find: FindNextRecords = (wanted) => {
       this.searches += wanted.length;
       return Promise.resolve(new Map(wanted.map((backlog) => [partitionKeyOf(backlog), next])));

@@ -175,6 +175,7 @@ export const Skip = SkipPartition.extend({
   topicId: z.string().max(100),
   committedOffset: Int64.nullable(),
   recordOffset: Int64.describe('The record to skip. The group continues at the following offset'),
+  recordEpoch: z.int32().describe('The leader epoch in which the record was written'),
 });
 export type Skip = z.infer<typeof Skip>;
 

@@ -26,10 +26,12 @@ export function readPage(context: ReadContext<PageQuery>): Promise<RecordPage> {
       maxQueuedBytes: SHORT_READ_QUEUED_BYTES,
       maxScannedBytes: MAX_PAGE_READ_BYTES,
     });
+    // Unlike `plan`, this has the leader epochs of a first page.
+    const start = scan.remainingPlan;
     const { records, farPositions } = await takePage(scan, renderer, query.limit, plan.cursor.readsBackward);
 
-    const { listsBackward, readsBackward, positions } = plan.cursor;
-    const near = sideOf(plan, positions, !readsBackward);
+    const { listsBackward, readsBackward, positions } = start.cursor;
+    const near = sideOf(start, positions, !readsBackward);
     const far = sideOf(scan.remainingPlan, farPositions, readsBackward);
     const [previous, next] = listsBackward === readsBackward ? [near, far] : [far, near];
     return {

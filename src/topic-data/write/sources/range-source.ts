@@ -84,7 +84,7 @@ export async function openRange(
 }
 
 /** A truncated log may have grown back, with other records at the same offsets. */
-async function requireUntruncated(reader: TopicReader, ends: readonly EpochPosition[]): Promise<void> {
+export async function requireUntruncated(reader: TopicReader, ends: readonly EpochPosition[]): Promise<void> {
   const results = await reader.validate(ends);
   for (const { partition, offset } of ends) {
     const result = results.get(partition);

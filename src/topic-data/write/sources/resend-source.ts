@@ -11,6 +11,7 @@ import { PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
 import type { Header, ReplaySource, SourceItem, SourcePosition } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
+import { requireUntruncated } from './range-source.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
 
 export interface PayloadEdit {
@@ -35,6 +36,7 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
   const destination = await context.destinations.require(to);
   const original = toStoredRecord(await readRecordAt(reader, partition, offset));
   if (typeof original === 'string') throw new TopicDataError('unprocessable', 'INVALID_RECORD', original);
+  const epoch = reader.leaderEpochOf(partition);
   const edited = await applyEdits(original, resend, context);
   const keepsPartition = resend.key === undefined && destination.partitionCount === reader.partitionCount;
   const { partitioning = keepsPartition ? 'keep' : 'key', timestamps = 'now', cursor } = context.options;
@@ -47,12 +49,19 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
   const id = `topic-${reader.topicId}`;
   const ranges =
     cursor === undefined
-      ? [{ partition, startOffset: offset, endOffset: offset + 1 }]
+      ? [{ partition, epoch, startOffset: offset, endOffset: offset + 1 }]
       : decodeReplayCursor(id, cursor);
+  const ends = ranges.map((range) => ({ ...range, offset: range.endOffset }));
+  await requireUntruncated(reader, ends);
   async function* items(): AsyncGenerator<SourceItem, void, void> {
     if (rangeMatcher(ranges)(item)) yield item;
   }
-  return { id, ranges, read: () => ({ items: items(), fractionRead: () => 1, omitted: () => [] }) };
+  return {
+    id,
+    ranges,
+    epochs: new Map([[partition, epoch]]),
+    read: () => ({ items: items(), fractionRead: () => 1, omitted: () => [] }),
+  };
 }
 
 async function applyEdits(
