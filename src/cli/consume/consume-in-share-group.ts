@@ -123,7 +123,7 @@ async function printRecords(
     );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
-    await options.schemaEpoch?.advance({ isCaughtUp: records.length < MAX_RECORDS_PER_POLL });
+    await options.schemaEpoch?.onShareFetch(records.map(({ record }) => record.timestampMs));
     const { lines, failure } = await formatRecords(records, formatRecord, remaining);
     const printed = lines.filter((line) => line !== null);
     if (!(await writeBytes(Buffer.concat(printed), shutdown.abortSignal))) break;

@@ -7,6 +7,8 @@ import type { Clock } from '../../io/clock.ts';
 
 /** New records wait up to this long, so that a busy topic does not flood the registry with lookups. */
 export const MIN_EPOCH_MS = 500;
+/** An older record shows that its reader lags by more than those waits explain. */
+const MAX_FRESH_AGE_MS = 2 * MIN_EPOCH_MS;
 
 export interface FetchedRange {
   readonly topic: string;
@@ -22,6 +24,7 @@ export class SchemaEpoch {
   #epoch = 0;
   /** Null until a schema is looked up in this epoch. */
   #firstLookupMs: number | null = null;
+  #laggedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -46,8 +49,17 @@ export class SchemaEpoch {
       const end = isBacklog ? (this.#backlogs.get(key)?.end ?? 0) : highWatermark;
       this.#backlogs.set(key, { start: nextOffset, end });
     }
-    if (isBacklog) return;
-    await this.advance({ isCaughtUp: ranges.every((range) => range.nextOffset >= range.highWatermark) });
+    const nowMs = this.#clock.monotonicMs();
+    if (ranges.some((range) => range.nextOffset < range.highWatermark)) this.#laggedAtMs = nowMs;
+    // A fetch says nothing about the partitions of the other leaders.
+    if (!isBacklog) await this.advance({ isCaughtUp: nowMs >= this.#laggedAtMs + MIN_EPOCH_MS });
+  }
+
+  /** The same for a ShareFetch, which has no high watermark and may be small despite a backlog. */
+  async onShareFetch(timestampsMs: readonly number[]): Promise<void> {
+    const nowMs = this.#clock.wallMs();
+    const isFresh = (timestampMs: number): boolean => Math.abs(nowMs - timestampMs) < MAX_FRESH_AGE_MS;
+    await this.advance({ isCaughtUp: timestampsMs.every(isFresh) });
   }
 
   /** Invalidates all lookups. A reader that lags is not delayed. */
