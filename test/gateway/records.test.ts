@@ -140,6 +140,9 @@ test('all three schema formats are produced, decoded and searched as JSON', asyn
   assert.deepEqual(await found('q=count&valueFormat=hex'), []);
   const { matches, end } = await fixture.search('typed', 'q=unknown');
   assert.deepEqual([matches.map(idOf), end.undecodedRecords], [['0@3'], 2]);
+  const first = (await fixture.search('typed', 'q=unknown&limit=1')).end;
+  const rest = (await fixture.search('typed', `q=unknown&cursor=${first.cursor}`)).end;
+  assert.deepEqual([first.undecodedRecords, rest.undecodedRecords], [1, 1]);
 
   const request = (value: object): object => ({ records: [{ value: { encoding: 'schema', ...value } }] });
   const path = 'POST /topics/typed/records';

@@ -30,8 +30,6 @@ export function filterOf(query: FilterQuery, codec: TopicCodec): RecordFilter | 
 }
 
 export class RecordFilter {
-  /** Includes the records that matched anyway. */
-  undecodedRecords = 0;
   readonly #conditions: Condition[] = [];
   readonly #sinceMs: number;
   readonly #untilMs: number;
@@ -66,13 +64,15 @@ export class RecordFilter {
     return this.#testFrom(0, record, this.#isInRange(record.timestampMs));
   }
 
+  /** Whether the record last tested could not be decoded, even if it matched. */
+  get isUndecoded(): boolean {
+    return this.#isUndecoded;
+  }
+
   /** As with CEL's `&&`, a false condition outweighs an undecided one. */
   #testFrom(index: number, record: FilterRecord, earlier: Verdict): Verdict | Promise<Verdict> {
     const condition = this.#conditions[index];
-    if (condition === undefined || earlier === false) {
-      if (this.#isUndecoded) this.undecodedRecords++;
-      return earlier;
-    }
+    if (condition === undefined || earlier === false) return earlier;
     const proceed = (decoded: DecodedParts): Verdict | Promise<Verdict> => {
       throwIfRegistryFailed(decoded);
       this.#isUndecoded ||= Boolean(decoded.key?.failure ?? decoded.value?.failure);

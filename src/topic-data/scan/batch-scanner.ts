@@ -37,6 +37,7 @@ export class BatchScanner {
   scannedRecords = 0;
   /** After decompression. */
   scannedBytes = 0;
+  undecodedRecords = 0;
   readonly #reader: TopicReader;
   readonly #filter: RecordFilter | null;
   readonly #pacer: Pacer;
@@ -78,6 +79,7 @@ export class BatchScanner {
           const outcome = verdict === true ? logRecordAt(partition, batch, cursor) : verdict;
           yield { offset, partitionTimeMs: this.#timesMs[index] as number, outcome };
         }
+        if (this.#filter?.isUndecoded === true) this.undecodedRecords++;
         if (this.#pacer.isDue) yield this.#pacer.pause();
       }
       this.scannedRecords++;

@@ -40,6 +40,7 @@ export interface ScanState {
 export interface ScanTotals {
   readonly records: number;
   readonly bytes: number;
+  readonly undecodedRecords: number;
 }
 
 export class PartitionScan {
@@ -60,7 +61,7 @@ export class PartitionScan {
   #to: number;
   /** A bound on the partition time of the records that have yet to be scanned. */
   #reachedMs: number;
-  #totals: ScanTotals = { records: 0, bytes: 0 };
+  #totals: ScanTotals = { records: 0, bytes: 0, undecodedRecords: 0 };
   #queuedBytes = 0;
   #queuedRecords = 0;
   #fetchBytes: number;
@@ -208,10 +209,12 @@ export class PartitionScan {
     // The scanner's counters include the other partitions.
     const otherRecords = scanner.scannedRecords - this.#totals.records;
     const otherBytes = scanner.scannedBytes - this.#totals.bytes;
+    const otherUndecoded = scanner.undecodedRecords - this.#totals.undecodedRecords;
     const updateTotals = (): void => {
       this.#totals = {
         records: scanner.scannedRecords - otherRecords,
         bytes: scanner.scannedBytes - otherBytes,
+        undecodedRecords: scanner.undecodedRecords - otherUndecoded,
       };
     };
     for (const step of scanner.scan(batch, {

@@ -96,9 +96,13 @@ export class RangeScan {
     this.totalOffsets = this.#remainingOffsets;
   }
 
-  /** Excludes the read-ahead, as does `scannedBytes`, so the counts of a continued scan add up. */
+  /** Excludes the read-ahead, as do the other counts, so those of a continued scan add up. */
   get scannedRecords(): number {
     return this.#sum(({ totals }) => totals.records);
+  }
+
+  get undecodedRecords(): number {
+    return this.#sum(({ totals }) => totals.undecodedRecords);
   }
 
   get scannedBytes(): number {

@@ -1,5 +1,5 @@
 /** Searches a range of records and streams the matches and the progress as JSON Lines. */
-import { filterOf, type RecordFilter } from '../../../topic-data/filter/record-filter.ts';
+import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import { RangeScan } from '../../../topic-data/scan/range-scan.ts';
 import { planScan } from '../../../topic-data/scan/read-plan.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
@@ -29,7 +29,6 @@ interface Checkpoint {
 
 interface Search {
   readonly scan: RangeScan;
-  readonly filter: RecordFilter | null;
   readonly renderer: ListRenderer;
   /** What earlier workers have done. */
   readonly before: Totals;
@@ -51,14 +50,14 @@ export function openSearch(context: ReadContext<SearchQuery>): Promise<StreamBod
     const scan = new RangeScan(reader, plan, filter, options);
     return {
       checkpoint: { plan: savePlan(scan), totals: before } satisfies Checkpoint,
-      chunks: searchLines(context, { scan, filter, renderer, before }),
+      chunks: searchLines(context, { scan, renderer, before }),
     };
   });
 }
 
 async function* searchLines(
   { query, caller }: ReadContext<SearchQuery>,
-  { scan, filter, renderer, before }: Search,
+  { scan, renderer, before }: Search,
 ): AsyncGenerator<StreamEvents, void, void> {
   const { clock } = caller.ports;
   const startMs = clock.monotonicMs() - before.elapsedMs;
@@ -72,7 +71,7 @@ async function* searchLines(
     bytes: before.bytes + scan.scannedBytes,
     offsets: before.offsets + scan.scannedOffsets,
     matches,
-    undecodedRecords: before.undecodedRecords + (filter?.undecodedRecords ?? 0),
+    undecodedRecords: before.undecodedRecords + scan.undecodedRecords,
     elapsedMs: clock.monotonicMs() - startMs,
   });
   const progress = ({ records, bytes, offsets, undecodedRecords } = totals()): Progress => ({
