@@ -9,7 +9,6 @@ import { Broker } from '../../src/index.ts';
 import { MAX_QUEUED_BYTES } from '../../src/topic-data/scan/partition-scan.ts';
 import { RangeScan, SHORT_READ_QUEUED_BYTES } from '../../src/topic-data/scan/range-scan.ts';
 import { planScan } from '../../src/topic-data/scan/read-plan.ts';
-import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
 import { idOf, RecordsFixture, valuesOf, WAIT } from '../harness/gateway/records.ts';
 import { IS_FULL } from '../harness/rounds.ts';
@@ -353,8 +352,11 @@ test('reads that need a schema fail while the registry is down', async (t) => {
     },
   });
   t.after(() => gateway.close());
-  for (const query of ['q=note&onError=skip', 'format=csv'])
-    await new ApiCalls(gateway).fails(/^503 SCHEMA_REGISTRY/, `GET /topics/outage/records/export?${query}`);
+  for (const query of ['q=note&onError=skip', 'format=csv']) {
+    // Without events, the status depends on whether the failure precedes the first flush.
+    const { body } = await gateway.api('GET', `/topics/outage/records/export?events=true&${query}`);
+    assert.match(body, /"type":"end","records":0,"error":\{"code":"SCHEMA_REGISTRY/);
+  }
   const search = await fetch(`${gateway.url}api/v1/topics/outage/records/search?q=note`);
   assert.match(await search.text(), /"reason":"error".*SCHEMA_REGISTRY/);
 });
