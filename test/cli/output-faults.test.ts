@@ -29,6 +29,11 @@ const LINES = `--help
   topics create t
   - produce t -f schema.avsc --transactional-id x
   consume t
+  replay record t -p 0 -o 0 -y --json
+  replay copy t --to t --dry-run
+  replay import records.jsonl --to t -y --json
+  ! replay dead-letters missing -y
+  top --json
   topics list
   topics describe t --json
   topics offsets t
@@ -99,6 +104,7 @@ async function startShell(t: TestContext) {
   });
   await start();
   writeFileSync(join(path, 'schema.avsc'), '"string"\n');
+  writeFileSync(join(path, 'records.jsonl'), '{"value":"v"}\n');
   writeFileSync(
     join(path, 'server.properties'),
     `process.roles=controller\nnode.id=1\nlisteners=C://127.0.0.1:1\ncontroller.listener.names=C
