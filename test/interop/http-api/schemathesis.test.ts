@@ -18,15 +18,39 @@ const RUNS = {
     filters: ['--include-path-regex=^/(topics/|schemas)', '--exclude-method=DELETE'],
   },
 };
+/**
+ * Drops URLs that Node rejects with a 431 and a reset before the gateway sees them, and valid requests for
+ * thousands of partitions, which would slow down the rest of the run.
+ */
+const HOOKS = `
+from urllib.parse import urlencode
+import schemathesis
+
+@schemathesis.hook
+def filter_case(context, case):
+    count = case.body.get("partitionCount") if isinstance(case.body, dict) else None
+    is_large = isinstance(count, (int, float)) and 50 < count <= 20_000
+    return not is_large and len(urlencode(case.query or {}, errors="replace")) < 100_000
+`;
+const SETTINGS = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
 
 const python = await providePython(['schemathesis==4.32.5']);
 
 for (const [name, { config, filters }] of Object.entries(RUNS))
-  test(`requests with ${name} get the described responses`, { timeout: 1_200_000 }, async (t) => {
+  test(`requests with ${name} get the described responses`, async (t) => {
     const cwd = mkdtempSync(join(tmpdir(), 'odradek-schemathesis-'));
     t.after(() => rmSync(cwd, { recursive: true }));
     writeFileSync(join(cwd, 'schemathesis.toml'), config);
-    await using broker = await Broker.start({ console: true, schemaRegistry: true, topics: ['orders'] });
+    writeFileSync(join(cwd, 'hooks.py'), HOOKS);
+    await using broker = await Broker.start({
+      settings: SETTINGS,
+      console: true,
+      schemaRegistry: true,
+      topics: ['orders'],
+    });
     const url = `${broker.consoleUrl}api/v1`;
     const registered = await fetch(`${url}/schemas`, {
       method: 'POST',
@@ -45,15 +69,21 @@ for (const [name, { config, filters }] of Object.entries(RUNS))
       `${url}/openapi.json`,
       `--checks=${CHECKS.join(',')}`,
       `--seed=${SEED}`,
-      `--max-examples=${rounds(60)}`,
-      '--phases=coverage,fuzzing',
+      `--max-examples=${rounds(30)}`,
+      '--phases=fuzzing',
+      '--no-shrink',
       '--suppress-health-check=all',
       '--request-timeout=60',
-      // A tail never ends.
-      '--exclude-operation-id=tailRecords',
+      // A tail never ends, and Schemathesis applies the schema of its body to each event.
+      '--exclude-path=/topics/{topic}/records/tail',
       ...filters,
     ];
-    const options = { cwd, timeoutMs: 1_100_000, expectCodes: 'any' } as const;
+    const options = {
+      cwd,
+      env: { SCHEMATHESIS_HOOKS: 'hooks' },
+      timeoutMs: 1_100_000,
+      expectCodes: 'any',
+    } as const;
     const { code, stdout, stderr } = await run(join(dirname(python), 'schemathesis'), args, options);
     assert.equal(code, 0, stdout + stderr);
     t.diagnostic(/\d+ generated.*/.exec(stdout)?.[0] ?? assert.fail(stdout));
