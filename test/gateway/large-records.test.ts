@@ -36,6 +36,18 @@ describe('records of 63 MiB', { skip: !IS_FULL && 'runs in the soak', timeout: 6
     assert.equal(page.body.records[0].fields[0].text, String(large.length));
   });
 
+  test('are shown while an export of them waits for its client', async () => {
+    await fixture.createTopic('long', 1);
+    for (const value of [large, ...Array<string>(150).fill('a'.repeat(200_000))])
+      await broker.produce('long', value);
+    const reader = (await fetch(fixture.url('long', '/export'))).body?.getReader() ?? assert.fail();
+    // Until it is read, the large record fills the byte budget.
+    for (let bytes = 0; bytes < large.length + 2 ** 20; ) bytes += (await reader.read()).value.length;
+    const { status, body } = await fixture.gateway.api('GET', `${path}/0/40`);
+    await reader.cancel();
+    assert.equal(status, 200, body.error?.message);
+  });
+
   test('are searched, with the limit and totals of a single request', async () => {
     const { matches, end } = await fixture.search('large', 'q=B&match=case-insensitive');
     assert.deepEqual(matches.map(idOf), ids);

@@ -36,6 +36,7 @@ export class OffloadedRequest {
   readonly #offload: Offload;
   readonly #lane: Lane;
   readonly #isolatedLane: Lane;
+  readonly #oversizedLane: Lane;
   readonly #isPausable: boolean;
   readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
   /** The worker has at most one write in flight. Null ends the stream. */
@@ -53,7 +54,9 @@ export class OffloadedRequest {
     this.#offload = offload;
     const { route } = offload;
     this.#isPausable = 'open' in route && route.isPausable === true;
-    this.#isolatedLane = 'open' in route && !this.#isPausable ? LANES.isolatedStream : LANES.isolated;
+    const holdsWorker = 'open' in route && !this.#isPausable;
+    this.#isolatedLane = holdsWorker ? LANES.isolatedStream : LANES.isolated;
+    this.#oversizedLane = holdsWorker ? LANES.oversizedStream : LANES.oversized;
     this.#lane = offload.body.length > MAX_BODY_BYTES ? this.#isolatedLane : lane;
   }
 
@@ -140,11 +143,13 @@ export class OffloadedRequest {
    */
   #retryLane(failed: Lane, error: WorkerError): Lane | null {
     const { route, exchange } = this.#offload;
-    if (!exchange.isReadOnly || failed === LANES.oversized) return null;
+    if (!exchange.isReadOnly || failed === this.#oversizedLane) return null;
     const needsMemory = error instanceof WorkerMemoryError && route.isBoundedByRecordSize !== undefined;
     if ('open' in route && !needsMemory) return null;
     if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
-    return needsMemory && (this.#isBoundedByRecordSize || this.#hasReadLargeBatch) ? LANES.oversized : null;
+    return needsMemory && (this.#isBoundedByRecordSize || this.#hasReadLargeBatch)
+      ? this.#oversizedLane
+      : null;
   }
 
   async #run(lane: Lane): Promise<RouteOutput> {

@@ -14,6 +14,7 @@ export interface Lane {
 }
 
 const MIB = 1024 * 1024;
+const LARGE_WORKER = { maxHeapBytes: 768 * MIB, maxWorkerBytes: 1280 * MIB };
 
 export const LANES = {
   schemaParse: { concurrency: 1, maxCpuMs: 5_000 },
@@ -26,9 +27,7 @@ export const LANES = {
   /** The same for streams, which may run for hours. */
   isolatedStream: { concurrency: 1, maxCpuMs: 10_000 },
   /** Reads of records that are too large for any other worker. */
-  oversized: {
-    concurrency: 1,
-    maxCpuMs: 10_000,
-    memory: { maxHeapBytes: 768 * MIB, maxWorkerBytes: 1280 * MIB },
-  },
+  oversized: { concurrency: 1, maxCpuMs: 10_000, memory: LARGE_WORKER },
+  /** The same for streams that cannot be paused. */
+  oversizedStream: { concurrency: 1, maxCpuMs: 10_000, memory: LARGE_WORKER },
 } as const satisfies Record<string, Lane>;
