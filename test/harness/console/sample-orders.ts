@@ -10,13 +10,13 @@ const ORDER_COUNT = 144;
 const ORDER_INTERVAL_MS = 30 * MINUTE_MS;
 
 const CUSTOMERS = [
-  { name: 'Amara Okafor', country: 'NG' },
-  { name: 'Jonas Müller', country: 'DE' },
-  { name: 'Sofía Álvarez', country: 'ES' },
-  { name: "Liam O'Connor", country: 'IE' },
-  { name: 'Priya Nair', country: 'IN' },
-  { name: 'Chloé Martin', country: 'FR' },
-  { name: 'Emma de Vries', country: 'NL' },
+  { name: 'Harbor Canteen', country: 'NG' },
+  { name: 'Rösterei am Markt', country: 'DE' },
+  { name: 'Cafetería del Río', country: 'ES' },
+  { name: "The Baker's Corner", country: 'IE' },
+  { name: 'Station Tea Room', country: 'IN' },
+  { name: 'Café de la Gare', country: 'FR' },
+  { name: 'Hotel aan Zee', country: 'NL' },
 ];
 const PRODUCTS = [
   { sku: 'MUG-STONE', priceCents: 1250 },
