@@ -55,7 +55,10 @@ describe('compaction before a stale write is repaired', { concurrency: true }, (
   test('is reported if the topic has no compaction lag, and frees no ID', async (t) => {
     expectErrors('registry.schemas_lost');
     const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, registerLoser);
-    await assert.rejects(api.register('a', LOSER), /42205.*compaction may have removed version 2 of a/);
+    await assert.rejects(
+      api.register('a', LOSER),
+      /42205.*compaction may have removed version 2 of a.*imported/,
+    );
     await api.ok('POST /restore');
     assert.ok((await api.register('a', LOSER)).id > 2);
   });

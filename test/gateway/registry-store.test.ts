@@ -394,3 +394,21 @@ test('the topic is not created with fewer replicas than the offsets topic needs'
   assert.equal(logs[0]?.fields['event'], 'registry.waiting_for_brokers');
   assert.deepEqual(await admin.describeTopics(null), []);
 });
+
+test("a lagging instance's restore does not discard the later changes that a peer has", async (t) => {
+  expectErrors('registry.schemas_lost');
+  const lagging = open(t, 'lagged', 'lagging').api;
+  const { api: current, admin } = open(t, 'lagged');
+  await lagging.ok('PUT /config', { compatibility: 'NONE' });
+  const fault = broker.failNext('Fetch', {
+    error: 'NOT_LEADER_OR_FOLLOWER',
+    clientId: 'lagging',
+    times: 1_000,
+  });
+  await current.ok('PUT /config', { compatibility: 'FULL' });
+  await admin.deleteTopics(['lagged']);
+  fault.clear();
+  for (const api of [lagging, current])
+    assert.deepEqual(await api.ok('POST /restore'), { restoredVersions: 0, restoredChanges: 1 });
+  assert.deepEqual(await lagging.ok('GET /config'), { compatibilityLevel: 'FULL' });
+});

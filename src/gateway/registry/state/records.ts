@@ -73,6 +73,14 @@ export interface SchemaVersion extends SchemaContent {
 }
 
 /** The decoder of each record type's value. */
+const LogPosition = z.object({
+  topicId: z.string().nullable(),
+  offset: z.number(),
+  leaderEpoch: z.number(),
+  timestampMs: z.number(),
+});
+export type LogPosition = z.infer<typeof LogPosition>;
+
 const VALUES = {
   SCHEMA: SchemaValue,
   CONFIG: Config,
@@ -81,7 +89,7 @@ const VALUES = {
   CLEAR_SUBJECT: z.object({}),
   CONTEXT: z.object({}),
   MAX_ID: z.object({ id: z.int32() }),
-  COMMIT: z.object({ writeId: z.string() }),
+  COMMIT: z.object({ writeId: z.string(), restoredUpTo: LogPosition.optional() }),
 };
 
 export type RecordKey =
@@ -95,7 +103,7 @@ export type RecordKey =
   | { readonly type: 'CONTEXT'; readonly context: string }
   /** Preserves a context's highest ID after compaction has removed its schema. */
   | { readonly type: 'MAX_ID'; readonly context: string }
-  /** Ends every batch and identifies its writer. */
+  /** Ends every batch and identifies its writer. A restore adds how far it had read the lost log. */
   | { readonly type: 'COMMIT' };
 
 export type DecodedRecord = {

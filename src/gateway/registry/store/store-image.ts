@@ -3,7 +3,13 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { RecordView } from '../../../records/reader.ts';
 import { contextOf } from '../../../schema/subjects.ts';
-import { type DecodedRecord, decodeRecord, encodeKey, type RecordKey } from '../state/records.ts';
+import {
+  type DecodedRecord,
+  decodeRecord,
+  encodeKey,
+  type LogPosition,
+  type RecordKey,
+} from '../state/records.ts';
 import { RegistryState } from '../state/registry-state.ts';
 import { hasVersion, keysAffectedBy } from './repair.ts';
 import type { FetchedBatch } from './schemas-partition.ts';
@@ -41,6 +47,11 @@ export class StoreImage {
     this.#logger = logger;
   }
 
+  get position(): LogPosition {
+    const { topicId, offset, lastEpoch } = this;
+    return { topicId, offset, leaderEpoch: lastEpoch, timestampMs: this.#maxTimestampMs };
+  }
+
   /**
    * Returns the ID that the batch's writer chose, or null if the batch has none or is stale.
    * @param retained the image before a loss, to which permanent deletions also apply
@@ -55,18 +66,28 @@ export class StoreImage {
       for (const record of records) this.#skipStale(record, isCompacted, baseOffset - expectedOffset);
       return null;
     }
+    const mayBeNewer = retained !== null && !retained.#supersedesRestore(batch);
     let last: DecodedRecord | null = null;
     for (const record of records) {
-      if (retained !== null && record.value === null) this.#forwardDeletion(record, retained.state);
+      if (mayBeNewer && record.value === null) this.#forwardDeletion(record, retained.state);
       last = this.#replay(record);
-      if (retained !== null && last !== null && !retained.#hasRead(this.topicId, leaderEpoch, record))
+      if (!mayBeNewer || last === null) continue;
+      const { offset, timestampMs } = record;
+      if (!retained.#hasRead({ topicId: this.topicId, leaderEpoch, offset, timestampMs }))
         this.newerKeys.add(encodeKey(last));
     }
     return last?.type === 'COMMIT' ? (last.value?.writeId ?? null) : null;
   }
 
+  /** Whether the batch is a restore by an instance that had read less than this image. */
+  #supersedesRestore({ records }: FetchedBatch): boolean {
+    const [last] = records.slice(-1).map(tryDecode);
+    const position = last?.type === 'COMMIT' ? last.value?.restoredUpTo : undefined;
+    return position !== undefined && this.#hasRead(position);
+  }
+
   /** A truncation starts a new leader epoch, unless the cluster was restored from a snapshot. */
-  #hasRead(topicId: Uuid | null, leaderEpoch: number, { offset, timestampMs }: RecordView): boolean {
+  #hasRead({ topicId, leaderEpoch, offset, timestampMs }: LogPosition): boolean {
     return (
       topicId === this.topicId &&
       offset < this.offset &&

@@ -6,7 +6,7 @@ import { ClientError, responseError } from '../../../client/client-error.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
 import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
-import { encodeKey } from '../state/records.ts';
+import { encodeKey, type LogPosition } from '../state/records.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
 import { lostChanges, lostVersions } from './repair.ts';
@@ -62,6 +62,11 @@ export class StoreReader {
   /** The state to serve. After a loss, it is the state before the loss. */
   get state(): RegistryState {
     return this.#loss?.retained.state ?? this.#image.state;
+  }
+
+  /** After a loss, how far the lost log had been read. */
+  get retainedPosition(): LogPosition | undefined {
+    return this.#loss?.retained.position;
   }
 
   /** The topic's actual contents. */
@@ -184,7 +189,8 @@ export class StoreReader {
     return (
       `The registry is read-only because compaction may have removed ${names.join(', ')} from ` +
       `${this.#options.topic} after a conflicting write. An instance that has them in memory writes them ` +
-      'back. If there is none, send POST /restore to the registry to continue without them.'
+      'back. If there is none, send POST /restore to the registry to continue without them. ' +
+      'Then import any imported version again, or its ID may be assigned to another schema.'
     );
   }
 

@@ -207,7 +207,8 @@ export class StoreWriter {
     const { image } = reader;
     const { offset: baseOffset, nextSequence: sequence } = image;
     const writeId = secrets.random(16).toString('base64url');
-    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId })];
+    const commit = { writeId, restoredUpTo: reader.retainedPosition };
+    const marked = [...records, encodeRecord({ type: 'COMMIT' }, commit)];
     let isCommitted = false;
     reader.onCommit = (id) => {
       isCommitted ||= id === writeId;
