@@ -64,8 +64,8 @@ export class NotReadyError extends ClientError {
 
 /** A record's delivery failed, but the broker may have appended it. */
 export class UnknownOutcomeError extends ClientError {
-  constructor({ reason, message, errorCode, cause }: ClientError) {
-    super(reason, message, { errorCode, cause });
+  constructor(error: ClientError) {
+    super(error.reason, error.message, error);
   }
 }
 
