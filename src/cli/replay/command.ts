@@ -20,10 +20,12 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 export function replayCommand(): Command {
-  const command = new Command('replay').description(
-    'Resend, copy or import records, or replay dead letters. Each subcommand shows a preview, asks for ' +
-      'confirmation and reports the offsets that it wrote, also when it is interrupted.',
-  );
+  const command = new Command('replay')
+    .helpCommand(false)
+    .description(
+      'Resend, copy or import records, or replay dead letters. Each subcommand shows a preview, asks for ' +
+        'confirmation and reports the offsets that it wrote, also when it is interrupted.',
+    );
   command.addCommand(withWriteOptions(recordCommand(), 'now'));
   command.addCommand(withWriteOptions(copyCommand(), 'keep'));
   command.addCommand(withWriteOptions(importCommand(), 'keep'));
