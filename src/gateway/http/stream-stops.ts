@@ -1,5 +1,6 @@
 /** Stops a stream from a second request. Disconnecting would stop it too, but lose its final report. */
 import { z } from 'zod';
+import { Empty } from '../api/common.ts';
 import type { Caller } from '../auth/caller.ts';
 import { ApiError } from './api-error.ts';
 import { jsonRoute, type Route, type RouteContext } from './route.ts';
@@ -13,7 +14,7 @@ export const STOP_STREAM_ROUTE: Route = jsonRoute({
   description: 'Requires the credentials that started it. Its response stays open and ends with its report.',
   isReadOnly: true,
   params: z.object({ id: z.string().describe("From the stream's first line") }),
-  response: z.object({}),
+  response: Empty,
   handle({ caller, params }) {
     const controller = caller.shared(createStops).byId.get(params.id);
     if (controller === undefined) throw new ApiError(404, 'STREAM_NOT_FOUND', 'No such stream is running');
