@@ -149,6 +149,53 @@ test('reads continue after a leader change, and report an offline partition unti
   ]);
 });
 
+/** Returns a check to run after offset 1 was truncated and offset 0 was kept. */
+async function previewReplaysAndSkips(topic: string) {
+  const preview = async (source: object): Promise<object> => {
+    const request = { ...source, to: topic };
+    const { body } = await fixture.gateway.api('POST', '/replays/preview', request);
+    return { ...request, cursor: /"cursor":"(.+?)"/.exec(body)?.[1] };
+  };
+  const previewsUpTo = async (offset: number): Promise<object[]> => [
+    await preview({ range: { topic, endOffset: String(offset + 1) } }),
+    await preview({ record: { topic, partition: 0, offset: String(offset) } }),
+  ];
+  const [keptReplays, lostReplays] = [await previewsUpTo(0), await previewsUpTo(1)];
+  const previewSkip = async (groupId: string): Promise<object> => {
+    const request = `POST /group/skip/preview?groupId=${groupId}`;
+    return { skip: (await fixture.api.ok(SkipPreview, request, { topic, partition: 0 })).skip };
+  };
+  const [keptSkip, lostSkip] = [await previewSkip('kept'), await previewSkip('lost')];
+  return async () => {
+    for (const replay of lostReplays)
+      await fixture.api.fails(/^409 SOURCE_CHANGED.*truncated to offset 1/, 'POST /replays', replay);
+    for (const replay of keptReplays)
+      assert.match(
+        (await fixture.gateway.api('POST', '/replays/preview', replay)).body,
+        /"preview","records":1,/,
+      );
+    await fixture.api.fails(/^409 RECORD_CHANGED/, 'POST /group/skip?groupId=lost', lostSkip);
+    await fixture.api.ok(Empty, 'POST /group/skip?groupId=kept', keptSkip);
+  };
+}
+
+async function checkDeadLetters(topic: string) {
+  await fixture.createTopic('truncated-dlq', 1);
+  const letters = [0, 1].map((offset) => ({
+    value: null,
+    headers: Object.entries({ topic, partition: 0, offset, 'leader.epoch': 0 }).map(([name, value]) => ({
+      key: `__dlq.errors.${name}`,
+      value: Buffer.from(String(value)),
+    })),
+  }));
+  await fixture.write('truncated-dlq', letters, fixture.producer());
+  const deadLetters = { topic: 'truncated-dlq' };
+  assert.match(
+    (await fixture.gateway.api('POST', '/replays/preview', { deadLetters })).body,
+    /"preview","records":1,.*was truncated, and another record has its offset/,
+  );
+}
+
 test('a truncation fails running scans, and cursors report it and read the replacing records', async (t) => {
   const topic = 'truncated';
   await fixture.createTopic(topic, 1, { 'min.insync.replicas': '1' }, 2);
@@ -171,21 +218,7 @@ test('a truncation fails running scans, and cursors report it and read the repla
   const forward = (await fixture.search(topic, 'limit=2')).end.cursor;
   const backward = (await fixture.search(topic, 'limit=1&order=newest-first')).end.cursor;
   const scans = [await pauseScan(t, topic, {}, 2), await pauseScan(t, topic, { order: 'newest-first' }, 1)];
-  const preview = async (source: object): Promise<object> => {
-    const request = { ...source, to: topic };
-    const { body } = await fixture.gateway.api('POST', '/replays/preview', request);
-    return { ...request, cursor: /"cursor":"(.+?)"/.exec(body)?.[1] };
-  };
-  const previewsUpTo = async (offset: number): Promise<object[]> => [
-    await preview({ range: { topic, endOffset: String(offset + 1) } }),
-    await preview({ record: { topic, partition: 0, offset: String(offset) } }),
-  ];
-  const [keptReplays, lostReplays] = [await previewsUpTo(0), await previewsUpTo(1)];
-  const previewSkip = async (groupId: string): Promise<object> => {
-    const request = `POST /group/skip/preview?groupId=${groupId}`;
-    return { skip: (await fixture.api.ok(SkipPreview, request, { topic, partition: 0 })).skip };
-  };
-  const [keptSkip, lostSkip] = [await previewSkip('kept'), await previewSkip('lost')];
+  const checkPreviews = await previewReplaysAndSkips(topic);
   await first.kill();
   await second.start();
   const isElected = async (): Promise<boolean> => {
@@ -204,15 +237,8 @@ test('a truncation fails running scans, and cursors report it and read the repla
     status.omitted.map(({ reason, offset, count }) => [reason, offset, count]),
     [['truncated', '1', 2]],
   );
-  for (const replay of lostReplays)
-    await fixture.api.fails(/^409 SOURCE_CHANGED.*truncated to offset 1/, 'POST /replays', replay);
-  for (const replay of keptReplays)
-    assert.match(
-      (await fixture.gateway.api('POST', '/replays/preview', replay)).body,
-      /"preview","records":1,/,
-    );
-  await fixture.api.fails(/^409 RECORD_CHANGED/, 'POST /group/skip?groupId=lost', lostSkip);
-  await fixture.api.ok(Empty, 'POST /group/skip?groupId=kept', keptSkip);
+  await checkPreviews();
+  await checkDeadLetters(topic);
   for (const finish of scans) assert.deepEqual(await finish(), [0, 'LOG_TRUNCATED']);
   for (const [from, expected] of [
     [forward, 'a,b,c'],

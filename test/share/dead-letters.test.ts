@@ -112,7 +112,7 @@ test('a dead letter waits for its topic, also across a leader change', async () 
   assert.equal(await (await cluster.member('late')).fetch({ maxWaitMs: 5000 }), '');
   const topicId = brokers.image.topics.byName('late')?.id;
   assert.deepEqual(await deadLetters('late'), [
-    [undefined, 'late', '0', '0', 'late', '1', 'Offset rejected by client.', topicId],
+    [undefined, 'late', '0', '0', 'late', '1', 'Offset rejected by client.', topicId, '0'],
   ]);
   assert.deepEqual(await cluster.offsets('late'), [[1, 0]]);
 });

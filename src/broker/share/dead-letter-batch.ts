@@ -76,11 +76,8 @@ export function* buildDeadLetters(
         // With its key, the record would be a tombstone for earlier dead letters in a compacted topic.
         record = { ...record, key: null, value: null };
       }
-      if (record.key === null && record.value === null) {
-        // The name and offset alone would refer to another record once the topic is recreated.
-        const topicId = { key: '__dlq.errors.topic.id', value: Buffer.from(source.replica.topicId) };
-        record = { ...record, headers: [...headers, topicId] };
-      }
+      if (record.key === null && record.value === null)
+        record = { ...record, headers: [...headers, ...identityHeaders(source.replica, offset)] };
       sizeBytes += sizeOf(record);
       if (batch.length === MAX_RECORDS_PER_BATCH || (sizeBytes > maxBytes && batch.length > 0)) return batch;
       batch.push({ offset, record, omission });
@@ -127,4 +124,12 @@ function* readOriginals(replica: Partition, offset: number, compute: Compute): S
       });
   // The batches after an unreadable one may be intact.
   return { endOffset: endOffset === Infinity ? offset + 1 : endOffset, isCorrupt, records };
+}
+
+/** A name and an offset alone refer to another record once the topic is recreated or its log truncated. */
+function identityHeaders({ topicId, log }: Partition, offset: number): { key: string; value: Buffer }[] {
+  return [
+    { key: '__dlq.errors.topic.id', value: Buffer.from(topicId) },
+    { key: '__dlq.errors.leader.epoch', value: Buffer.from(String(log?.epochOfOffset(offset) ?? -1)) },
+  ];
 }

@@ -11,6 +11,7 @@ export interface LogRecord {
   readonly isLogAppendTime: boolean;
   readonly isTransactional: boolean;
   readonly codec: number;
+  readonly leaderEpoch: number;
   readonly producerId: bigint;
   /** The encoded record. As a view, it keeps its entire batch in memory. */
   readonly bytes: Buffer;
@@ -34,6 +35,7 @@ export function logRecordAt(partition: number, batch: BatchView, cursor: RecordC
     isLogAppendTime: batch.isLogAppendTime,
     isTransactional: batch.isTransactional,
     codec: batch.codec,
+    leaderEpoch: batch.partitionLeaderEpoch,
     producerId: field(BatchField.producerId),
     bytes: cursor.buffer.subarray(cursor.recordStart, cursor.recordEnd),
   };

@@ -31,9 +31,9 @@ export const SHARE_DEVIATIONS: readonly ShareDeviation[] = [
       exactly('2-5 8-11', '3-4 9-10')(...results) || exactly('0-13', '0-1 3-4 6-7 9-10 12-13')(...results),
   },
   {
-    reason: 'a dead letter without a copy also has the ID of its source topic',
+    reason: 'a dead letter without a copy also has the topic ID and leader epoch of its source',
     steps: /^dead letters > dead letters$/,
-    explains: apartFrom(/ __dlq\.errors\.topic\.id=<t>/g),
+    explains: apartFrom(/ __dlq\.errors\.(topic\.id=<t>|leader\.epoch=0)/g),
   },
   {
     reason: 'AlterShareGroupOffsets bumps the group epoch, which fences a delayed duplicate',

@@ -20,8 +20,9 @@ const STRIPPED_PREFIXES: readonly string[] = [
 export interface DeadLetterOrigin {
   readonly convention: (typeof DEAD_LETTER_CONVENTIONS)[DeadLetterPrefix];
   readonly topic: string;
-  /** Only Odradek's share groups write it, and only if the dead letter has no copy of the record. */
+  /** Only Odradek's share groups write these two, and only if the dead letter has no copy of the record. */
   readonly topicId: string | null;
+  readonly leaderEpoch: number | null;
   /** Null if the header is missing or malformed. */
   readonly partition: number | null;
   readonly offset: number | null;
@@ -60,6 +61,7 @@ export function findOrigins(headers: readonly Header[]): DeadLetterOrigin[] {
       convention,
       topic,
       topicId: byName.get(`${prefix}topic.id`)?.[index]?.value?.toString() ?? null,
+      leaderEpoch: readNumber('leader.epoch', 4),
       partition: readNumber('partition', 4),
       offset: readNumber('offset', 8),
     });

@@ -117,16 +117,13 @@ class DeadLetterRouter {
     if (letter.key === null && letter.value === null) {
       const prefix = 'The dead letter has no copy of the record.';
       if (typeof original === 'string') return `${prefix} ${original}`;
+      if (origin.topicId !== null && origin.leaderEpoch !== null) return original;
       if (original.timestampMs > letter.timestampMs + MAX_CLOCK_SKEW_MS)
         return `${prefix} The record at its source offset is newer, so the topic may have been recreated`;
-      if (origin.topicId === null)
-        warnings.push(
-          `The dead letter has no copy and no topic ID; if ${origin.topic} was recreated, another record is written`,
-        );
-      else if (original.timestampMs > letter.timestampMs)
-        warnings.push(
-          'The record is newer than its dead letter; if the log was truncated, it is another record',
-        );
+      warnings.push(
+        `The dead letter has no copy and no topic ID or leader epoch; if ${origin.topic} was recreated or ` +
+          'truncated, another record is written',
+      );
       return original;
     }
     if (typeof original !== 'string' && hasSameContent(original, letter)) return original;

@@ -30,7 +30,8 @@ export class OriginalRecords {
    * Returns a string that says why if the record is gone or may not be read.
    * @throws ClientError if its partition is unavailable
    */
-  async find({ topic, topicId, partition, offset }: DeadLetterOrigin): Promise<StoredRecord | string> {
+  async find(origin: DeadLetterOrigin): Promise<StoredRecord | string> {
+    const { topic, topicId, leaderEpoch, partition, offset } = origin;
     if (partition === null || offset === null) return 'Its headers do not name a partition and an offset';
     if (this.#readers.size > MAX_DESTINATIONS) this.#readers.clear();
     try {
@@ -42,9 +43,10 @@ export class OriginalRecords {
       if (partition >= reader.partitionCount) return `Topic ${topic} has no partition ${partition}`;
       const record =
         this.#cache.get(`${topic}/${partition}/${offset}`) ?? (await this.#read(reader, partition, offset));
-      return record === null
-        ? `The original in ${topic} was deleted or is not committed`
-        : toStoredRecord(record);
+      if (record === null) return `The original in ${topic} was deleted or is not committed`;
+      if (leaderEpoch !== null && leaderEpoch !== record.leaderEpoch)
+        return `The original in ${topic} was truncated, and another record has its offset`;
+      return toStoredRecord(record);
     } catch (error) {
       if (!isTopicError(error)) throw error;
       this.#readers.set(topic, error.message);
