@@ -14,12 +14,13 @@ interface Schema {
   readonly required?: readonly string[];
   readonly items?: Schema;
   readonly anyOf?: readonly Schema[];
+  readonly 'x-any-of'?: readonly Schema[];
   readonly oneOf?: readonly Schema[];
   readonly enum?: readonly unknown[];
 }
 
 interface Payload {
-  readonly content: Readonly<Record<string, { readonly schema?: Schema }>>;
+  readonly content: Readonly<Record<string, { readonly schema?: Schema; readonly 'x-item-schema'?: Schema }>>;
 }
 
 interface Operation {
@@ -31,7 +32,18 @@ interface Operation {
 /** Returns the routes by method and path. */
 export async function readRoutes(consoleUrl: string): Promise<Record<string, RouteSurface>> {
   const response = await fetch(`${consoleUrl}/api/v1/openapi.json`);
-  const { paths } = (await response.json()) as { paths: Record<string, Record<string, Operation>> };
+  const text = await response.text();
+  const document = JSON.parse(text);
+  const resolve = (pointer: string): unknown =>
+    pointer
+      .split('/')
+      .slice(1)
+      .reduce((node, name) => node[name], document);
+  const inline = (json: string): unknown =>
+    JSON.parse(json, (_key, value) =>
+      value?.$ref === undefined ? value : inline(JSON.stringify(resolve(value.$ref))),
+    );
+  const { paths } = inline(text) as { paths: Record<string, Record<string, Operation>> };
   const routes: Record<string, RouteSurface> = {};
   for (const [path, operations] of Object.entries(paths))
     for (const [method, operation] of Object.entries(operations))
@@ -52,14 +64,17 @@ function surfaceOf({ parameters, requestBody, responses }: Operation): RouteSurf
 }
 
 function schemaOf(payload: Payload | undefined): Schema | undefined {
-  return Object.values(payload?.content ?? {})[0]?.schema;
+  const [media] = Object.values(payload?.content ?? {});
+  return media?.['x-item-schema'] ?? media?.schema;
 }
 
 function fieldsOf(path: string, schema: Schema | boolean | undefined): string[] {
   if (typeof schema !== 'object') return [];
   return [
     ...[schema.enum ?? schema.type ?? []].flat().map((type) => `${path}: ${String(type)}`),
-    ...(schema.anyOf ?? schema.oneOf ?? []).flatMap((variant) => fieldsOf(path, variant)),
+    ...(schema.anyOf ?? schema['x-any-of'] ?? schema.oneOf ?? []).flatMap((variant) =>
+      fieldsOf(path, variant),
+    ),
     ...fieldsOf(`${path}[]`, schema.items),
     ...fieldsOf(`${path}.*`, schema.additionalProperties),
     ...Object.entries(schema.properties ?? {}).flatMap(([name, field]) => fieldsOf(`${path}.${name}`, field)),

@@ -24,6 +24,7 @@ const EFFECTIVE_DEFAULTS = {
   '/settings/broker/socket.receive.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
   '/settings/broker/socket.send.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
 };
+const SEARCH_REASON = 'q is optional, because a search can have a filter instead';
 /** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
@@ -45,7 +46,11 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
     '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
       'the command has always required both an entity and a quota',
   },
-  3: EFFECTIVE_DEFAULTS,
+  3: {
+    ...EFFECTIVE_DEFAULTS,
+    '/routes/GET /topics/{topic}/records/search/required: "q,topic" is "topic"': SEARCH_REASON,
+    '/routes/POST /topics/{topic}/records/search/required: "q,topic" is "topic"': SEARCH_REASON,
+  },
 };
 
 test('the surface of every released version is preserved, apart from known corrections', async () => {
