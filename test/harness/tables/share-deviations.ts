@@ -36,6 +36,11 @@ export const SHARE_DEVIATIONS: readonly ShareDeviation[] = [
     explains: apartFrom(/ __dlq\.errors\.(topic\.id=<t>|leader\.epoch=0)/g),
   },
   {
+    reason: 'share state has a tagged field with the leader epoch of its writer, which Kafka ignores',
+    steps: /\| initialize: .* > state$/,
+    explains: apartFrom(/,unknownTaggedFields:\[\{tag:16000,data:\{type:Buffer,data:\[0,0,0,0\]\}\}\]/),
+  },
+  {
     reason: 'AlterShareGroupOffsets bumps the group epoch, which fences a delayed duplicate',
     steps: /^(none|Empty) \| alter(: unknown partition)? > group$/,
     explains: (kafka, odradek) =>

@@ -19,8 +19,8 @@ const RUNS = {
   },
 };
 /**
- * Drops URLs that Node rejects with a 431 and a reset before the gateway sees them, and valid requests for
- * thousands of partitions, which would slow down the rest of the run.
+ * Drops URLs that Node rejects with a 431 and a reset before the gateway sees them. Also drops valid requests
+ * that would spoil the rest of the run: thousands of partitions, or changes to the registry's topic.
  */
 const HOOKS = `
 from urllib.parse import urlencode
@@ -30,7 +30,8 @@ import schemathesis
 def filter_case(context, case):
     count = case.body.get("partitionCount") if isinstance(case.body, dict) else None
     is_large = isinstance(count, (int, float)) and 50 < count <= 20_000
-    return not is_large and len(urlencode(case.query or {}, errors="replace")) < 100_000
+    is_store = (case.path_parameters or {}).get("topic") == "_schemas" and case.method != "GET"
+    return not is_large and not is_store and len(urlencode(case.query or {}, errors="replace")) < 100_000
 `;
 const SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
