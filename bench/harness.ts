@@ -9,8 +9,8 @@ import {
   mkdirSync,
   mkdtempSync,
   openSync,
-  readdirSync,
   readFileSync,
+  readdirSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -346,7 +346,10 @@ export function median(values: readonly number[]): number {
 
 /** Runs `use` while keeping all CPUs from halting. See `limits/awake.c` for the rationale. */
 export async function withCpusAwake<T>(use: () => Promise<T>): Promise<T> {
-  const child = spawn(bareProgram('awake'), { stdio: ['pipe', 'ignore', 'inherit'] });
+  const child = spawn(bareProgram('awake'), { stdio: ['pipe', 'ignore', 'inherit'], detached: true });
+  // With autogroups, a thread's priority counts only within its session, and the gateway has its own.
+  const autogroup = `/proc/${child.pid}/autogroup`;
+  if (existsSync(autogroup)) writeFileSync(autogroup, '19');
   try {
     return await use();
   } finally {
