@@ -2,6 +2,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { createWorkerPorts } from '../../io/node/ports.ts';
 import { ParentChannel, saveCompileCache } from '../../io/process/parent-channel.ts';
+import { tuneV8 } from '../../io/process/v8-flags.ts';
 import type { GatewayConfig } from '../config.ts';
 import { startGateway } from '../gateway.ts';
 import { forwardingLogger } from './log-forwarding.ts';
@@ -17,7 +18,7 @@ export async function serveGateway(): Promise<void> {
   try {
     const gateway = await startGateway(await config.promise, createWorkerPorts(), logger);
     host.send({ type: 'ready', urls: gateway.urls });
-    saveCompileCache();
+    saveCompileCache(tuneV8);
     await closing.promise;
     await gateway.close();
     host.send({ type: 'closed' });

@@ -25,8 +25,11 @@ export function residentBytes(): number {
 }
 
 /** Saves the program's code and the libraries'. Node would do so on exit, but a subprocess is killed. */
-export function saveCompileCache(): void {
-  saveCodeCache(() => process.getBuiltinModule('node:module').flushCompileCache());
+export function saveCompileCache(onSaved?: () => void): void {
+  saveCodeCache(() => {
+    process.getBuiltinModule('node:module').flushCompileCache();
+    onSaved?.();
+  });
 }
 
 function exitWithChildren(): void {

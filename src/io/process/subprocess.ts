@@ -1,6 +1,6 @@
 /** Starts the gateway or one of its workers as a child process. `parent-channel.ts` is the child's end. */
 import childProcess, { type ChildProcess } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { findPackageFile } from '../node/package-files.ts';
@@ -112,7 +112,10 @@ export class Subprocess<Incoming, Outgoing extends object> {
   lowerPriority(): void {
     const { pid } = this.#child;
     const os = process.getBuiltinModule('node:os');
-    if (pid !== undefined) attempt(() => os.setPriority(pid, Math.max(LOW_PRIORITY, os.getPriority())));
+    if (pid === undefined) return;
+    // On Linux, each thread has its own priority.
+    for (const id of attempt(() => readdirSync(`/proc/${pid}/task`).map(Number)) ?? [pid])
+      attempt(() => os.setPriority(id, Math.max(LOW_PRIORITY, os.getPriority(id))));
   }
 
   kill(): void {
@@ -138,6 +141,8 @@ function environment(maxHeapBytes: number): NodeJS.ProcessEnv {
       ...process.execArgv.filter((flag) => NETWORK_FLAG.test(flag)),
       `--max-old-space-size=${Math.floor(maxHeapBytes / 2 ** 20)}`,
       `--max-semi-space-size=${SEMI_SPACE_MIB}`,
+      // With the default of four, every garbage collection would compete for several cores.
+      '--v8-pool-size=1',
     ].join(' '),
     ELECTRON_RUN_AS_NODE: '1',
     // Under `node --watch`, the child would send a message for each module that it loads.

@@ -15,7 +15,8 @@ const FLAGS = [
  * rejects a code cache that was saved with other flags, so call it only after `saveCodeCache` completes.
  */
 export function tuneV8(): void {
-  if (Number.parseInt(process.versions.v8, 10) > LAST_KNOWN_V8_MAJOR) return;
+  // Bun reports a V8 version although it has another engine.
+  if ('bun' in process.versions || Number.parseInt(process.versions.v8, 10) > LAST_KNOWN_V8_MAJOR) return;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   for (const flag of FLAGS) setFlagsFromString(flag);
 }
