@@ -63,6 +63,16 @@ test('the largest worker is killed when all of them together exceed the limit', 
   await run('return', { lane: SHARED, onCall: () => failure });
 });
 
+test("the host's memory counts toward the total, but one worker always remains", NEEDS_PROC, async (t) => {
+  const run = startPool(t, { maxTotalBytes: 64 * MIB, baseHostBytes: 0 });
+  const killed = Promise.withResolvers<void>();
+  const tasks = [ALONE, SHARED].map((lane) =>
+    run('return', { lane, onCall: () => killed.promise }).finally(killed.resolve),
+  );
+  const results = await Promise.allSettled(tasks);
+  assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
+});
+
 test('a task is not blamed for the limit of a worker that it shares', async (t) => {
   const run = startPool(t);
   const lane = { ...SHARED, maxCpuMs: 50 };

@@ -1,5 +1,6 @@
 /** Runs tasks in disposable child processes, with budgets for CPU time and memory (ADR 46). */
 import type { TimerHandle } from '../../io/clock.ts';
+import { residentBytes } from '../../io/process/parent-channel.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { Lane } from './lanes.ts';
 import type { TaskTable } from './messages.ts';
@@ -8,10 +9,14 @@ import { WorkerError, WorkerMemoryError } from './worker-error.ts';
 
 const MIB = 1024 * 1024;
 const BUSY_CHECK_INTERVAL_MS = 20;
+/** Stored schemas have no budget, and must not leave the workers without memory. */
+const MAX_HOST_CHARGE_BYTES = 64 * MIB;
 
 export interface PoolLimits extends Pick<WorkerOptions, 'maxHeapBytes' | 'maxWorkerBytes'> {
   /** For all workers together. */
   readonly maxTotalBytes: number;
+  /** This process's memory above this size counts toward the total. */
+  readonly baseHostBytes: number;
   /** A larger worker is not reused, so that a task does not pay for what earlier ones left behind. */
   readonly maxIdleBytes: number;
   readonly maxIdleMs: number;
@@ -24,6 +29,7 @@ export const POOL_LIMITS: PoolLimits = {
   maxHeapBytes: 192 * MIB,
   maxWorkerBytes: 256 * MIB,
   maxTotalBytes: 288 * MIB,
+  baseHostBytes: 160 * MIB,
   maxIdleBytes: 128 * MIB,
   maxIdleMs: 60_000,
   maxQueuedTasks: 1024,
@@ -145,13 +151,15 @@ export class WorkerPool<Tasks extends TaskTable> {
     this.#dispatch();
   }
 
-  /** Kills idle workers first, and then the largest. */
+  /** Kills idle workers first, and then the largest. The last one is bounded by its own limit. */
   #enforceTotalMemory(): void {
     const workers = this.#live
       .filter(({ lane }) => lane.memory === undefined)
       .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
-    let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
-    for (const worker of workers) {
+    const excessBytes = Math.max(0, residentBytes() - this.#options.baseHostBytes);
+    const hostBytes = Math.min(excessBytes, MAX_HOST_CHARGE_BYTES);
+    let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, hostBytes);
+    for (const worker of workers.slice(0, -1)) {
       if (totalBytes <= this.#options.maxTotalBytes) return;
       totalBytes -= worker.memoryBytes;
       if (worker.isIdle) worker.stop();
