@@ -30,10 +30,12 @@ export function onlySubprocessOf(parentPid: number, role: 'gateway' | 'worker'):
   return pid;
 }
 
-/** The process and its descendants. */
+/** The process and its descendants. Omits a child before its `exec`, when it shares the parent's memory. */
 export function processTree(pid: number): number[] {
   const children = procFile(pid, `task/${pid}/children`).split(' ').filter(Boolean);
-  return [pid, ...children.flatMap((child) => processTree(Number(child)))];
+  const command = procFile(pid, 'cmdline');
+  const started = children.map(Number).filter((child) => procFile(child, 'cmdline') !== command);
+  return [pid, ...started.flatMap(processTree)];
 }
 
 /** The resident memory of Node processes. The files that they all map count once. */
