@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { nullLogger } from '../../src/base/logger.ts';
 import type { Lane } from '../../src/gateway/workers/lanes.ts';
 import type { RunOptions } from '../../src/gateway/workers/worker.ts';
+import { WorkerOverloadError } from '../../src/gateway/workers/worker-error.ts';
 import { POOL_LIMITS, type PoolLimits, WorkerPool } from '../../src/gateway/workers/worker-pool.ts';
 import { NodeClock } from '../../src/io/node/clock.ts';
 import { isRunning, NEEDS_PROC } from '../harness/gateway/processes.ts';
@@ -71,6 +72,7 @@ test("the host's memory counts toward the total, but one worker always remains",
   );
   const results = await Promise.allSettled(tasks);
   assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
+  await assert.rejects(Promise.all(tasks), WorkerOverloadError);
 });
 
 test('a task is not blamed for the limit of a worker that it shares', async (t) => {

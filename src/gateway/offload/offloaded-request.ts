@@ -8,7 +8,7 @@ import type { Exchange } from '../http/exchange.ts';
 import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '../http/route.ts';
 import { type Lane, LANES } from '../workers/lanes.ts';
 import type { Workers } from '../workers/tasks.ts';
-import { WorkerError, WorkerMemoryError } from '../workers/worker-error.ts';
+import { WorkerError, WorkerMemoryError, WorkerOverloadError } from '../workers/worker-error.ts';
 import {
   type RouteCall,
   type RouteOutput,
@@ -147,6 +147,8 @@ export class OffloadedRequest {
     const needsMemory = error instanceof WorkerMemoryError && route.isBoundedByRecordSize !== undefined;
     if ('open' in route && !needsMemory) return null;
     if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
+    // Large workers are outside the memory budget, so overload must not spill over into them.
+    if (error instanceof WorkerOverloadError) return null;
     return needsMemory && (this.#isBoundedByRecordSize || this.#hasReadLargeBatch)
       ? this.#oversizedLane
       : null;

@@ -20,3 +20,6 @@ export class WorkerError extends Error {
 
 /** The worker was killed for its use of memory, which other tasks may have caused. */
 export class WorkerMemoryError extends WorkerError {}
+
+/** The worker was of an ordinary size, and was killed only because too many were busy. */
+export class WorkerOverloadError extends WorkerMemoryError {}

@@ -5,7 +5,7 @@ import { FairQueue } from './fair-queue.ts';
 import type { Lane } from './lanes.ts';
 import type { TaskTable } from './messages.ts';
 import { type Job, type RunOptions, Worker, type WorkerOptions } from './worker.ts';
-import { WorkerError, WorkerMemoryError } from './worker-error.ts';
+import { WorkerError, WorkerMemoryError, WorkerOverloadError } from './worker-error.ts';
 
 const MIB = 1024 * 1024;
 const BUSY_CHECK_INTERVAL_MS = 20;
@@ -162,10 +162,12 @@ export class WorkerPool<Tasks extends TaskTable> {
     for (const worker of workers.slice(0, -1)) {
       if (totalBytes <= this.#options.maxTotalBytes) return;
       totalBytes -= worker.memoryBytes;
+      const Failure =
+        worker.memoryBytes > this.#options.maxIdleBytes ? WorkerMemoryError : WorkerOverloadError;
       if (worker.isIdle) worker.stop();
       else
         worker.fail(
-          new WorkerMemoryError(
+          new Failure(
             'WORKER_FAILED',
             'The gateway has too little memory for this request next to the others',
           ),

@@ -2,7 +2,7 @@
 import { LRUCache } from 'lru-cache';
 import type { Secrets } from '../../../io/secrets.ts';
 import { type Lane, LANES } from '../../workers/lanes.ts';
-import { WorkerError } from '../../workers/worker-error.ts';
+import { WorkerError, WorkerMemoryError } from '../../workers/worker-error.ts';
 import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
 import type { SchemaTask, TaskResult } from './tasks.ts';
@@ -78,9 +78,11 @@ function laneOf({ kind, sources: [{ text, dependencies }] }: SchemaTask): Lane {
   return kind === 'compare' || length > MAX_QUICK_LENGTH ? LANES.schemaCheck : LANES.schemaParse;
 }
 
-function fromWorkerError({ code, message }: WorkerError, { kind }: SchemaTask): Error {
+function fromWorkerError(error: WorkerError, { kind }: SchemaTask): Error {
+  const { code, message } = error;
   if (code === 'WORKERS_BUSY') return registryError('TOO_MANY_REQUESTS', message);
-  if (code === 'WORKER_FAILED') return registryError('INTERNAL', message);
+  if (code === 'WORKER_FAILED')
+    return registryError(error instanceof WorkerMemoryError ? 'TOO_MANY_REQUESTS' : 'INTERNAL', message);
   const action = kind === 'compare' ? 'check for compatibility' : 'parse';
   return registryError('INVALID_SCHEMA', `The schema is too complex to ${action}. ${message}`);
 }
