@@ -30,7 +30,7 @@ test('parses timestamps with and without a time zone, defaulting to UTC', () => 
   ])
     assert.equal(parseTimestampMs('--to-datetime', text), noon, text);
   assert.equal(parseTimestampMs('--to-datetime', '2026-01-31'), Date.UTC(2026, 0, 31));
-  for (const bad of ['noon', '2026-13-01T00:00:00', ''])
+  for (const bad of ['noon', '2026-13-01T00:00:00', '2026-02-30', '2026-04-31T12:00', ''])
     assert.throws(() => parseTimestampMs('--x', bad), UsageError);
 });
 

@@ -1,4 +1,5 @@
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { isCalendarDate } from '../../topic-data/calendar-date.ts';
 import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 
 /** Mutually exclusive options that select the reset target. Exactly one is required. */
@@ -66,7 +67,8 @@ export function parseTimestampMs(option: string, text: string): number {
       iso.includes('T') ? `${hours}:${minutes ?? '00'}` : all,
     ),
   );
-  if (/^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(value)) return value;
+  if (/^\d{4}-\d\d-\d\d/.test(text) && isCalendarDate(text.slice(0, 10)) && !Number.isNaN(value))
+    return value;
   throw new UsageError(
     `invalid ${option} "${text}": expected a timestamp such as 2026-01-31T12:00:00 or ` +
       '2026-01-31T12:00:00+02:00',

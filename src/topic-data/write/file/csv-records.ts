@@ -3,6 +3,7 @@
  * empty string.
  */
 import { CsvError, parse } from 'csv-parse/sync';
+import { isCalendarDate } from '../../calendar-date.ts';
 import { unguardCell } from '../../export/csv.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { MAX_LINE_BYTES } from './line-splitter.ts';
@@ -157,9 +158,7 @@ function parseTimestamp(text: string): number {
   if (INTEGER.test(text)) return Number(text);
   const day = ISO_TIME.exec(text)?.[1];
   const timestampMs = Date.parse(text.replace(' ', 'T'));
-  // `Date.parse` reads February 30 as a day in March.
-  if (day !== undefined && !Number.isNaN(timestampMs) && new Date(day).toISOString().startsWith(day))
-    return timestampMs;
+  if (day !== undefined && !Number.isNaN(timestampMs) && isCalendarDate(day)) return timestampMs;
   throw new InvalidLineError(
     `has ${quote(text)} as its timestamp; expected milliseconds since the epoch, or a time with a zone ` +
       'such as 2026-01-31T12:00:00Z',
