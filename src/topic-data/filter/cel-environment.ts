@@ -1,9 +1,11 @@
 /** The variables of an expression, and the functions to which `rewrite` redirects CEL's operators. */
 import { Environment, EvaluationError } from '@marcbachmann/cel-js';
+import { Duration } from '@marcbachmann/cel-js/evaluator';
 import type Big from 'big.js';
 import { JsonNumber } from '../../schema/json-tree.ts';
 import { decimalOf } from './numbers.ts';
 import type { Pattern } from './pattern.ts';
+import { dayOfYear, Instant, inZone, toTimestamp } from './times.ts';
 import { areEqual, compare, entriesOf, isMap, memberOf, printValue, typeNameOf } from './values.ts';
 
 /** The library's error code for a missing field. */
@@ -21,16 +23,23 @@ export class Evaluation {
   }
 }
 
+const TIMESTAMP = 'google.protobuf.Timestamp';
+const DURATION = 'google.protobuf.Duration';
 const ARITHMETIC = { '+': 'plus', '-': 'minus', '*': 'times', '/': 'div', '%': 'mod' } as const;
 
 export function createEnvironment(): Environment {
   const environment = new Environment({ homogeneousAggregateLiterals: false })
     .registerType('Decimal', JsonNumber)
     .registerType('Evaluation', Evaluation)
+    .registerType('Instant', Instant)
+    .registerOperator(`Instant + ${DURATION}: ${TIMESTAMP}`, (a: Instant, b: Duration) => a.plus(b))
+    .registerOperator(`${DURATION} + Instant: ${TIMESTAMP}`, (a: Duration, b: Instant) => b.plus(a))
+    .registerOperator(`Instant - ${DURATION}: ${TIMESTAMP}`, (a: Instant, b: Duration) => a.minus(b))
+    .registerOperator(`Instant - Instant: ${DURATION}`, (a: Instant, b: Instant) => a.since(b))
     .registerVariable('key', 'dyn')
     .registerVariable('value', 'dyn')
     .registerVariable('headers', 'map<string, dyn>')
-    .registerVariable('timestamp', 'google.protobuf.Timestamp')
+    .registerVariable('timestamp', TIMESTAMP)
     .registerVariable('partition', 'int')
     .registerVariable('offset', 'int')
     .registerVariable('_run', 'Evaluation');
@@ -42,7 +51,10 @@ export function createEnvironment(): Environment {
     '_has(dyn, list): bool': (root: unknown, path: unknown[]) => path.reduce(memberOf, root) !== undefined,
     '_present(dyn): dyn': present,
     '_decimal(string): dyn': (literal: string) => new JsonNumber(literal),
-    '_addend(dyn): dyn': (value: unknown) => (typeof value === 'number' ? operand(value) : present(value)),
+    [`_timestamp(dyn): ${TIMESTAMP}`]: toTimestamp,
+    [`_inZone(${TIMESTAMP}, string): ${TIMESTAMP}`]: inZone,
+    [`_dayOfYear(${TIMESTAMP}): int`]: dayOfYear,
+    '_addend(dyn): dyn': (value: unknown) => (typeof value === 'string' ? value : operand(value)),
     '_addFields(dyn, dyn): dyn': addFields,
     '_rounded(dyn): dyn': (value: unknown) => (value instanceof JsonNumber ? value.value : value),
     '_operand(dyn): dyn': operand,
@@ -109,6 +121,10 @@ function addFields(a: unknown, b: unknown): unknown {
 }
 
 function operand(value: unknown): unknown {
+  if (value instanceof Date) return new Instant(value);
+  // The library's sum of two durations is off by a second if the nanoseconds are negative.
+  if (value instanceof Duration && value.nanos < 0)
+    return new Duration(value.seconds - 1n, value.nanos + 1e9);
   return typeof value === 'number' || typeof value === 'string'
     ? new JsonNumber(exact(value).toString())
     : present(value);

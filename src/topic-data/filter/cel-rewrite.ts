@@ -10,6 +10,7 @@ import { Pattern } from './pattern.ts';
 type Template = readonly (string | ASTNode)[];
 
 const ITERATING_MACROS = new Set(['all', 'exists', 'exists_one', 'map', 'filter']);
+const TIME_GETTER = /^get(?:FullYear|Month|Date|DayOf(?:Week|Month|Year)|Hours|Minutes|Seconds)$/;
 
 export class Rewrite {
   text = '';
@@ -104,6 +105,7 @@ export class Rewrite {
     if (args.every(({ op }) => op === 'value')) this.constantCalls.push(node);
     if (name === 'type') return ['type(', ...call('_rounded', args), ')'];
     if (rest.length > 0 || name === 'dyn') return call(name, args);
+    if (name === 'timestamp') return ['_timestamp(', ...required(first), ')'];
     return name === 'has' ? presenceTest(first) : [name, '(', ...required(first), ')'];
   }
 
@@ -111,6 +113,7 @@ export class Rewrite {
     if (ITERATING_MACROS.has(name)) return ['_iterate(_run,', receiver, ').', ...call(name, args)];
     // Nested bindings can double the size of a string at each level.
     if (name === 'bind') throw new ParseError('cel.bind() is not supported', node);
+    if (TIME_GETTER.test(name) && args.length <= 1) return timeGetter(name, receiver, args[0]);
     if (name !== 'matches') return [...required(receiver), '.', ...call(name, args)];
     const [regex = node] = args;
     if (args.length !== 1 || regex.op !== 'value' || typeof regex.args !== 'string')
@@ -123,7 +126,7 @@ export class Rewrite {
   }
 }
 
-export function sourceOf({ input, start, end }: ASTNode): string {
+function sourceOf({ input, start, end }: ASTNode): string {
   return input.slice(start, end);
 }
 
@@ -143,6 +146,12 @@ function presenceTest(field: ASTNode): Template {
     path.unshift(root.op === '.' ? `"${root.args[1]}"` : root.args[1]);
   if (path.length === 0) throw new ParseError('has() requires a field, such as has(value.id)', field);
   return ['_has(', root, ',[', ...commaSeparated(path), '])'];
+}
+
+/** The library computes zoned fields and the day of the year in local time, which daylight saving skews. */
+function timeGetter(name: string, receiver: ASTNode, zone: ASTNode | undefined): Template {
+  const time = zone === undefined ? required(receiver) : ['_inZone(', ...required(receiver), ',', zone, ')'];
+  return name === 'getDayOfYear' ? ['_dayOfYear(', ...time, ')'] : [...time, `.${name}()`];
 }
 
 function isValue({ op, args }: ASTNode): boolean {

@@ -11,7 +11,7 @@ import { frameOf } from '../codec/framing.ts';
 import { decodePlain } from '../codec/plain.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { createEnvironment, Evaluation, NO_SUCH_KEY } from './cel-environment.ts';
-import { Rewrite, sourceOf } from './cel-rewrite.ts';
+import { Rewrite } from './cel-rewrite.ts';
 import { type MemberName, memberName, pickMembers } from './member-picker.ts';
 import { valueOf } from './values.ts';
 
@@ -76,7 +76,7 @@ export class Expression {
     );
     for (const node of rewrite.constantCalls)
       step(
-        (): unknown => cel.evaluate(sourceOf(node)),
+        (): unknown => cel.evaluate(new Rewrite(node).text),
         () => node.start,
       );
     this.#rewrite = rewrite;

@@ -9,6 +9,7 @@ import { PausableCompute } from '../../records/testing/pausable-compute.ts';
 import type { CodecOptions } from '../codec/formats.ts';
 import { decodePlain } from '../codec/plain.ts';
 import { TopicCodec } from '../codec/topic-codec.ts';
+import { Projection } from './projection.ts';
 import { type FilterQuery, RecordFilter } from './record-filter.ts';
 
 const compute = new PausableCompute();
@@ -88,6 +89,46 @@ test('ISO times are equal if they are the same instant, except in a key lookup',
   );
 });
 
+test('times are exact below a millisecond, in any year and local time zone', async (t) => {
+  const { TZ = 'UTC' } = process.env;
+  t.after(() => {
+    process.env['TZ'] = TZ;
+  });
+  process.env['TZ'] = 'Europe/Berlin';
+  for (const filter of [
+    'timestamp("2026-07-01").getDayOfYear() == 181 && timestamp("2026-03-29T02:30Z").getHours("UTC") == 2',
+    'timestamp("2026-01-01").getDayOfYear("America/New_York") == 364',
+    'timestamp.getMinutes("Asia/Kathmandu") == 45 && duration("2h").getMinutes() == 120',
+  ])
+    assert.equal(await evaluate(filter, ''), true, filter);
+  for (const day of ['2024-02-29', '1969-12-31', '0001-01-01']) {
+    const at = `${day}T23:59:59.999001Z`;
+    const same = [at, `${day} 23:59:59.999001`, `${day}T22:59:59.999001000-0100`];
+    const next = `"${day}T23:59:59.999001001Z"`;
+    const truths = [
+      ...same.flatMap((text) => [`value.at == "${text}"`, `value.at in [timestamp("${text}")]`]),
+      `value.at < ${next} && !(value.at in [${next}]) && value.at > "${day}T23:59:59.999Z"`,
+      `value.at < timestamp(${next}) && timestamp(value.at) != timestamp(${next})`,
+      `timestamp(value.at) + duration("1ns") == ${next} && duration("1ns") + timestamp(value.at) == ${next}`,
+      `timestamp(${next}) - duration("1ns") == value.at && timestamp(value.at).getSeconds() == 59`,
+      `timestamp(value.at) - timestamp(${next}) == duration("-1ns")`,
+      'duration("1s") + duration("-0.5s") == duration("0.5s")',
+      'timestamp(-1) == "1969-12-31T23:59:59Z" && duration("1s") - duration("1.5s") == duration("-0.5s")',
+    ];
+    for (const filter of truths) assert.equal(await evaluate(filter, JSON.stringify({ at })), true, filter);
+    const fields = [`timestamp("${at}")`, `timestamp("${at}") - timestamp(${next})`];
+    const projection = new Projection(fields, new TopicCodec('t', { registry: null, clock }));
+    assert.deepEqual([...(await projection.project(RECORD)).cells], [`"${at}"`, '"-0.000000001s"']);
+  }
+});
+
+test('February 30 is not a day in March', async () => {
+  const json = '{"at":"2026-02-30T00:00:00Z"}';
+  assert.equal(await evaluate('value.at != "2026-03-02" && value.at < "2026-03-01"', json), true);
+  for (const filter of ['timestamp < value.at', 'timestamp < timestamp(value.at)'])
+    assert.match(String(await evaluate(filter, json)), /^filter-error/);
+});
+
 test('64-bit integers and long decimals compare exactly, whether or not they are quoted', async () => {
   const property = fc.asyncProperty(
     fc.bigInt(-(2n ** 63n), 2n ** 64n),
@@ -164,6 +205,7 @@ test('an invalid filter is rejected with the position of the error', () => {
     ['key.matches(value)', /string literal.* column 13$/],
     ['key.includes("a")', /includes.* column \d+$/],
     ['timestamp > timestamp("yesterday")', /ISO 8601.* column 13$/],
+    ['timestamp > timestamp("2026-02-30T00:00:00Z")', /ISO 8601.* column 13$/],
     ['"text"', /Expected a condition/],
     [`${'1+'.repeat(1990)}1>0`, /limit|Exceeded/],
   ] as const)

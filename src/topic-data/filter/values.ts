@@ -4,13 +4,13 @@ import { SchemaError } from '../../schema/format.ts';
 import { JsonNumber, parseJson } from '../../schema/json-tree.ts';
 import type { Decoded } from '../codec/formats.ts';
 import { isJson } from '../codec/plain.ts';
-import { compareNumbers, decimalOf, isNumber } from './numbers.ts';
+import { compareNumbers, isNumber } from './numbers.ts';
+import { durationMsOf, printTimestamp, timeMsOf } from './times.ts';
 
 const MAX_JSON_DEPTH = 500;
 const CONTAINER_START = /^\s*[[{]/;
 /** A double preserves 15 digits. */
 const LONG_NUMBER = /[:,[]\s*-?\d(?:[\d.]{15}|[\d.]{0,14}[eE])/;
-const ISO_TIME = /^\d{4}(?:-\d\d(?:-\d\d([T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?)?)?$/;
 const HOUR_END = 'YYYY-MM-DDThh'.length;
 
 /** Unlike `isJson`, does not validate plain text. */
@@ -68,19 +68,8 @@ export function compare(a: unknown, b: unknown): number | null {
     return compareNumbers(timeMsOf(a), timeMsOf(b)) ?? (a < b ? -1 : Number(a > b));
   if (a instanceof Date || b instanceof Date) return compareNumbers(timeMsOf(a), timeMsOf(b));
   if (typeof a === 'boolean' && typeof b === 'boolean') return Number(a) - Number(b);
-  if (a instanceof Duration && b instanceof Duration)
-    return Number(a.seconds - b.seconds) || a.nanos - b.nanos;
+  if (a instanceof Duration && b instanceof Duration) return durationMsOf(a).cmp(durationMsOf(b));
   return a instanceof Uint8Array && b instanceof Uint8Array ? Buffer.compare(a, b) : null;
-}
-
-/** Converts only timestamps and ISO 8601 strings, which are in UTC by default and may end after the year. */
-function timeMsOf(value: unknown): unknown {
-  if (value instanceof Date) return value.getTime();
-  const [text, time, zone] = (typeof value === 'string' && ISO_TIME.exec(value)) || [];
-  if (text === undefined) return value;
-  const wholeMs = Date.parse(time !== undefined && zone === undefined ? `${text}Z` : text);
-  const fraction = /\.\d{3}(\d{1,9})/.exec(text)?.[1];
-  return fraction === undefined ? wholeMs : decimalOf(wholeMs)?.plus(`0.${fraction}`).toFixed();
 }
 
 type MapValue = Map<string, unknown> | Record<string, unknown>;
@@ -118,7 +107,8 @@ export function printValue(value: unknown): string {
   if (isNumber(value)) return (value as number).toString();
   if (Array.isArray(value)) return `[${value.map(printValue).join(',')}]`;
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`;
-  if (value instanceof Duration) return `"${value.toString()}"`;
+  if (value instanceof Duration) return `"${durationMsOf(value).div(1000).toFixed()}s"`;
+  if (value instanceof Date) return printTimestamp(value);
   if (!isMap(value)) return JSON.stringify(value);
   return `{${entriesOf(value)
     .map(([key, item]) => `${JSON.stringify(key)}:${printValue(item)}`)

@@ -1,0 +1,96 @@
+/** Exact times. The CEL library's timestamps are Dates, which have only whole milliseconds. */
+import { EvaluationError } from '@marcbachmann/cel-js';
+import { Duration } from '@marcbachmann/cel-js/evaluator';
+import Big from 'big.js';
+import { isCalendarDate } from '../calendar-date.ts';
+
+const ISO_TIME =
+  /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,99}))?)?(?:Z|([+-]\d\d)(?::?(\d\d))?)?)?)?)?$/i;
+const UTC_OFFSET = /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/;
+const DAY_MS = 86_400_000;
+const NANOS_PER_SECOND = 1_000_000_000n;
+
+/** What a Date omits, in [0, 1). The library would not recognize a subclass as a timestamp. */
+const fractionsMs = new WeakMap<Date, Big>();
+
+/** Converts only timestamps and valid ISO 8601 strings. A fractional result is a decimal string. */
+export function timeMsOf(value: unknown): unknown {
+  if (value instanceof Date) return fractionsMs.has(value) ? exactMsOf(value).toFixed() : value.getTime();
+  return typeof value === 'string' ? (parseTimeMs(value) ?? value) : value;
+}
+
+/** Replaces the library's `timestamp()`, which truncates, accepts February 30 and defaults to local time. */
+export function toTimestamp(value: unknown): Date {
+  if (typeof value === 'bigint') return timestampAt(new Big(String(1000n * value)));
+  const timeMs = typeof value === 'string' ? parseTimeMs(value) : null;
+  if (timeMs === null) throw new EvaluationError('timestamp() requires a valid ISO 8601 string or an int');
+  return timestampAt(new Big(timeMs));
+}
+
+export function printTimestamp(timestamp: Date): string {
+  const digits = fractionsMs.get(timestamp)?.toFixed().slice('0.'.length) ?? '';
+  return JSON.stringify(timestamp).replace('Z', `${digits}Z`);
+}
+
+/** Shifts a timestamp so that its UTC fields show the time in the zone. */
+export function inZone(timestamp: Date, timeZone: string): Date {
+  const text = timestamp.toLocaleString('en-US', { timeZone, timeZoneName: 'longOffset' });
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = UTC_OFFSET.exec(text) ?? [];
+  const offsetMs = 1000 * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
+  return new Date(timestamp.getTime() + (sign === '-' ? -offsetMs : offsetMs));
+}
+
+export function dayOfYear(timestamp: Date): bigint {
+  return BigInt((timestamp.getTime() - new Date(timestamp).setUTCMonth(0, 1)) / DAY_MS);
+}
+
+export function durationMsOf({ seconds, nanos }: Duration): Big {
+  return new Big(`${seconds * NANOS_PER_SECOND + BigInt(nanos)}e-6`);
+}
+
+/** A timestamp as an operand. It needs its own type because the library's operators cannot be overridden. */
+export class Instant {
+  readonly #timeMs: Big;
+
+  constructor(timestamp: Date) {
+    this.#timeMs = exactMsOf(timestamp);
+  }
+
+  plus(duration: Duration): Date {
+    return timestampAt(this.#timeMs.plus(durationMsOf(duration)));
+  }
+
+  minus(duration: Duration): Date {
+    return timestampAt(this.#timeMs.minus(durationMsOf(duration)));
+  }
+
+  since(other: Instant): Duration {
+    const nanos = BigInt(this.#timeMs.minus(other.#timeMs).times(1e6).toFixed(0));
+    return new Duration(nanos / NANOS_PER_SECOND, Number(nanos % NANOS_PER_SECOND));
+  }
+}
+
+/** The text is in UTC by default and may end after the year. */
+function parseTimeMs(text: string): number | string | null {
+  const match = ISO_TIME.exec(text);
+  if (match === null) return null;
+  const [, year, month = '01', day = '01', time = '00:00', seconds = '00', fraction = '', ...zone] = match;
+  const date = `${year}-${month}-${day}`;
+  const wholeMs = Date.parse(`${date}T${time}:${seconds}${zone[0] ?? '+00'}:${zone[1] ?? '00'}`);
+  if (Number.isNaN(wholeMs) || !isCalendarDate(date)) return null;
+  if (fraction.length <= 3) return wholeMs + Number(fraction.padEnd(3, '0'));
+  return new Big(`0.${fraction}e3`).plus(wholeMs).toFixed();
+}
+
+function exactMsOf(timestamp: Date): Big {
+  return new Big(timestamp.getTime()).plus(fractionsMs.get(timestamp) ?? 0);
+}
+
+function timestampAt(timeMs: Big): Date {
+  const wholeMs = timeMs.round(0, timeMs.lt(0) ? Big.roundUp : Big.roundDown);
+  const timestamp = new Date(wholeMs.toNumber());
+  const year = timestamp.getUTCFullYear();
+  if (!(year >= 0 && year <= 9999)) throw new EvaluationError('The timestamp is out of range');
+  if (!wholeMs.eq(timeMs)) fractionsMs.set(timestamp, timeMs.minus(wholeMs));
+  return timestamp;
+}
