@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Call } from '../call.ts';
 import { responseError, ClientError } from '../client-error.ts';
@@ -71,7 +72,7 @@ export class GroupAdmin {
   readonly #cluster: Cluster;
   readonly #coordinators: CoordinatorClient;
   /** A group's last type is tried first, so that polling it causes no error responses. */
-  readonly #types = new Map<string, GroupDescription['type']>();
+  readonly #types = new LRUCache<string, GroupDescription['type']>({ max: MAX_CACHED_TYPES });
 
   constructor(ports: ClientPorts, options: AdminOptions) {
     this.#cluster = new Cluster(ports, options);
@@ -233,7 +234,6 @@ export class GroupAdmin {
     for (const type of new Set([this.#types.get(groupId) ?? GROUP_TYPES[0], ...GROUP_TYPES])) {
       const group = await this.#describeAs(type, query);
       if (group === null || group.error?.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) continue;
-      if (this.#types.size >= MAX_CACHED_TYPES) this.#types.clear();
       this.#types.set(groupId, type);
       return group;
     }
