@@ -1,10 +1,14 @@
 /** How the registry matches schemas that it did not store itself, and how it uses its workers. */
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
+import { nullLogger } from '../../src/base/logger.ts';
 import { MAX_CACHED_BYTES } from '../../src/gateway/registry/analysis/analyzer.ts';
 import type { RegistryOptions } from '../../src/gateway/registry/service.ts';
 import { type Lane, LANES } from '../../src/gateway/workers/lanes.ts';
+import type { TASKS } from '../../src/gateway/workers/tasks.ts';
+import { POOL_LIMITS, WorkerPool } from '../../src/gateway/workers/worker-pool.ts';
 import { Broker } from '../../src/index.ts';
+import { NodeClock } from '../../src/io/node/clock.ts';
 import { parse } from '../../src/schema/protobuf/testing/examples.ts';
 import { NEEDS_PROC } from '../harness/gateway/processes.ts';
 import {
@@ -233,6 +237,27 @@ test('a check that exceeds its budget registers nothing, and the next one runs',
   assert.equal(await api.code(verbose, { ...JSON_SCHEMA, schema }), 42201);
   await assert.rejects(api.register('costly', schema, JSON_SCHEMA), /42201.*too complex to check.*CPU time/);
   assert.equal((await open(t).register('costly', '{}', JSON_SCHEMA)).version, 2);
+});
+
+test('a request whose worker is killed to make room gets 429, and succeeds when repeated', async (t) => {
+  const limits = { ...POOL_LIMITS, maxTotalBytes: 0, baseHostBytes: 0 };
+  const pool = new WorkerPool<typeof TASKS>({ ...limits, clock: new NodeClock({}), logger: nullLogger });
+  t.after(() => pool.close());
+  // The first two tasks start together in separate workers, of which the pool keeps only one.
+  const lanes: Lane[] = [LANES.schemaParse, LANES.schemaCheck];
+  const bothArrived = Promise.withResolvers<void>();
+  const api = open(t, {
+    run: (name, input, options) => {
+      const lane = lanes.pop() ?? options.lane;
+      if (lanes.length === 0) bothArrived.resolve();
+      return bothArrived.promise.then(() => pool.run(name, input, { lane }));
+    },
+  });
+  const register = (name: string): Promise<number> =>
+    api.code(`POST /subjects/${name}/versions`, { schema: avroRecord(name) });
+  const names = ['Crowded', 'Crowding'];
+  assert.deepEqual(new Set(await Promise.all(names.map(register))), new Set([0, 42901]));
+  for (const name of names) assert.equal(await register(name), 0);
 });
 
 test('a check without a verdict is an error, unless another version is incompatible', async (t) => {
