@@ -8,6 +8,7 @@ import type { SchemaReference } from '../../src/schema/format.ts';
 import { RegistryClient, RegistryError, type Schema } from '../../src/schema/registry-client.ts';
 import type { CodecOptions, CodecRecord, Part } from '../../src/topic-data/codec/formats.ts';
 import { withSchemaId } from '../../src/topic-data/codec/framing.ts';
+import { lossOf } from '../../src/topic-data/codec/round-trip.ts';
 import { SchemaEpoch } from '../../src/topic-data/codec/schema-epoch.ts';
 import { LOOKUP_TTL_MS, MAX_UNKNOWN_IDS } from '../../src/topic-data/codec/schema-index.ts';
 import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
@@ -226,6 +227,23 @@ test('an export and import keep unknown fields, invalid strings and the bytes of
   }
 });
 
+test('checking a record for loss uses the schema that decoded it, without the registry', async (t) => {
+  const id = await registry.register('checked-key', avro({ first: 'int', second: 'int' }));
+  const record = { key: tagged(id, '0204'), value: null, headers: [] };
+  const codec = codecOf('checked');
+  const loss = async (): Promise<string | undefined> =>
+    await lossOf(codec, record, 'key', (await codec.decode(record, 'key')) ?? assert.fail());
+  assert.equal(await loss(), undefined);
+  await registry.deleteSubject('checked-key', { permanent: true });
+  await registry.setMode('checked-key', 'IMPORT');
+  await registry.register('checked-key', avro({ second: 'int', first: 'int' }), { id, version: 1 });
+  clock.advance(LOOKUP_TTL_MS);
+  await codec.decode(record, 'key');
+  t.after(() => Object.assign(link, { isDown: false }));
+  link.isDown = true;
+  assert.equal(await loss(), undefined);
+});
+
 test('binary keys cause a bounded number of lookups, which leaves values unaffected', async () => {
   const codec = codecOf('refunds', { schemaContext: '.' });
   link.requests = 0;
@@ -318,6 +336,11 @@ test("a schema that the user's ACLs hide is neither used nor replaced by a visib
   assert.match(await readAsApp('00000000012a'), /denied/);
   assert.match(await readAsApp('2a', await guidHeader(1, '.staging')), /denied/);
   assert.equal(await readAsApp('2a', await guidHeader(1, '.')), '{"refundCents":21}');
+
+  const key = tagged(await registry.register('hidden-key', avro({ hidden: 'long' })), '808501');
+  const path = await produce('shared', { key: { encoding: 'hex', data: key.toString('hex') }, value: null });
+  const { body } = await secured.api('GET', path, undefined, basicAuth('app', 'secret'));
+  assert.match(String(body.key.error), /either an int64.*denied/);
 });
 
 test("references are resolved in their schema's context, even after a soft deletion", async () => {

@@ -13,7 +13,6 @@ export function specOf({ id, context, messageName }: SchemaIdentity): EncoderSpe
   };
 }
 
-/** @throws RegistryError */
 export async function encodesToSameBytes(
   codec: TopicCodec,
   record: CodecRecord,
@@ -21,8 +20,8 @@ export async function encodesToSameBytes(
   { schema, text }: Decoded,
 ): Promise<boolean> {
   if (schema === null) return true;
-  const spec = { ...specOf(schema), logicalTypes: codec.logicalTypes };
-  const encoder = await codec.encoder(part, spec, record.headers);
+  const encoder = await codec.inverseOf(part, schema);
+  if (encoder === undefined) return false;
   const bytes = attempt(() => encoder.encode(text, record.headers));
   return !(bytes instanceof SchemaError) && record[part]?.equals(bytes) === true;
 }
@@ -30,7 +29,6 @@ export async function encodesToSameBytes(
 /**
  * Returns what an import of the text would lose, if anything. Another encoding of an equal value, such as a
  * decimal without padding, is a loss only for a key, because partitioners and compaction compare its bytes.
- * @throws RegistryError
  */
 export async function lossOf(
   codec: TopicCodec,
@@ -45,10 +43,7 @@ export async function lossOf(
   return 'The JSON encodes to different bytes than the producer wrote';
 }
 
-/**
- * Returns the form from which an import restores the part, or null if only its bytes will do.
- * @throws RegistryError
- */
+/** Returns the form from which an import restores the part, or null if only its bytes will do. */
 export async function losslessForm(
   codec: TopicCodec,
   record: CodecRecord,

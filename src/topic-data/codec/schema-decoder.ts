@@ -8,6 +8,7 @@ import {
   type Decoded,
   type DecodeFailure,
   type Part,
+  type SchemaIdentity,
   undecodable,
 } from './formats.ts';
 import type { Frame } from './framing.ts';
@@ -52,6 +53,14 @@ export class SchemaDecoder {
     });
   }
 
+  /** Returns the schema with which `decode` produced a result, unless it has been deleted since. */
+  async candidateOf(part: Part, { id, guid, context }: SchemaIdentity): Promise<Candidate | undefined> {
+    const tag = guid ?? id;
+    if (tag === null) return undefined;
+    const { candidates } = await this.#indexes[part].find(tag);
+    return candidates.find((candidate) => candidate.context === (context ?? DEFAULT_CONTEXT));
+  }
+
   /** Every int64 from 2^24 to 2^55 starts like a schema ID. Only the topic's subjects tell them apart. */
   #decodeUnlessPlain(record: CodecRecord, part: Part, frame: Frame, lookup: Lookup): Outcome {
     const { candidates, failure } = lookup;
@@ -70,9 +79,12 @@ export class SchemaDecoder {
     const isPlausibleKey = (candidate: Candidate): boolean =>
       (candidate.subjects.length === 0 || candidate.subjects.some((name) => !name.endsWith('-value'))) &&
       isDecoded(this.#decodeWith(candidate, part, frame));
-    if (part === 'key' && !candidates.some(isPlausibleKey)) return null;
     const remedy = `set the ${part} format to int64 or schema`;
-    return this.#guess(outcome, `An 8-byte ${part} is either an int64 or data of a schema; ${remedy}`);
+    const doubt = `An 8-byte ${part} is either an int64 or data of a schema; ${remedy}`;
+    if (part === 'value' || candidates.some(isPlausibleKey)) return this.#guess(outcome, doubt);
+    // A schema that cannot be loaded might fit.
+    const error = candidates.map(({ schema }) => schema).find((schema) => schema instanceof Error);
+    return error === undefined ? null : undecodable(`${doubt}. ${loadFailure(frame.tag, error).message}`);
   }
 
   #decodeWithBest(

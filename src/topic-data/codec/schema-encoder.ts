@@ -1,5 +1,5 @@
-/** Encodes keys and values with a registered schema. The registry is always queried, never a cache. */
-import { invalidValue, type ParsedSchema } from '../../schema/format.ts';
+/** Encodes keys and values with a registered schema. `load` always queries the registry, never a cache. */
+import { invalidValue, type ParsedSchema, type ValueOptions } from '../../schema/format.ts';
 import type { RegistryClient, VersionSelector } from '../../schema/registry-client.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
 import type { Part, PlainFormat, RecordHeaders } from './formats.ts';
@@ -37,10 +37,12 @@ export interface SchemaSelection extends Omit<EncoderSpec, 'encoding' | 'schemaI
   readonly onWarning: (message: string) => void;
 }
 
+type EncoderOptions = ValueOptions & { readonly part: Part };
+
 export class SchemaEncoder implements Encoder {
   readonly schemaId: number;
   readonly #candidate: Candidate;
-  readonly #selection: SchemaSelection;
+  readonly #options: EncoderOptions;
 
   /** @throws RegistryError or SchemaError */
   static async load(registry: RegistryClient, selection: SchemaSelection): Promise<SchemaEncoder> {
@@ -49,10 +51,10 @@ export class SchemaEncoder implements Encoder {
     return encoder;
   }
 
-  private constructor(candidate: Candidate, selection: SchemaSelection) {
+  constructor(candidate: Candidate, options: EncoderOptions) {
     this.schemaId = candidate.id;
     this.#candidate = candidate;
-    this.#selection = selection;
+    this.#options = options;
   }
 
   get sizeBytes(): number {
@@ -60,23 +62,23 @@ export class SchemaEncoder implements Encoder {
   }
 
   encode(text: string, headers: RecordHeaders = []): Buffer {
-    const header = headerFrameOf(headers, this.#selection.part);
+    const header = headerFrameOf(headers, this.#options.part);
     if (header !== null) return this.#encodeForHeader(text, header);
-    return withSchemaId(this.schemaId, this.#parsed().encode(text, this.#selection));
+    return withSchemaId(this.schemaId, this.#parsed().encode(text, this.#options));
   }
 
   /** Consumers trust the header, so it must describe the data. */
   #encodeForHeader(text: string, { tag, payload: indexes }: Frame): Buffer {
-    const { part, messageName: chosen } = this.#selection;
+    const { part, messageName: chosen } = this.#options;
     const conflict = (named: string): Error =>
       invalidValue(`the header ${SCHEMA_HEADERS[part]} names ${named}; remove it to use another`);
     if (tag !== this.schemaId && tag !== this.#candidate.guid) throw conflict(`schema ${tag}`);
     const schema = this.#parsed();
-    if (schema.messages === undefined) return schema.encode(text, this.#selection);
+    if (schema.messages === undefined) return schema.encode(text, this.#options);
     const messageName = schema.messages.nameOf(indexes, chosen);
     if (chosen !== undefined && !`.${messageName}`.endsWith(chosen.replace(/^\.?/, '.')))
       throw conflict(`message ${messageName}`);
-    return schema.messages.bodyOf(schema.encode(text, { ...this.#selection, messageName }));
+    return schema.messages.bodyOf(schema.encode(text, { ...this.#options, messageName }));
   }
 
   #parsed(): ParsedSchema {

@@ -11,6 +11,7 @@ import {
   type Format,
   type Part,
   type RecordHeaders,
+  type SchemaIdentity,
   undecodable,
 } from './formats.ts';
 import { type Frame, frameOf, headerFrameOf } from './framing.ts';
@@ -127,6 +128,13 @@ export class TopicCodec {
     const encoder = await SchemaEncoder.load(this.#registry, selection);
     this.#encoders.set(key, encoder, encoder.sizeBytes + 2 * key.length);
     return encoder;
+  }
+
+  /** Returns the encoder that reverses `decode`. It shares its lookups, so it works during an outage too. */
+  async inverseOf(part: Part, schema: SchemaIdentity): Promise<Encoder | undefined> {
+    const candidate = await this.#decoder?.candidateOf(part, schema);
+    const options = { part, logicalTypes: this.logicalTypes, messageName: schema.messageName ?? undefined };
+    return candidate && new SchemaEncoder(candidate, options);
   }
 
   #warn(message: string): void {

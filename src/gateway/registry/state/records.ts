@@ -72,7 +72,6 @@ export interface SchemaVersion extends SchemaContent {
   readonly deleted: boolean;
 }
 
-/** The decoder of each record type's value. */
 const LogPosition = z.object({
   topicId: z.string().nullable(),
   offset: z.number(),
@@ -81,6 +80,7 @@ const LogPosition = z.object({
 });
 export type LogPosition = z.infer<typeof LogPosition>;
 
+/** The decoder of each record type's value. */
 const VALUES = {
   SCHEMA: SchemaValue,
   CONFIG: Config,
