@@ -6,7 +6,7 @@ export interface ProcessUsage {
   /** Time that the event loop has spent running, and waiting for events. */
   readonly eventLoopBusyMs: number;
   readonly eventLoopIdleMs: number;
-  readonly residentBytes: number;
+  readonly residentBytes: number | null;
   readonly heapUsedBytes: number;
   readonly heapLimitBytes: number;
   readonly threads: number | null;

@@ -21,7 +21,7 @@ export type PoolMessage =
   | { readonly type: 'reply'; readonly taskId: number; readonly callId: number; readonly outcome: Outcome };
 
 export type WorkerMessage =
-  | { readonly type: 'heartbeat'; readonly residentBytes: number }
+  | { readonly type: 'heartbeat'; readonly residentBytes: number | null }
   | { readonly type: 'call'; readonly taskId: number; readonly callId: number; readonly request: unknown }
   | { readonly type: 'done'; readonly taskId: number; readonly outcome: Outcome }
   | LogMessage;

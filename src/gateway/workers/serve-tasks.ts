@@ -1,6 +1,7 @@
 /** The main function of a worker. */
 import { NodeClock } from '../../io/node/clock.ts';
-import { ParentChannel, residentBytes, saveCompileCache } from '../../io/process/parent-channel.ts';
+import { residentBytes } from '../../io/node/process-usage.ts';
+import { ParentChannel, saveCompileCache } from '../../io/process/parent-channel.ts';
 import { forwardingLogger } from '../host/log-forwarding.ts';
 import {
   outcomeOf,

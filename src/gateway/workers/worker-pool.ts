@@ -1,6 +1,6 @@
 /** Runs tasks in disposable child processes, with budgets for CPU time and memory (ADR 46). */
 import type { TimerHandle } from '../../io/clock.ts';
-import { residentBytes } from '../../io/process/parent-channel.ts';
+import { residentBytes } from '../../io/node/process-usage.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { Lane } from './lanes.ts';
 import type { TaskTable } from './messages.ts';
@@ -156,7 +156,7 @@ export class WorkerPool<Tasks extends TaskTable> {
     const workers = this.#live
       .filter(({ lane }) => lane.memory === undefined)
       .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
-    const excessBytes = Math.max(0, residentBytes() - this.#options.baseHostBytes);
+    const excessBytes = Math.max(0, (residentBytes() ?? 0) - this.#options.baseHostBytes);
     const hostBytes = Math.min(excessBytes, MAX_HOST_CHARGE_BYTES);
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, hostBytes);
     for (const worker of workers.slice(0, -1)) {

@@ -171,7 +171,7 @@ export class Worker {
       this.#isReady = true;
       this.#heartbeatMs = clock.monotonicMs();
       this.#heartbeatCpuMs = null;
-      this.#reportedBytes = message.residentBytes;
+      this.#reportedBytes = message.residentBytes ?? this.#reportedBytes;
       return;
     }
     const job = this.jobs.get(message.taskId);

@@ -15,7 +15,7 @@ export const sampleProcessUsage: SampleProcessUsage = (done) => {
       cpuMs: (user + system) / 1000,
       eventLoopBusyMs: active,
       eventLoopIdleMs: idle,
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: residentBytes(),
       heapUsedBytes: heap.used_heap_size,
       heapLimitBytes: heap.heap_size_limit,
       threads: numberIn(readProcFile('status'), /^Threads:\s+(\d+)/m),
@@ -27,6 +27,15 @@ export const sampleProcessUsage: SampleProcessUsage = (done) => {
     });
   });
 };
+
+/** Returns null if Linux's procfs cannot be read, for example because the process has no free descriptor. */
+export function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return null;
+  }
+}
 
 /** Returns an empty string on platforms without procfs, and for files that a sandbox hides. */
 function readProcFile(name: string): string {

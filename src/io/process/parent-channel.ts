@@ -20,10 +20,6 @@ export class ParentChannel<Incoming, Outgoing extends object> {
   }
 }
 
-export function residentBytes(): number {
-  return process.memoryUsage.rss();
-}
-
 /** Saves the program's code and the libraries'. Node would do so on exit, but a subprocess is killed. */
 export function saveCompileCache(onSaved?: () => void): void {
   saveCodeCache(() => {

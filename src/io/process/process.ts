@@ -56,12 +56,6 @@ export function uptimeMs(): number {
   return process.uptime() * 1000;
 }
 
-/** Returns the resident set size and the portions used by the JavaScript heap and by buffers. */
-export function memoryUsage(): { residentBytes: number; heapUsedBytes: number; externalBytes: number } {
-  const { rss, heapUsed, external } = process.memoryUsage();
-  return { residentBytes: rss, heapUsedBytes: heapUsed, externalBytes: external };
-}
-
 /** Reads a small file, such as a config file. Throws the system error on failure. */
 export function readSmallFile(path: string): Buffer {
   return readFileSync(path);
