@@ -6,9 +6,9 @@ import type { GatewayConfig } from '../config.ts';
 import { ApiError } from '../http/api-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '../http/route.ts';
-import { type Lane, LANES } from '../workers/lanes.ts';
+import type { Lane } from '../workers/lanes.ts';
 import type { Workers } from '../workers/tasks.ts';
-import { WorkerError, WorkerMemoryError, WorkerOverloadError } from '../workers/worker-error.ts';
+import { WorkerError, WorkerMemoryError } from '../workers/worker-error.ts';
 import {
   type RouteCall,
   type RouteOutput,
@@ -17,6 +17,7 @@ import {
   type StreamPosition,
 } from './messages.ts';
 import { serveRegistryCall } from './remote-registry.ts';
+import { type FailedRead, isolatedLane, retryLane } from './retry-lane.ts';
 
 const NEWLINE = 0x0a;
 /** Many small records take far more heap than their JSON, so fewer large bodies share a worker. */
@@ -35,9 +36,7 @@ export interface Offload {
 export class OffloadedRequest {
   readonly #offload: Offload;
   readonly #lane: Lane;
-  readonly #isolatedLane: Lane;
-  readonly #oversizedLane: Lane;
-  readonly #isPausable: boolean;
+  readonly #kind: FailedRead['kind'] = 'json';
   readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
   /** The worker has at most one write in flight. Null ends the stream. */
   #nextWrite = Promise.withResolvers<Uint8Array | null>();
@@ -53,11 +52,8 @@ export class OffloadedRequest {
   constructor(lane: Lane, offload: Offload) {
     this.#offload = offload;
     const { route } = offload;
-    this.#isPausable = 'open' in route && route.isPausable === true;
-    const holdsWorker = 'open' in route && !this.#isPausable;
-    this.#isolatedLane = holdsWorker ? LANES.isolatedStream : LANES.isolated;
-    this.#oversizedLane = holdsWorker ? LANES.oversizedStream : LANES.oversized;
-    this.#lane = offload.body.length > MAX_BODY_BYTES ? this.#isolatedLane : lane;
+    if ('open' in route) this.#kind = route.isPausable === true ? 'pausable-stream' : 'stream';
+    this.#lane = offload.body.length > MAX_BODY_BYTES ? isolatedLane(this.#kind) : lane;
   }
 
   async json(): Promise<Response> {
@@ -137,21 +133,14 @@ export class OffloadedRequest {
     return new WorkerError(error.code, message);
   }
 
-  /**
-   * A read that may have failed because of another request is repeated in a worker of its own, and one whose
-   * records do not fit there in a larger one.
-   */
   #retryLane(failed: Lane, error: WorkerError): Lane | null {
     const { route, exchange } = this.#offload;
-    if (!exchange.isReadOnly || failed === this.#oversizedLane) return null;
-    const needsMemory = error instanceof WorkerMemoryError && route.isBoundedByRecordSize !== undefined;
-    if ('open' in route && !needsMemory) return null;
-    if (error.code === 'WORKER_FAILED' && failed !== this.#isolatedLane) return this.#isolatedLane;
-    // Large workers are outside the memory budget, so overload must not spill over into them.
-    if (error instanceof WorkerOverloadError) return null;
-    return needsMemory && (this.#isBoundedByRecordSize || this.#hasReadLargeBatch)
-      ? this.#oversizedLane
-      : null;
+    const read: FailedRead = {
+      kind: this.#kind,
+      readsRecords: route.isBoundedByRecordSize !== undefined,
+      mayHaveLargeRecords: this.#isBoundedByRecordSize || this.#hasReadLargeBatch,
+    };
+    return exchange.isReadOnly ? retryLane(read, failed, error) : null;
   }
 
   async #run(lane: Lane): Promise<RouteOutput> {
@@ -167,7 +156,7 @@ export class OffloadedRequest {
       stopId: context.stop.id,
       resumeAt: this.#sent,
       checkpoint: this.#checkpoint,
-      isTurn: this.#isPausable && lane !== this.#lane,
+      isTurn: this.#kind === 'pausable-stream' && lane !== this.#lane,
     };
     const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
     const result = await workers.run('runRoute', request, {
