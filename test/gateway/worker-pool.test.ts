@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { nullLogger } from '../../src/base/logger.ts';
@@ -56,7 +58,7 @@ test(
 );
 
 test('the largest worker is killed when all of them together exceed the limit', NEEDS_PROC, async (t) => {
-  const run = startPool(t, { maxWorkerBytes: 1024 * MIB, maxTotalBytes: 200 * MIB });
+  const run = startPool(t, { maxWorkerBytes: 1024 * MIB, maxTotalBytes: 200 * MIB, maxHostBytes: 0 });
   const failure = assert.rejects(run('fill-buffers'), {
     code: 'WORKER_FAILED',
     message: /too little memory/,
@@ -64,15 +66,27 @@ test('the largest worker is killed when all of them together exceed the limit', 
   await run('return', { lane: SHARED, onCall: () => failure });
 });
 
-test("the host's memory counts toward the total, but one worker always remains", NEEDS_PROC, async (t) => {
-  const run = startPool(t, { maxTotalBytes: 64 * MIB, baseHostBytes: 0 });
-  const killed = Promise.withResolvers<void>();
-  const tasks = [ALONE, SHARED].map((lane) =>
-    run('return', { lane, onCall: () => killed.promise }).finally(killed.resolve),
-  );
-  const results = await Promise.allSettled(tasks);
-  assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
-  await assert.rejects(Promise.all(tasks), WorkerOverloadError);
+test('a task that runs alone is limited to the memory that the host leaves', NEEDS_PROC, async (t) => {
+  const run = startPool(t, { maxWorkerBytes: 1024 * MIB, maxTotalBytes: 160 * MIB, maxHostBytes: 10 * MIB });
+  await assert.rejects(run('fill-buffers'), { code: 'MEMORY_LIMIT_EXCEEDED', message: /150 MiB/ });
+});
+
+test("the host's memory counts toward the total, up to a limit", NEEDS_PROC, async (t) => {
+  const ballast = Buffer.alloc(128 * MIB, 1);
+  const run = (maxHostBytes: number, onCall: () => Promise<void>): Promise<number> =>
+    startPool(t, { maxTotalBytes: ballast.length, maxHostBytes })('return', { onCall });
+  await run(MIB, () => assert.rejects(run(ballast.length, never), WorkerOverloadError));
+});
+
+test('every thread of a busy background worker loses priority', NEEDS_PROC, async (t) => {
+  const started = Promise.withResolvers<number>();
+  const onCall = (pid: number): Promise<void> => Promise.resolve(started.resolve(pid));
+  startPool(t)('spin', { lane: { ...ALONE, isBackground: true }, onCall }).catch(started.reject);
+  const threads = readdirSync(`/proc/${await started.promise}/task`).map(Number);
+  assert.ok(threads.length > 1);
+  await eventually('the priority is lowered', () => threads.every((id) => getPriority(id) >= 10), {
+    timeoutMs: 60_000,
+  });
 });
 
 test('a task is not blamed for the limit of a worker that it shares', async (t) => {

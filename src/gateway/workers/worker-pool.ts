@@ -9,16 +9,18 @@ import { WorkerError, WorkerMemoryError, WorkerOverloadError } from './worker-er
 
 const MIB = 1024 * 1024;
 const BUSY_CHECK_INTERVAL_MS = 20;
-/** Stored schemas have no budget, and must not leave the workers without memory. */
-const MAX_HOST_CHARGE_BYTES = 64 * MIB;
+const OVERLOAD_MESSAGE = 'The gateway has too little memory for this request next to the others';
 
 export interface PoolLimits extends Pick<WorkerOptions, 'maxHeapBytes' | 'maxWorkerBytes'> {
-  /** For all workers together. */
+  /** For this process and all workers together. They can exceed it between two checks. */
   readonly maxTotalBytes: number;
-  /** This process's memory above this size counts toward the total. */
-  readonly baseHostBytes: number;
-  /** A larger worker is not reused, so that a task does not pay for what earlier ones left behind. */
-  readonly maxIdleBytes: number;
+  /** The most that this process counts for, so that stored schemas cannot leave the workers no memory. */
+  readonly maxHostBytes: number;
+  /**
+   * A larger worker is blamed for a lack of memory. It is not reused either, so that a task does not pay for
+   * what earlier ones left behind.
+   */
+  readonly ordinaryWorkerBytes: number;
   readonly maxIdleMs: number;
   /** Per lane. */
   readonly maxQueuedTasks: number;
@@ -28,9 +30,9 @@ export interface PoolLimits extends Pick<WorkerOptions, 'maxHeapBytes' | 'maxWor
 export const POOL_LIMITS: PoolLimits = {
   maxHeapBytes: 192 * MIB,
   maxWorkerBytes: 256 * MIB,
-  maxTotalBytes: 288 * MIB,
-  baseHostBytes: 160 * MIB,
-  maxIdleBytes: 128 * MIB,
+  maxTotalBytes: 448 * MIB,
+  maxHostBytes: 256 * MIB,
+  ordinaryWorkerBytes: 128 * MIB,
   maxIdleMs: 60_000,
   maxQueuedTasks: 1024,
   maxQueuedMs: 30_000,
@@ -111,9 +113,9 @@ export class WorkerPool<Tasks extends TaskTable> {
   }
 
   #isSpent({ isIdle, lane, memoryBytes, lastUsedMs }: Worker): boolean {
-    const { clock, maxIdleBytes, maxIdleMs } = this.#options;
+    const { clock, ordinaryWorkerBytes, maxIdleMs } = this.#options;
     if (lane.memory !== undefined) return isIdle;
-    return isIdle && (memoryBytes > maxIdleBytes || clock.monotonicMs() >= lastUsedMs + maxIdleMs);
+    return isIdle && (memoryBytes > ordinaryWorkerBytes || clock.monotonicMs() >= lastUsedMs + maxIdleMs);
   }
 
   /** Prefers the worker that has the lane's code and caches. */
@@ -151,27 +153,22 @@ export class WorkerPool<Tasks extends TaskTable> {
     this.#dispatch();
   }
 
-  /** Kills idle workers first, and then the largest. The last one is bounded by its own limit. */
+  /** Kills idle workers first, and then the largest. */
   #enforceTotalMemory(): void {
+    const { maxTotalBytes, maxHostBytes, ordinaryWorkerBytes } = this.#options;
     const workers = this.#live
       .filter(({ lane }) => lane.memory === undefined)
       .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
-    const excessBytes = Math.max(0, (residentBytes() ?? 0) - this.#options.baseHostBytes);
-    const hostBytes = Math.min(excessBytes, MAX_HOST_CHARGE_BYTES);
+    const hostBytes = Math.min(residentBytes() ?? maxHostBytes, maxHostBytes);
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, hostBytes);
-    for (const worker of workers.slice(0, -1)) {
-      if (totalBytes <= this.#options.maxTotalBytes) return;
+    for (const worker of workers) {
+      if (totalBytes <= maxTotalBytes) return;
       totalBytes -= worker.memoryBytes;
-      const Failure =
-        worker.memoryBytes > this.#options.maxIdleBytes ? WorkerMemoryError : WorkerOverloadError;
       if (worker.isIdle) worker.stop();
-      else
-        worker.fail(
-          new Failure(
-            'WORKER_FAILED',
-            'The gateway has too little memory for this request next to the others',
-          ),
-        );
+      else if (worker.memoryBytes <= ordinaryWorkerBytes)
+        worker.fail(new WorkerOverloadError('WORKER_FAILED', OVERLOAD_MESSAGE));
+      else if (worker === workers.at(-1)) worker.exceedMemory(maxTotalBytes - hostBytes);
+      else worker.fail(new WorkerMemoryError('WORKER_FAILED', OVERLOAD_MESSAGE));
     }
   }
 

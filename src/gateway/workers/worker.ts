@@ -75,7 +75,7 @@ export class Worker {
       onMessage: (message) => this.#receive(message),
     });
     this.exited = this.#process.exited.then(({ isOutOfMemory, description }) => {
-      if (isOutOfMemory) this.#exceedMemory(options.maxHeapBytes);
+      if (isOutOfMemory) this.exceedMemory(options.maxHeapBytes);
       else
         this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped unexpectedly'), description);
     });
@@ -113,10 +113,14 @@ export class Worker {
     const { cpuMs, memoryBytes } = this.#usage ?? { cpuMs: nowMs, memoryBytes: this.#reportedBytes };
     this.memoryBytes = memoryBytes;
     if (this.isIdle) return;
-    if (memoryBytes > maxWorkerBytes) this.#exceedMemory(maxWorkerBytes);
+    if (memoryBytes > maxWorkerBytes) this.exceedMemory(maxWorkerBytes);
     else if (nowMs - this.#heartbeatMs > MAX_SILENCE_MS)
       this.fail(new WorkerError('WORKER_FAILED', 'The worker process stopped responding'));
     else if (this.#isReady) this.#checkCpu(cpuMs);
+  }
+
+  exceedMemory(limitBytes: number): void {
+    this.#exceed('MEMORY_LIMIT_EXCEEDED', `${Math.floor(limitBytes / 2 ** 20)} MiB of memory`);
   }
 
   /** Like `stop`, but logs the reason. */
@@ -151,10 +155,6 @@ export class Worker {
       this.hasLowPriority = true;
       this.#process.lowerPriority();
     }
-  }
-
-  #exceedMemory(limitBytes: number): void {
-    this.#exceed('MEMORY_LIMIT_EXCEEDED', `${Math.floor(limitBytes / 2 ** 20)} MiB of memory`);
   }
 
   #exceed(code: WorkerErrorCode, limit: string): void {
