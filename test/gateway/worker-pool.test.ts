@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import { isRunning, NEEDS_PROC } from '../harness/gateway/processes.ts';
 import type { Behavior, TEST_TASKS } from '../harness/gateway/test-tasks.ts';
 import { eventually } from '../harness/wait.ts';
 
+const SCRIPT = join(import.meta.dirname, '../harness/gateway/test-tasks.ts');
 const MIB = 1 << 20;
 const ALONE: Lane = { concurrency: 1, maxCpuMs: 600_000 };
 const SHARED: Lane = { ...ALONE, concurrency: 8 };
@@ -20,11 +22,10 @@ const SHARED: Lane = { ...ALONE, concurrency: 8 };
 type Run = (behavior: Behavior, options?: Partial<RunOptions>) => Promise<number>;
 
 function startPool(t: TestContext, limits: Partial<PoolLimits> = {}): Run {
-  const script = join(import.meta.dirname, '../harness/gateway/test-tasks.ts');
   const pool = new WorkerPool<typeof TEST_TASKS>({
     ...POOL_LIMITS,
     ...limits,
-    script,
+    script: SCRIPT,
     clock: new NodeClock({}),
     logger: nullLogger,
   });
@@ -76,6 +77,22 @@ test("the host's memory counts toward the total, up to a limit", NEEDS_PROC, asy
   const run = (maxHostBytes: number, onCall: () => Promise<void>): Promise<number> =>
     startPool(t, { maxTotalBytes: ballast.length, maxHostBytes })('return', { onCall });
   await run(MIB, () => assert.rejects(run(ballast.length, never), WorkerOverloadError));
+});
+
+test('a host without free descriptors still measures its workers', NEEDS_PROC, () => {
+  const program = `
+    import { openSync, writeSync } from 'node:fs';
+    import { Subprocess } from ${JSON.stringify(import.meta.resolve('../../src/io/process/subprocess.ts'))};
+    const script = ${JSON.stringify(SCRIPT)};
+    const worker = new Subprocess({ role: 'worker', script, maxHeapBytes: 2 ** 27, onMessage() {} });
+    try {
+      for (;;) openSync('/dev/null');
+    } catch {
+      writeSync(1, JSON.stringify(worker.usage()));
+      worker.kill();
+    }`;
+  const args = ['-c', 'ulimit -n 64 && exec "$0" --input-type=module -e "$1"', process.execPath, program];
+  assert.match(execFileSync('sh', args, { encoding: 'utf8' }), /"cpuMs":\d+,"memoryBytes":\d+/);
 });
 
 test('every thread of a busy background worker loses priority', NEEDS_PROC, async (t) => {

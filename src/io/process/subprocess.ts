@@ -1,6 +1,6 @@
 /** Starts the gateway or one of its workers as a child process. `parent-channel.ts` is the child's end. */
 import childProcess, { type ChildProcess } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { findPackageFile } from '../node/package-files.ts';
@@ -9,6 +9,7 @@ import { IS_SINGLE_EXECUTABLE } from '../node/single-executable.ts';
 /** Defined by the bundler. */
 declare const ODRADEK_VERSION: string | undefined;
 
+const MAX_PROC_FILE_BYTES = 64 * 1024;
 const MAX_STDERR_LENGTH = 16 * 1024;
 /** V8's default lets the young generation alone grow to 192 MiB. */
 const SEMI_SPACE_MIB = 4;
@@ -22,6 +23,8 @@ const MAX_OOM_SCORE = 1000;
 const NETWORK_FLAG =
   /^--(use-\w+-ca|tls-m\w+-v[\d.]+|\w+-fips|(tls-[\w-]+|openssl-config|dns-result-order)=\S+)$/;
 const PARENT_ONLY_OPTIONS = /(?<=^|\s)--(inspect[\w-]*|input-type|max-old-space-size-percentage)(=\S*)?/g;
+
+let procBuffer: Buffer | undefined;
 
 export interface SubprocessOptions<Incoming> {
   /** The last argument. Other users can read a command line, so all data travels in messages. */
@@ -52,6 +55,8 @@ export class Subprocess<Incoming, Outgoing extends object> {
   /** Resolves after the last message, and also if the process fails to start. */
   readonly exited: Promise<SubprocessExit>;
   readonly #child: ChildProcess;
+  /** They stay open, so that a worker's budgets still apply when connections use up all descriptors. */
+  readonly #procFiles = new Map<string, number>();
 
   /** @throws BrokerError if the script is missing from the installation */
   constructor({
@@ -79,6 +84,7 @@ export class Subprocess<Incoming, Outgoing extends object> {
     attempt(() => raiseOomScore(pid));
     // A worker that is computing would not notice that the gateway is gone.
     if (isGroupLeader) child.once('exit', () => attempt(() => process.kill(-pid, 'SIGKILL')));
+    else attempt(() => this.#openProcFiles(pid));
   }
 
   /** Has no effect if the process has exited. */
@@ -93,13 +99,12 @@ export class Subprocess<Incoming, Outgoing extends object> {
       else handle?.unref?.();
   }
 
-  /** Returns null without Linux's /proc, or if the process has exited. */
+  /** Measures a worker. Returns null without Linux's /proc, or if the process has exited. */
   usage(): SubprocessUsage | null {
-    const { pid } = this.#child;
     return attempt(() => {
-      const stat = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1');
+      const stat = this.#readProcFile('stat');
       const [userTicks, systemTicks] = stat.slice(stat.lastIndexOf(')')).split(' ').slice(12);
-      const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+      const kibibytes = /^RssAnon:\s*(\d+)/m.exec(this.#readProcFile('status'))?.[1];
       if (kibibytes === undefined) return null;
       return {
         cpuMs: (Number(userTicks) + Number(systemTicks)) * TICK_MS,
@@ -120,6 +125,22 @@ export class Subprocess<Incoming, Outgoing extends object> {
 
   kill(): void {
     if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
+  }
+
+  #openProcFiles(pid: number): void {
+    this.#child.once('exit', () => {
+      for (const descriptor of this.#procFiles.values()) closeSync(descriptor);
+      this.#procFiles.clear();
+    });
+    for (const name of ['stat', 'status'])
+      this.#procFiles.set(name, openSync(`/proc/${pid}/task/${pid}/${name}`, 'r'));
+  }
+
+  #readProcFile(name: string): string {
+    const descriptor = this.#procFiles.get(name);
+    if (descriptor === undefined) return '';
+    procBuffer ??= Buffer.alloc(MAX_PROC_FILE_BYTES);
+    return procBuffer.toString('latin1', 0, readSync(descriptor, procBuffer, 0, procBuffer.length, 0));
   }
 }
 
