@@ -5,7 +5,7 @@ import type Big from 'big.js';
 import { JsonNumber } from '../../schema/json-tree.ts';
 import { decimalOf } from './numbers.ts';
 import type { Pattern } from './pattern.ts';
-import { dayOfYear, Instant, inZone, toTimestamp } from './times.ts';
+import { dayOfYear, durationMsOf, durationOf, Instant, inZone, toTimestamp } from './times.ts';
 import { areEqual, compare, entriesOf, isMap, memberOf, printValue, typeNameOf } from './values.ts';
 
 /** The library's error code for a missing field. */
@@ -54,6 +54,8 @@ export function createEnvironment(): Environment {
     [`_timestamp(dyn): ${TIMESTAMP}`]: toTimestamp,
     [`_inZone(${TIMESTAMP}, string): ${TIMESTAMP}`]: inZone,
     [`_dayOfYear(${TIMESTAMP}): int`]: dayOfYear,
+    '_normalized(dyn): dyn': (value: unknown) =>
+      value instanceof Duration ? durationOf(durationMsOf(value)) : present(value),
     '_addend(dyn): dyn': (value: unknown) => (typeof value === 'string' ? value : operand(value)),
     '_addFields(dyn, dyn): dyn': addFields,
     '_rounded(dyn): dyn': (value: unknown) => (value instanceof JsonNumber ? value.value : value),

@@ -150,7 +150,10 @@ function presenceTest(field: ASTNode): Template {
 
 /** The library computes zoned fields and the day of the year in local time, which daylight saving skews. */
 function timeGetter(name: string, receiver: ASTNode, zone: ASTNode | undefined): Template {
-  const time = zone === undefined ? required(receiver) : ['_inZone(', ...required(receiver), ',', zone, ')'];
+  const time =
+    zone === undefined
+      ? call('_normalized', [receiver])
+      : ['_inZone(', ...required(receiver), ',', zone, ')'];
   return name === 'getDayOfYear' ? ['_dayOfYear(', ...time, ')'] : [...time, `.${name}()`];
 }
 

@@ -81,6 +81,8 @@ test('ISO times are equal if they are the same instant, except in a key lookup',
     'value.at in ["x", "2026-01-01 00:00"] && "2026-01-01" == value.at && value == {"at": "2026-01-01T00:00Z"}',
     'value.at != "2026-01-01T00:00:00.000000001Z" && "2026-13-01T00:00Z" != "2026-14-01T00:00Z"',
     '"2026-01" != "2026-01-01"',
+    'value.at == "2026-01-01T00:00Z[UTC]" && value.at > "2026-01-01T00:30+01:00[Europe/Paris]"',
+    'value.at != "2026-01-01T00:00[Europe/Paris]"',
   ];
   for (const filter of truths) assert.equal(await evaluate(filter, json), true, filter);
   assert.equal(
@@ -99,6 +101,7 @@ test('times are exact below a millisecond, in any year and local time zone', asy
     'timestamp("2026-07-01").getDayOfYear() == 181 && timestamp("2026-03-29T02:30Z").getHours("UTC") == 2',
     'timestamp("2026-01-01").getDayOfYear("America/New_York") == 364',
     'timestamp.getMinutes("Asia/Kathmandu") == 45 && duration("2h").getMinutes() == 120',
+    '(duration("1s") - duration("1.5s")).getSeconds() == 0',
   ])
     assert.equal(await evaluate(filter, ''), true, filter);
   for (const day of ['2024-02-29', '1969-12-31', '0001-01-01']) {

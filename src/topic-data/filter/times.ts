@@ -4,8 +4,9 @@ import { Duration } from '@marcbachmann/cel-js/evaluator';
 import Big from 'big.js';
 import { isCalendarDate } from '../calendar-date.ts';
 
+/** A zone name may follow the offset, as in Java's `ZonedDateTime`. */
 const ISO_TIME =
-  /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,99}))?)?(?:Z|([+-]\d\d)(?::?(\d\d))?)?)?)?)?$/i;
+  /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,99}))?)?(?:(?:Z|([+-]\d\d)(?::?(\d\d))?)(?:\[[\w/:+-]+\])?)?)?)?)?$/i;
 const UTC_OFFSET = /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/;
 const DAY_MS = 86_400_000;
 const NANOS_PER_SECOND = 1_000_000_000n;
@@ -48,6 +49,12 @@ export function durationMsOf({ seconds, nanos }: Duration): Big {
   return new Big(`${seconds * NANOS_PER_SECOND + BigInt(nanos)}e-6`);
 }
 
+/** Both fields have the same sign, which the library's getters assume but its sums do not ensure. */
+export function durationOf(durationMs: Big): Duration {
+  const nanos = BigInt(durationMs.times(1e6).toFixed(0));
+  return new Duration(nanos / NANOS_PER_SECOND, Number(nanos % NANOS_PER_SECOND));
+}
+
 /** A timestamp as an operand. It needs its own type because the library's operators cannot be overridden. */
 export class Instant {
   readonly #timeMs: Big;
@@ -65,8 +72,7 @@ export class Instant {
   }
 
   since(other: Instant): Duration {
-    const nanos = BigInt(this.#timeMs.minus(other.#timeMs).times(1e6).toFixed(0));
-    return new Duration(nanos / NANOS_PER_SECOND, Number(nanos % NANOS_PER_SECOND));
+    return durationOf(this.#timeMs.minus(other.#timeMs));
   }
 }
 
