@@ -55,16 +55,15 @@ export function isRaw(input: Buffer): boolean {
 export function decompressRaw(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void {
   try {
     checkDeclaredLength(input, maxOutputBytes, maxOutputBytes);
+    library()
+      .uncompress(input)
+      .then(
+        (output) => done(null, output as Buffer),
+        (error: unknown) => done(asComputeError(error), null),
+      );
   } catch (error) {
     done(asComputeError(error), null);
-    return;
   }
-  library()
-    .uncompress(input)
-    .then(
-      (output) => done(null, output as Buffer),
-      (error: unknown) => done(asComputeError(error), null),
-    );
 }
 
 /** Compresses into a xerial stream. */
