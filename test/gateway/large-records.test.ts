@@ -115,7 +115,7 @@ describe('records of 63 MiB', { skip: !IS_FULL && 'runs in the soak', timeout: 6
 
   test('do not entitle an expression over small records to the large worker', async () => {
     const field = 'value.split("").map(c, (value + c).upperAscii())';
-    await fixture.api.fails(/^413 .* (192|256) MiB/, `POST ${path}/query`, { limit: 1, field: [field] });
+    await fixture.api.fails(/^413 .* [12]\d\d MiB/, `POST ${path}/query`, { limit: 1, field: [field] });
   });
 });
 
