@@ -1,4 +1,4 @@
-/** Builds an earlier commit of this project with the same commands that a user would run. */
+/** Builds an earlier commit of this project for this machine. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface BuiltCommit {
 }
 
 /**
- * Extracts a commit into the cache and runs `npm ci` and `npm run build`, unless it is already there.
+ * Extracts a commit into the cache and builds it, unless it is already there.
  * @param revision a released version or any git revision
  * @throws Error if the commit does not exist or fails to build
  */
@@ -49,8 +49,9 @@ function build(commit: string, directory: string): void {
   });
   execFileSync('tar', ['-xf', '-'], { cwd: directory, input: tree });
   for (const args of [
-    ['ci', '--no-audit', '--no-fund', '--loglevel=error'],
-    ['run', 'build', '--silent'],
+    ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
+    // `npm run build` would also cross-compile the addon and generate type declarations.
+    ['exec', '--call', 'node tools/preflight.mjs --bundle'],
   ])
     execFileSync('npm', args, { cwd: directory, stdio: ['ignore', process.stderr, process.stderr] });
 }

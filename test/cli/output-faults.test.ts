@@ -8,6 +8,7 @@ import type { Command } from 'commander';
 import { COMMANDS } from '../../src/cli/commands.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { prepareGatewayBroker } from '../released/gateway-broker.ts';
@@ -139,20 +140,24 @@ suite('output faults', { concurrency: true, skip: process.platform !== 'linux' }
     );
   });
 
-  for (const [name, redirect] of Object.entries(REDIRECTIONS))
-    test(`every command handles ${name}`, async (t) => {
+  // The commands take the faults in turn. A full run starts from each fault, and so covers every pair.
+  const faults = Object.entries(REDIRECTIONS);
+  for (const [first, [firstName]] of faults.slice(0, IS_FULL ? undefined : 1).entries())
+    test(`every command handles an output fault, starting with ${firstName}`, async (t) => {
       const { shell } = await startShell(t);
-      for (const line of LINES) {
+      for (const [i, line] of LINES.entries()) {
+        const [name, redirect] = faults[(first + i) % faults.length] ?? assert.fail();
         const [, mark, command] = /^(?:([-!]) )?(.*)/.exec(line) ?? [];
         const { code, stdout, stderr } = await shell(
           redirect(`odradek ${command}${mark === '!' ? ' 2>&1' : ''}`),
         );
         const isLost = name === '/dev/full' && mark === undefined;
-        assert.equal(code !== 0, mark === '!' || isLost, `${line}: ${stderr}`);
-        assert.equal(/Cannot write to stdout: ENOSPC/.test(stderr), isLost, `${line}: ${stderr}`);
+        assert.equal(code !== 0, mark === '!' || isLost, `${line} to ${name}: ${stderr}`);
+        assert.equal(/Cannot write to stdout: ENOSPC/.test(stderr), isLost, `${line} to ${name}: ${stderr}`);
         if (redirect === slowPipe && mark !== '-') assert.match(stdout, /\S\n+$/, line);
       }
-      for (const server of SERVERS) {
+      for (const [i, server] of SERVERS.entries()) {
+        const [, redirect] = faults.at(first - 1 - i) ?? assert.fail();
         const port = await freePort();
         const listening = `until (: </dev/tcp/127.0.0.1/${port}) 2>/dev/null; do kill -0 $! || exit; sleep 0.1; done`;
         const { code, stderr } = await shell(

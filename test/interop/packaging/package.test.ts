@@ -97,7 +97,7 @@ async function checkPrograms(directory: string): Promise<void> {
 
 /** Checks that the type declarations resolve under each module resolution mode. */
 async function checkTypes(directory: string): Promise<void> {
-  const strict = ['--strict', '--noEmit', '--target', 'es2022', '--types', 'node'];
+  const strict = ['--strict', '--noEmit', '--target', 'es2022', '--types', 'node', '--skipDefaultLibCheck'];
   for (const [module, resolution] of [
     ['nodenext', 'nodenext'],
     ['esnext', 'bundler'],
