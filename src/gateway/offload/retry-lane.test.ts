@@ -9,7 +9,11 @@ const SHARED_LIMIT = new WorkerMemoryError('WORKER_FAILED', '');
 const CRASH = new WorkerError('WORKER_FAILED', '');
 
 /** The names of the lanes that a read tries if it keeps failing. */
-function retries(error: WorkerError, overrides: Partial<FailedRead> = {}, failed: Lane = LANES.read): string[] {
+function retries(
+  error: WorkerError,
+  overrides: Partial<FailedRead> = {},
+  failed: Lane = LANES.read,
+): string[] {
   const read: FailedRead = { kind: 'json', readsRecords: true, mayHaveLargeRecords: true, ...overrides };
   const next = Object.entries(LANES).find(([, lane]) => lane === retryLane(read, failed, error));
   return next === undefined ? [] : [next[0], ...retries(error, overrides, next[1])];
