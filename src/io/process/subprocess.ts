@@ -162,6 +162,8 @@ function environment(maxHeapBytes: number): NodeJS.ProcessEnv {
       ...process.execArgv.filter((flag) => NETWORK_FLAG.test(flag)),
       `--max-old-space-size=${Math.floor(maxHeapBytes / 2 ** 20)}`,
       `--max-semi-space-size=${SEMI_SPACE_MIB}`,
+      // With the default of four, a new worker's compiler and GC threads would delay schema lookups.
+      '--v8-pool-size=1',
     ].join(' '),
     ELECTRON_RUN_AS_NODE: '1',
     // Under `node --watch`, the child would send a message for each module that it loads.
