@@ -18,7 +18,7 @@ export interface Report {
 
 const PAGE = 'docs/reference/performance.md';
 /** A target such as `target ≤ 0.4×` or `target ≤ 150 ms`, or the verdict at the end of a cell. */
-const TARGET_OR_VERDICT = /(?:^|, )target [≤≥] [\d.]+(?:×| \w+)|(?:^| )(?:MISSED|met)$/g;
+const TARGET_OR_VERDICT = /(?:^|, )target [≤≥] [\d.]+(?:×| \w+)|(?:^| )(?:MISSED|met|inconclusive)$/g;
 const HEADERS: Required<Row> = {
   label: 'Measurement',
   measured: 'Odradek',
