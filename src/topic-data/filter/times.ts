@@ -2,17 +2,26 @@
 import { EvaluationError } from '@marcbachmann/cel-js';
 import { Duration } from '@marcbachmann/cel-js/evaluator';
 import Big from 'big.js';
+import { LRUCache } from 'lru-cache';
 import { isCalendarDate } from '../calendar-date.ts';
 
 /** A zone name may follow the offset, as in Java's `ZonedDateTime`. */
 const ISO_TIME =
   /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,99}))?)?(?:(?:Z|([+-]\d\d)(?::?(\d\d))?)(?:\[[\w/:+-]+\])?)?)?)?)?$/i;
 const UTC_OFFSET = /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/;
+/** The zone may come from the record, so this covers the time zone database. */
+const MAX_ZONES = 600;
 const DAY_MS = 86_400_000;
 const NANOS_PER_SECOND = 1_000_000_000n;
 
 /** What a Date omits, in [0, 1). The library would not recognize a subclass as a timestamp. */
 const fractionsMs = new WeakMap<Date, Big>();
+/** A formatter is slow to create, and its native memory does not prompt a garbage collection. */
+const offsetFormatters = new LRUCache<string, Intl.DateTimeFormat>({
+  max: MAX_ZONES,
+  memoMethod: (timeZone) =>
+    new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset', second: 'numeric' }),
+});
 
 /** Converts only timestamps and valid ISO 8601 strings. A fractional result is a decimal string. */
 export function timeMsOf(value: unknown): unknown {
@@ -35,7 +44,7 @@ export function printTimestamp(timestamp: Date): string {
 
 /** Shifts a timestamp so that its UTC fields show the time in the zone. */
 export function inZone(timestamp: Date, timeZone: string): Date {
-  const text = timestamp.toLocaleString('en-US', { timeZone, timeZoneName: 'longOffset' });
+  const text = offsetFormatters.memo(timeZone).format(timestamp);
   const [, sign, hours = 0, minutes = 0, seconds = 0] = UTC_OFFSET.exec(text) ?? [];
   const offsetMs = 1000 * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
   return new Date(timestamp.getTime() + (sign === '-' ? -offsetMs : offsetMs));
