@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +12,7 @@ import { NodeClock } from '../../src/io/node/clock.ts';
 import { isRunning, NEEDS_PROC } from '../harness/gateway/processes.ts';
 import type { Behavior, TEST_TASKS } from '../harness/gateway/test-tasks.ts';
 import { eventually } from '../harness/wait.ts';
+import { runWithFewDescriptors } from '../../src/io/testing/descriptor-limit.ts';
 
 const SCRIPT = join(import.meta.dirname, '../harness/gateway/test-tasks.ts');
 const MIB = 1 << 20;
@@ -81,18 +81,14 @@ test("the host's memory counts toward the total, up to a limit", NEEDS_PROC, asy
 
 test('a host without free descriptors still measures its workers', NEEDS_PROC, () => {
   const program = `
-    import { openSync, writeSync } from 'node:fs';
+    import { writeSync } from 'node:fs';
     import { Subprocess } from ${JSON.stringify(import.meta.resolve('../../src/io/process/subprocess.ts'))};
     const script = ${JSON.stringify(SCRIPT)};
     const worker = new Subprocess({ role: 'worker', script, maxHeapBytes: 2 ** 27, onMessage() {} });
-    try {
-      for (;;) openSync('/dev/null');
-    } catch {
-      writeSync(1, JSON.stringify(worker.usage()));
-      worker.kill();
-    }`;
-  const args = ['-c', 'ulimit -n 64 && exec "$0" --input-type=module -e "$1"', process.execPath, program];
-  assert.match(execFileSync('sh', args, { encoding: 'utf8' }), /"cpuMs":\d+,"memoryBytes":\d+/);
+    exhaustDescriptors();
+    writeSync(1, JSON.stringify(worker.usage()));
+    worker.kill();`;
+  assert.match(runWithFewDescriptors(program), /"cpuMs":\d+,"memoryBytes":\d+/);
 });
 
 test('every thread of a busy background worker loses priority', NEEDS_PROC, async (t) => {

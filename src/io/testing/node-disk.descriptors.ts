@@ -7,6 +7,7 @@ import { DiskError } from '../disk.ts';
 import { NodeClock } from '../node/clock.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { PortableFileOperations } from '../node/portable/file-operations.ts';
+import { exhaustDescriptors } from './descriptor-limit.ts';
 
 const root = process.argv[2] as string;
 const disk = new NodeDisk({
@@ -14,16 +15,6 @@ const disk = new NodeDisk({
   operations: new PortableFileOperations(),
   maxDescriptors: 1000,
 });
-
-/** Uses up all descriptors, leaving the disk exactly one that it can evict. */
-function exhaustDescriptors(): void {
-  disk.open(`${root}/log`, 'open-or-create');
-  try {
-    for (;;) fs.openSync('/dev/null', 'r');
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'EMFILE')) throw error;
-  }
-}
 
 const calls: Record<string, () => unknown> = {
   list: () => disk.list(root),
@@ -33,6 +24,8 @@ const calls: Record<string, () => unknown> = {
 };
 fs.mkdirSync(`${root}/tree/inner`, { recursive: true });
 for (const [name, call] of Object.entries(calls)) {
+  // The disk has exactly one descriptor that it can evict.
+  disk.open(`${root}/log`, 'open-or-create');
   exhaustDescriptors();
   try {
     call();

@@ -20,6 +20,7 @@ import {
   Recorder,
   waitUntil,
 } from '../../testing/network-fixture.ts';
+import { withFewDescriptors } from '../../testing/descriptor-limit.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -252,7 +253,7 @@ test('accepting pauses without spinning when descriptors run out, and resumes wh
   skip,
 }, async (t) => {
   const script = join(import.meta.dirname, '../../testing/network-lifecycle.descriptors.ts');
-  const server = spawn('sh', ['-c', `ulimit -n 64 && exec "$0" "$1"`, process.execPath, script], {
+  const server = spawn('sh', withFewDescriptors(script), {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   t.after(() => server.kill('SIGKILL'));
