@@ -17,7 +17,7 @@ import {
   type StreamPosition,
 } from './messages.ts';
 import { serveRegistryCall } from './remote-registry.ts';
-import { type FailedRead, isolatedLane, retryLane } from './retry-lane.ts';
+import { type FailedRead, isolatedLane, type ResponseKind, retryLane } from './retry-lane.ts';
 
 const NEWLINE = 0x0a;
 /** Many small records take far more heap than their JSON, so fewer large bodies share a worker. */
@@ -36,7 +36,7 @@ export interface Offload {
 export class OffloadedRequest {
   readonly #offload: Offload;
   readonly #lane: Lane;
-  readonly #kind: FailedRead['kind'] = 'json';
+  readonly #kind: ResponseKind = 'json';
   readonly #head = Promise.withResolvers<Omit<StreamBody, 'chunks'>>();
   /** The worker has at most one write in flight. Null ends the stream. */
   #nextWrite = Promise.withResolvers<Uint8Array | null>();

@@ -2,15 +2,17 @@
 import { type Lane, LANES } from '../workers/lanes.ts';
 import { type WorkerError, WorkerMemoryError, WorkerOverloadError } from '../workers/worker-error.ts';
 
+export type ResponseKind = 'json' | 'pausable-stream' | 'stream';
+
 export interface FailedRead {
-  readonly kind: 'json' | 'pausable-stream' | 'stream';
+  readonly kind: ResponseKind;
   /** Whether the route reads records, and can therefore continue a stream in another worker. */
   readonly readsRecords: boolean;
   /** Whether the size of the records can explain a lack of memory, as opposed to the caller's expression. */
   readonly mayHaveLargeRecords: boolean;
 }
 
-export function isolatedLane(kind: FailedRead['kind']): Lane {
+export function isolatedLane(kind: ResponseKind): Lane {
   return kind === 'stream' ? LANES.isolatedStream : LANES.isolated;
 }
 
