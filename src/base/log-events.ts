@@ -195,7 +195,7 @@ export type LogEvent =
   | 'raft.unexpected_snapshot_chunk'
   | 'raft.vote_withheld'
   | 'raft.voter_set_mismatch'
-  | 'registry.compaction_not_delayed'
+  | 'registry.compaction_not_disabled'
   | 'registry.flush_not_enabled'
   | 'registry.loaded'
   | 'registry.record_skipped'

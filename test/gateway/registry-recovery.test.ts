@@ -13,6 +13,8 @@ const FIRST = avroRecord('R');
 const WINNER = avroRecord('R', 'winner?');
 const LOSER = avroRecord('R', 'loser?');
 const WAIT = { timeoutMs: 10_000 };
+const TEN_YEARS_AGO = { clockLagMs: 3_650 * 86_400_000 };
+const FORCED_COMPACTION = { 'max.compaction.lag.ms': String(2 * TEN_YEARS_AGO.clockLagMs) };
 
 /** Lets a write lose against version 2 of `a`, compacts before any repair, and starts a new instance. */
 async function compactStaleWrite(
@@ -25,8 +27,8 @@ async function compactStaleWrite(
     topics: { _schemas: { configs: { 'cleanup.policy': 'compact', ...configs } } },
   });
   t.after(() => broker.close());
-  const slow = startTestRegistry(t, broker.bootstrapServers, { clientId: 'slow' });
-  const fast = startTestRegistry(t, broker.bootstrapServers);
+  const slow = startTestRegistry(t, broker.bootstrapServers, { ...TEN_YEARS_AGO, clientId: 'slow' });
+  const fast = startTestRegistry(t, broker.bootstrapServers, TEN_YEARS_AGO);
   await slow.api.register('a', FIRST);
   await fast.api.ok('POST /compatibility/subjects/a/versions', { schema: WINNER });
   const fault = broker.failNext('Produce', { delayMs: 1_000, clientId: 'slow' });
@@ -46,15 +48,15 @@ function registerLoser(api: RegistryApi): Promise<number> {
 }
 
 describe('compaction before a stale write is repaired', { concurrency: true }, () => {
-  test('keeps the winner', async (t) => {
-    const api = await compactStaleWrite(t, {}, registerLoser);
+  test("keeps the winner, whatever its age and the topic's earlier lag", async (t) => {
+    const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, registerLoser);
     assert.equal((await api.ok('GET /subjects/a/versions/2')).schema, WINNER);
     assert.equal((await api.register('a', LOSER)).id, 3);
   });
 
-  test('is reported if the topic has no compaction lag, and frees no ID', async (t) => {
+  test('is reported if the operator forces compaction, and frees no ID', async (t) => {
     expectErrors('registry.schemas_lost');
-    const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, registerLoser);
+    const api = await compactStaleWrite(t, FORCED_COMPACTION, registerLoser);
     await assert.rejects(
       api.register('a', LOSER),
       /42205.*compaction may have removed version 2 of a.*imported/,
@@ -64,7 +66,7 @@ describe('compaction before a stale write is repaired', { concurrency: true }, (
   });
 
   test('keeps the schema of a stale soft deletion', async (t) => {
-    const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, (slow) =>
+    const api = await compactStaleWrite(t, FORCED_COMPACTION, (slow) =>
       slow.code('DELETE /subjects/a/versions/1'),
     );
     assert.equal((await api.register('a', LOSER)).id, 3);

@@ -14,7 +14,8 @@ import { registerConcurrently } from '../harness/gateway/registry-scenarios.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
 
-const COMPACTED = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '0' };
+/** The maximum lag keeps the registry from disabling compaction. */
+const COMPACTED = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '86400000' };
 const A = avroRecord('A');
 const B = avroRecord('B');
 const C = avroRecord('C');
@@ -30,6 +31,8 @@ const broker = await Broker.start({
     small: { configs: { ...COMPACTED, 'max.message.bytes': '2000' } },
     partitioned: { partitions: 2, configs: COMPACTED },
     expiring: {},
+    unprotected: { configs: { 'cleanup.policy': 'compact' } },
+    limited: { configs: COMPACTED },
   },
 });
 after(() => broker.close());
@@ -349,6 +352,29 @@ test('a copy of the topic at other offsets loads completely, and is flushed on e
   assert.deepEqual(await api.ok('GET /subjects'), ['a']);
   for (const { configs } of await admin.describeTopicConfigs(['original', 'copy']))
     assert.equal(configs.find(({ name }) => name === 'flush.messages')?.value, '1');
+});
+
+test('if the durability configs cannot be set at startup, reads work and the first write sets them', async (t) => {
+  const fault = { error: 'NOT_CONTROLLER', clientId: 'unprotected', times: 1_000 } as const;
+  const outage = broker.failNext('IncrementalAlterConfigs', fault);
+  const { api, admin } = open(t, 'unprotected', 'unprotected');
+  assert.deepEqual(await api.ok('GET /subjects'), []);
+  const attempts = outage.struck;
+  const write = api.register('a', A);
+  await eventually('the write retries the change', () => outage.struck > attempts + 1, WAIT);
+  assert.deepEqual(await dump('unprotected'), []);
+  outage.clear();
+  assert.equal((await write).id, 1);
+  const [described] = await admin.describeTopicConfigs(['unprotected']);
+  const configs = new Map(described?.configs.map(({ name, value }) => [name, value]));
+  assert.equal(configs.get('flush.messages'), '1');
+  assert.equal(configs.get('min.compaction.lag.ms'), '9223372036854775807');
+});
+
+test('a rejected durability config is logged once', async (t) => {
+  const { api, logs } = open(t, 'limited');
+  await api.register('a', A);
+  assert.equal(logs.filter(isEvent('registry.compaction_not_disabled')).length, 1);
 });
 
 test('lookups by ID outlive the cluster, and closing ends the requests that wait for it', async (t) => {

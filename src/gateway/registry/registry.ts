@@ -6,16 +6,18 @@ import { createApp } from './rest/app.ts';
 import type { RegistryOptions, RegistryService } from './service.ts';
 import { Lifetime } from './store/lifetime.ts';
 import { SchemasPartition } from './store/schemas-partition.ts';
+import { SchemasTopic } from './store/schemas-topic.ts';
 import { StoreReader } from './store/store-reader.ts';
 import { StoreWriter } from './store/store-writer.ts';
 
 /** Returns immediately. The topic is created and loaded in the background. */
 export function startRegistry(options: RegistryOptions): RegistryService {
-  const { ports, clientOptions, topic } = options;
+  const { ports, clientOptions } = options;
   const lifetime = new Lifetime(ports.clock);
-  const partition = new SchemasPartition(ports, clientOptions, topic);
-  const reader = new StoreReader(options, partition, lifetime);
-  const writer = new StoreWriter(ports, partition, reader, lifetime);
+  const topic = new SchemasTopic(options);
+  const partition = new SchemasPartition(ports, clientOptions, options.topic);
+  const reader = new StoreReader(options, topic, partition, lifetime);
+  const writer = new StoreWriter(ports, topic, partition, reader, lifetime);
   const analyzer = new Analyzer(options.workers, ports.secrets);
   const app = createApp(
     {
@@ -35,7 +37,7 @@ export function startRegistry(options: RegistryOptions): RegistryService {
     close: async () => {
       lifetime.close();
       partition.close();
-      reader.close();
+      topic.close();
       await polling;
     },
   };

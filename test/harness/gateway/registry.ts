@@ -28,6 +28,8 @@ export interface TestRegistryOptions {
   readonly readOnly?: boolean;
   /** Identifies the registry's own requests, for `failNext`. */
   readonly clientId?: string;
+  /** How far the registry's wall clock is behind, which ages the records that it writes. */
+  readonly clockLagMs?: number;
 }
 
 /** The fields of a schema in a response. */
@@ -109,6 +111,7 @@ export class TestRegistry {
       this.logs.push({ fields });
       reportLog(level, message, fields);
     });
+    this.#ports.clock.wallMs = () => Date.now() - (options.clockLagMs ?? 0);
     const clientOptions = { bootstrap: bootstrap.split(','), clientId };
     this.#service = startRegistry({ ports: this.#ports, clientOptions, topic, readOnly, workers, logger });
     this.admin = new Admin(this.#ports, { bootstrap: clientOptions.bootstrap });

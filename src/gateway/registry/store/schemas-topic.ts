@@ -27,11 +27,11 @@ const ADMIN_TIMEOUT_MS = 5_000;
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
 /** An ID must be on disk before it is returned, because records that use it may outlive a power failure. */
 const FLUSH_EVERY_WRITE = { name: 'flush.messages', operation: ConfigOperation.SET, value: '1' };
-/** Compaction would keep a stale batch instead of the winner's records, so it must wait for the repair. */
-const COMPACTION_LAG = {
+/** Compaction would keep a stale batch instead of the winner's records, and no repair has a deadline. */
+const NEVER_COMPACT = {
   name: 'min.compaction.lag.ms',
   operation: ConfigOperation.SET,
-  value: String(30 * 24 * 60 * 60 * 1000),
+  value: String(2n ** 63n - 1n),
 };
 
 export class SchemasTopic {
@@ -42,6 +42,7 @@ export class SchemasTopic {
   readonly #logger: Logger;
   #brokerDeadlineMs: number | null = null;
   #hasLoggedWait = false;
+  #missingConfigs = new Set<ConfigChange>();
 
   constructor({ ports, clientOptions, topic, readOnly, logger }: RegistryOptions) {
     this.#isReadOnly = readOnly;
@@ -68,7 +69,7 @@ export class SchemasTopic {
       ]);
       return result?.error ?? null;
     };
-    let error = await createWith({ [COMPACTION_LAG.name]: COMPACTION_LAG.value });
+    let error = await createWith({ [NEVER_COMPACT.name]: NEVER_COMPACT.value });
     // The cluster may limit the compaction lag.
     if (error?.errorCode === ErrorCode.INVALID_CONFIG || error?.errorCode === ErrorCode.POLICY_VIOLATION)
       error = await createWith({});
@@ -99,36 +100,52 @@ export class SchemasTopic {
       throw registryError('STORE_ERROR', message);
     }
     if (this.#isReadOnly) return;
-    if (configs.get(FLUSH_EVERY_WRITE.name) !== FLUSH_EVERY_WRITE.value) await this.#enableFlushing();
-    const lag = result?.configs.find(({ name }) => name === COMPACTION_LAG.name);
-    if (lag?.isDefault && Number(lag.value) < Number(COMPACTION_LAG.value)) await this.#delayCompaction();
+    this.#missingConfigs = new Set(
+      [FLUSH_EVERY_WRITE, NEVER_COMPACT].filter(({ name, value }) => configs.get(name) !== value),
+    );
+    try {
+      await this.ensureDurability();
+    } catch (error) {
+      // Reads must not depend on the controller.
+      if (!(error instanceof ClientError)) throw error;
+    }
+  }
+
+  /**
+   * Sets the configs that must precede a write. A rejection is only logged, because the registry may lack the
+   * ACL and managed clusters may forbid the change.
+   * @throws ClientError if the outcome is unknown
+   */
+  async ensureDurability(): Promise<void> {
+    const missing = this.#missingConfigs;
+    for (const change of missing) {
+      const error = await this.#tryAlter(change);
+      if (error !== null && (error.retriable || error.reason === 'CLOSED')) throw error;
+      if (missing.delete(change) && error !== null) this.#logRejection(change, error);
+    }
   }
 
   close(): void {
     this.#admin.close();
   }
 
-  async #enableFlushing(): Promise<void> {
-    const error = await this.#tryAlter(FLUSH_EVERY_WRITE);
-    if (error === null) return;
-    this.#logger.warn('Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas', {
-      event: 'registry.flush_not_enabled',
-      topic: this.#name,
-      reason: error.message,
-    });
+  #logRejection(change: ConfigChange, error: ClientError): void {
+    const fields = { topic: this.#name, config: `${change.name}=${change.value}`, reason: error.message };
+    if (change === FLUSH_EVERY_WRITE)
+      this.#logger.warn(
+        'Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas',
+        {
+          event: 'registry.flush_not_enabled',
+          ...fields,
+        },
+      );
+    else
+      this.#logger.warn('Cannot disable compaction of the schemas topic; a delayed write may lose schemas', {
+        event: 'registry.compaction_not_disabled',
+        ...fields,
+      });
   }
 
-  async #delayCompaction(): Promise<void> {
-    const error = await this.#tryAlter(COMPACTION_LAG);
-    if (error === null) return;
-    this.#logger.warn('Cannot set min.compaction.lag.ms on the schemas topic', {
-      event: 'registry.compaction_not_delayed',
-      topic: this.#name,
-      reason: error.message,
-    });
-  }
-
-  /** A failure is tolerated, because the registry may lack the ACL and managed clusters may forbid this. */
   async #tryAlter(change: ConfigChange): Promise<ClientError | null> {
     const topic = { type: ResourceType.TOPIC, name: this.#name };
     try {

@@ -11,7 +11,7 @@ import type { RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
 import { lostChanges, lostVersions } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
-import { SchemasTopic } from './schemas-topic.ts';
+import type { SchemasTopic } from './schemas-topic.ts';
 import { StoreImage } from './store-image.ts';
 
 /** How long a request may wait for the topic. */
@@ -50,11 +50,16 @@ export class StoreReader {
   #next: Promise<Failure | null> | null = null;
   #outage: { readonly sinceMs: number; failure: Failure; isLogged: boolean } | null = null;
 
-  constructor(options: RegistryOptions, partition: SchemasPartition, lifetime: Lifetime) {
+  constructor(
+    options: RegistryOptions,
+    topic: SchemasTopic,
+    partition: SchemasPartition,
+    lifetime: Lifetime,
+  ) {
     this.#options = options;
     this.#logger = options.logger.child({ topic: options.topic });
     this.#partition = partition;
-    this.#topic = new SchemasTopic(options);
+    this.#topic = topic;
     this.#lifetime = lifetime;
     this.#image = new StoreImage(null, 0, this.#logger);
   }
@@ -117,10 +122,6 @@ export class StoreReader {
       this.#outage !== null && this.#lifetime.clock.monotonicMs() - this.#outage.sinceMs > waitMs;
     await this.#lifetime.within(isDown ? waitMs / 10 : waitMs, round);
     return this.#image.isLoaded || this.#loss !== null ? this.state : null;
-  }
-
-  close(): void {
-    this.#topic.close();
   }
 
   /** A round in flight may predate the caller's write, so all callers share the one that follows it. */

@@ -14,6 +14,7 @@ import type { Decision, RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
 import { currentRecord, idReservations, lostChanges, lostVersions, restorationRecords } from './repair.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
+import type { SchemasTopic } from './schemas-topic.ts';
 import { RETRY_BACKOFF_MS, STORE_TIMEOUT_MS, storeError, type StoreReader } from './store-reader.ts';
 
 export const MAX_PENDING_WRITES = 1_000;
@@ -55,6 +56,7 @@ interface Batch {
 
 export class StoreWriter {
   readonly #ports: GatewayPorts;
+  readonly #topic: SchemasTopic;
   readonly #partition: SchemasPartition;
   readonly #reader: StoreReader;
   readonly #lifetime: Lifetime;
@@ -62,8 +64,15 @@ export class StoreWriter {
   readonly #pending = new Set<PendingWrite>();
   #isDraining = false;
 
-  constructor(ports: GatewayPorts, partition: SchemasPartition, reader: StoreReader, lifetime: Lifetime) {
+  constructor(
+    ports: GatewayPorts,
+    topic: SchemasTopic,
+    partition: SchemasPartition,
+    reader: StoreReader,
+    lifetime: Lifetime,
+  ) {
     this.#ports = ports;
+    this.#topic = topic;
     this.#partition = partition;
     this.#reader = reader;
     this.#lifetime = lifetime;
@@ -216,6 +225,7 @@ export class StoreWriter {
     let reason = 'the request expired';
     while (clock.monotonicMs() < deadlineMs) {
       try {
+        await this.#topic.ensureDurability();
         await this.#partition.append(marked, sequence, baseOffset);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
