@@ -26,8 +26,13 @@ after(async () => {
   await cluster.close();
 });
 
+const DURABLE = {
+  'cleanup.policy': 'compact',
+  'flush.messages': '1',
+  'min.compaction.lag.ms': '9223372036854775807',
+};
 for (const name of ['orders', '_schemas', 'contracts'])
-  await api.ok(Empty, 'POST /topics', { name, partitionCount: 1, configs: { 'cleanup.policy': 'compact' } });
+  await api.ok(Empty, 'POST /topics', { name, partitionCount: 1, configs: DURABLE });
 await api.ok(Empty, 'POST /topics', { name: 'logs', replicationFactor: 2, configs: { [MIN_ISR]: '1' } });
 
 async function risks(topic: string, change: ProposedChange, calls = api): Promise<string> {
@@ -65,15 +70,15 @@ test("a change that endangers the registry's topic is reported under its default
     { action: 'add-partitions' },
     { action: 'alter-configs', set: { 'cleanup.policy': 'compact, delete' } },
     { action: 'alter-configs', unset: ['cleanup.policy'] },
+    { action: 'alter-configs', set: { 'min.compaction.lag.ms': '86400000' } },
+    { action: 'alter-configs', unset: ['min.compaction.lag.ms'] },
+    { action: 'alter-configs', unset: ['flush.messages'] },
   ];
   for (const change of changes) {
     const found = await Promise.all(['_schemas', 'contracts', 'orders'].map((topic) => risks(topic, change)));
     assert.deepEqual(found, ['REGISTRY_TOPIC', 'REGISTRY_TOPIC', ''], JSON.stringify(change));
   }
-  assert.equal(
-    await risks('_schemas', { action: 'alter-configs', set: { 'cleanup.policy': 'compact' } }),
-    '',
-  );
+  assert.equal(await risks('_schemas', { action: 'alter-configs', set: DURABLE }), '');
 });
 
 test('the CLI prints the same warnings to standard error, and still succeeds', async () => {

@@ -18,8 +18,35 @@ const CONSEQUENCES = {
   'delete-topics': `Deleting it deletes every schema. ${DATA_LOSS}`,
   'delete-records': `Deleting its records deletes schemas. ${DATA_LOSS}`,
   'add-partitions': 'The registry cannot start if it has more than one partition.',
-  'alter-configs': `Unless cleanup.policy is exactly compact, the registry cannot start and retention may delete schemas. ${DATA_LOSS}`,
 } as const;
+
+interface ConfigRule {
+  readonly name: string;
+  readonly brokerName: string;
+  readonly consequence: string;
+  isRisky(next: string, current: string | null): boolean;
+}
+
+const CONFIG_RULES: readonly ConfigRule[] = [
+  {
+    name: 'cleanup.policy',
+    brokerName: 'log.cleanup.policy',
+    consequence: `Unless cleanup.policy is exactly compact, the registry cannot start and retention may delete schemas. ${DATA_LOSS}`,
+    isRisky: (next) => next !== 'compact',
+  },
+  {
+    name: 'min.compaction.lag.ms',
+    brokerName: 'log.cleaner.min.compaction.lag.ms',
+    consequence: 'With a lower min.compaction.lag.ms, a delayed write may lose schemas.',
+    isRisky: (next, current) => Number(next) < Number(current),
+  },
+  {
+    name: 'flush.messages',
+    brokerName: 'log.flush.interval.messages',
+    consequence: 'With a higher flush.messages, a power failure may lose schemas.',
+    isRisky: (next, current) => Number(next) > Number(current),
+  },
+];
 
 /**
  * @param knownTopic the registry's topic, if the caller knows it
@@ -31,28 +58,35 @@ export async function checkRegistryTopic(
   knownTopic: string | undefined,
 ): Promise<Risk[]> {
   if (change.kind === 'create-topic' || change.kind === 'reassign') return [];
-  const topics =
-    change.kind === 'alter-configs'
-      ? await losingCompaction(admin, change, knownTopic)
-      : await registryTopics(admin, change.topics, knownTopic);
-  return topics.map((topic) => ({
-    code: 'REGISTRY_TOPIC',
-    message: `The schema registry stores its schemas in ${topic}. ${CONSEQUENCES[change.kind]}`,
-  }));
+  if (change.kind === 'alter-configs')
+    return (
+      await Promise.all(CONFIG_RULES.map((rule) => checkConfig(admin, change, rule, knownTopic)))
+    ).flat();
+  const topics = await registryTopics(admin, change.topics, knownTopic);
+  return topics.map((topic) => riskTo(topic, CONSEQUENCES[change.kind]));
 }
 
-async function losingCompaction(
+async function checkConfig(
   admin: Admin,
   { resource, changes }: ConfigsChange,
+  rule: ConfigRule,
   knownTopic: string | undefined,
-): Promise<string[]> {
+): Promise<Risk[]> {
   const isTopic = resource.type === ResourceType.TOPIC;
-  const change = changes.find(({ name }) => name === (isTopic ? 'cleanup.policy' : 'log.cleanup.policy'));
+  const change = changes.find(({ name }) => name === (isTopic ? rule.name : rule.brokerName));
   if (change === undefined) return [];
   const topics = await registryTopics(admin, isTopic ? [resource.name] : null, knownTopic);
-  return [...(await fetchTopicConfig(admin, topics, 'cleanup.policy'))]
-    .filter(([, config]) => (changedValue(config, resource, change) ?? 'compact') !== 'compact')
-    .map(([topic]) => topic);
+  return [...(await fetchTopicConfig(admin, topics, rule.name))].flatMap(([topic, config]) => {
+    const next = changedValue(config, resource, change);
+    return next !== null && rule.isRisky(next, config.value) ? riskTo(topic, rule.consequence) : [];
+  });
+}
+
+function riskTo(topic: string, consequence: string): Risk {
+  return {
+    code: 'REGISTRY_TOPIC',
+    message: `The schema registry stores its schemas in ${topic}. ${consequence}`,
+  };
 }
 
 /** @param names null for all topics */
