@@ -7,14 +7,16 @@ import { describe, type TestContext, test } from 'node:test';
 import { Broker } from '../../src/index.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { avroRecord, type RegistryApi, startTestRegistry } from '../harness/gateway/registry.ts';
-import { eventually } from '../harness/wait.ts';
+import { overtakeNextWrite, QUICK_PRODUCER_EXPIRY } from '../harness/gateway/stale-write.ts';
 
 const FIRST = avroRecord('R');
 const WINNER = avroRecord('R', 'winner?');
 const LOSER = avroRecord('R', 'loser?');
-const WAIT = { timeoutMs: 10_000 };
 const TEN_YEARS_AGO = { clockLagMs: 3_650 * 86_400_000 };
-const FORCED_COMPACTION = { 'max.compaction.lag.ms': String(2 * TEN_YEARS_AGO.clockLagMs) };
+const FORCED_COMPACTION = {
+  'min.compaction.lag.ms': '0',
+  'max.compaction.lag.ms': String(2 * TEN_YEARS_AGO.clockLagMs),
+};
 
 /** Lets a write lose against version 2 of `a`, compacts before any repair, and starts a new instance. */
 async function compactStaleWrite(
@@ -23,21 +25,21 @@ async function compactStaleWrite(
   write: (api: RegistryApi) => Promise<number>,
 ): Promise<RegistryApi> {
   const broker = await Broker.start({
-    settings: { 'producer.id.expiration.ms': '1', 'producer.id.expiration.check.interval.ms': '10' },
+    settings: { ...QUICK_PRODUCER_EXPIRY, 'log.cleaner.max.compaction.lag.ms': '86400000' },
     topics: { _schemas: { configs: { 'cleanup.policy': 'compact', ...configs } } },
   });
   t.after(() => broker.close());
   const slow = startTestRegistry(t, broker.bootstrapServers, { ...TEN_YEARS_AGO, clientId: 'slow' });
   const fast = startTestRegistry(t, broker.bootstrapServers, TEN_YEARS_AGO);
   await slow.api.register('a', FIRST);
-  await fast.api.ok('POST /compatibility/subjects/a/versions', { schema: WINNER });
-  const fault = broker.failNext('Produce', { delayMs: 1_000, clientId: 'slow' });
-  const delayed = write(slow.api);
-  await eventually('the write is in flight', () => fault.struck === 1, WAIT);
-  broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'slow', times: 1_000 });
-  assert.equal((await fast.api.register('a', WINNER)).id, 2);
-  await fast.close();
-  assert.equal(await delayed, 50001);
+  const win = async (): Promise<void> => {
+    assert.equal((await fast.api.register('a', WINNER)).id, 2);
+    await fast.close();
+  };
+  const preventRepair = () =>
+    broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'slow', times: 1_000 });
+  overtakeNextWrite(t, slow.admin, win, preventRepair);
+  assert.equal(await write(slow.api), 50001);
   await slow.close();
   await broker.compact('_schemas');
   return startTestRegistry(t, broker.bootstrapServers).api;
@@ -47,8 +49,8 @@ function registerLoser(api: RegistryApi): Promise<number> {
   return api.code('POST /subjects/a/versions', { schema: LOSER });
 }
 
-describe('compaction before a stale write is repaired', { concurrency: true }, () => {
-  test("keeps the winner, whatever its age and the topic's earlier lag", async (t) => {
+describe('compaction before a stale write is repaired', () => {
+  test("keeps the winner, whatever its age and the cluster's compaction lags", async (t) => {
     const api = await compactStaleWrite(t, { 'min.compaction.lag.ms': '0' }, registerLoser);
     assert.equal((await api.ok('GET /subjects/a/versions/2')).schema, WINNER);
     assert.equal((await api.register('a', LOSER)).id, 3);

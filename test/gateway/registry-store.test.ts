@@ -11,11 +11,16 @@ import {
   type TestRegistry,
 } from '../harness/gateway/registry.ts';
 import { registerConcurrently } from '../harness/gateway/registry-scenarios.ts';
+import { overtakeNextWrite, QUICK_PRODUCER_EXPIRY } from '../harness/gateway/stale-write.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
 
-/** The maximum lag keeps the registry from disabling compaction. */
-const COMPACTED = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '86400000' };
+/** These lags keep the registry from disabling compaction. */
+const COMPACTED = {
+  'cleanup.policy': 'compact',
+  'min.compaction.lag.ms': '0',
+  'max.compaction.lag.ms': '86400000',
+};
 const A = avroRecord('A');
 const B = avroRecord('B');
 const C = avroRecord('C');
@@ -32,7 +37,8 @@ const broker = await Broker.start({
     partitioned: { partitions: 2, configs: COMPACTED },
     expiring: {},
     unprotected: { configs: { 'cleanup.policy': 'compact' } },
-    limited: { configs: COMPACTED },
+    unalterable: { configs: { 'cleanup.policy': 'compact' } },
+    limited: { configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '86400000' } },
   },
 });
 after(() => broker.close());
@@ -315,25 +321,25 @@ test('a loss ends if a peer restores a version and deletes it before the next po
 });
 
 test('a stale write that is accepted after producer expiry has no effect, even after compaction', async (t) => {
-  const settings = { 'producer.id.expiration.ms': '1', 'producer.id.expiration.check.interval.ms': '10' };
-  const forgetful = await Broker.start({ settings, topics: { _schemas: { configs: COMPACTED } } });
+  const forgetful = await Broker.start({
+    settings: QUICK_PRODUCER_EXPIRY,
+    topics: { _schemas: { configs: COMPACTED } },
+  });
   t.after(() => forgetful.close());
-  const start = (clientId: string) => startTestRegistry(t, forgetful.bootstrapServers, { clientId }).api;
-  const [slow, fast] = [start('slow'), start('fast')];
+  const start = () => startTestRegistry(t, forgetful.bootstrapServers);
+  const [{ api: slow }, { api: fast, admin }] = [start(), start()];
   const schemas = [avroRecord('R'), avroRecord('R', 'fast?'), avroRecord('R', 'slow?')] as const;
   await slow.register('a', schemas[0]);
   await fast.register('other', schemas[0]);
-  const fault = forgetful.failNext('Produce', { delayMs: 1_000, clientId: 'slow' });
-  const delayed = slow.register('a', schemas[2]);
-  await eventually('the write is in flight', () => fault.struck === 1, WAIT);
-  assert.deepEqual([(await fast.register('a', schemas[1])).id, (await delayed).id], [2, 3]);
+  overtakeNextWrite(t, admin, async () => assert.equal((await fast.register('a', schemas[1])).id, 2));
+  assert.equal((await slow.register('a', schemas[2])).id, 3);
 
   const countCopies = async () =>
     (await forgetful.records('_schemas')).filter(({ value }) => String(value).includes('slow')).length;
   assert.equal(await countCopies(), 2);
   const isCompacted = () => forgetful.compact('_schemas').then(async () => (await countCopies()) === 1);
   await eventually('the stale record is compacted away', isCompacted, WAIT);
-  for (const api of [slow, fast, start('restarted')])
+  for (const api of [slow, fast, start().api])
     assert.deepEqual(
       (await listSchemas(api)).filter(([subject]) => subject === 'a'),
       schemas.map((schema, index) => ['a', index + 1, index + 1, schema, false]),
@@ -371,10 +377,25 @@ test('if the durability configs cannot be set at startup, reads work and the fir
   assert.equal(configs.get('min.compaction.lag.ms'), '9223372036854775807');
 });
 
-test('a rejected durability config is logged once', async (t) => {
-  const { api, logs } = open(t, 'limited');
+test('each rejected durability config is logged once', async (t) => {
+  const fault = { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'unalterable', times: 1_000 } as const;
+  broker.failNext('IncrementalAlterConfigs', fault);
+  const { api, logs } = open(t, 'unalterable', 'unalterable');
   await api.register('a', A);
+  assert.equal(logs.filter(isEvent('registry.flush_not_enabled')).length, 1);
   assert.equal(logs.filter(isEvent('registry.compaction_not_disabled')).length, 1);
+});
+
+test("compaction is delayed up to the topic's own maximum lag, with a warning", async (t) => {
+  const { api, admin, logs } = open(t, 'limited');
+  await api.register('a', A);
+  const [described] = await admin.describeTopicConfigs(['limited']);
+  const lags = described?.configs.filter(({ name }) => name.endsWith('compaction.lag.ms'));
+  assert.deepEqual(
+    lags?.map(({ value }) => value),
+    ['86400000', '86400000'],
+  );
+  assert.ok(logs.some(isEvent('registry.compaction_not_disabled')));
 });
 
 test('lookups by ID outlive the cluster, and closing ends the requests that wait for it', async (t) => {

@@ -5,7 +5,6 @@ import { Admin } from '../../../client/admin/admin.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
 import {
   alterConfigs,
-  type ConfigChange,
   ConfigOperation,
   describeConfigs,
   ResourceType,
@@ -26,13 +25,14 @@ const ADMIN_TIMEOUT_MS = 5_000;
 /** Leaves room for a schema of the maximum size after JSON escaping. */
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
 /** An ID must be on disk before it is returned, because records that use it may outlive a power failure. */
-const FLUSH_EVERY_WRITE = { name: 'flush.messages', operation: ConfigOperation.SET, value: '1' };
-/** Compaction would keep a stale batch instead of the winner's records, and no repair has a deadline. */
-const NEVER_COMPACT = {
-  name: 'min.compaction.lag.ms',
-  operation: ConfigOperation.SET,
-  value: String(2n ** 63n - 1n),
-};
+const FLUSH_EVERY_WRITE: Configs = { 'flush.messages': '1' };
+const MIN_LAG = 'min.compaction.lag.ms';
+const MAX_LAG = 'max.compaction.lag.ms';
+const UNLIMITED = String(2n ** 63n - 1n);
+/** Compaction would keep a stale batch instead of the winner's records, and the repair may take any time. */
+const NEVER_COMPACT: Configs = { [MIN_LAG]: UNLIMITED, [MAX_LAG]: UNLIMITED };
+
+type Configs = Readonly<Record<string, string>>;
 
 export class SchemasTopic {
   readonly #name: string;
@@ -42,7 +42,7 @@ export class SchemasTopic {
   readonly #logger: Logger;
   #brokerDeadlineMs: number | null = null;
   #hasLoggedWait = false;
-  #missingConfigs = new Set<ConfigChange>();
+  #missingConfigs = new Set<Configs>();
 
   constructor({ ports, clientOptions, topic, readOnly, logger }: RegistryOptions) {
     this.#isReadOnly = readOnly;
@@ -58,18 +58,18 @@ export class SchemasTopic {
     const configs = {
       'cleanup.policy': 'compact',
       'min.insync.replicas': replicationFactor < REPLICATION_FACTOR ? '1' : '2',
-      [FLUSH_EVERY_WRITE.name]: FLUSH_EVERY_WRITE.value,
+      ...FLUSH_EVERY_WRITE,
       'unclean.leader.election.enable': 'false',
       'max.message.bytes': String(MAX_MESSAGE_BYTES),
     };
     const topic = this.#name;
-    const createWith = async (extra: Record<string, string>): Promise<ClientError | null> => {
+    const createWith = async (extra: Configs): Promise<ClientError | null> => {
       const [result] = await this.#admin.createTopics([
         { name: topic, numPartitions: 1, replicationFactor, configs: { ...configs, ...extra } },
       ]);
       return result?.error ?? null;
     };
-    let error = await createWith({ [NEVER_COMPACT.name]: NEVER_COMPACT.value });
+    let error = await createWith(NEVER_COMPACT);
     // The cluster may limit the compaction lag.
     if (error?.errorCode === ErrorCode.INVALID_CONFIG || error?.errorCode === ErrorCode.POLICY_VIOLATION)
       error = await createWith({});
@@ -100,8 +100,13 @@ export class SchemasTopic {
       throw registryError('STORE_ERROR', message);
     }
     if (this.#isReadOnly) return;
+    const overrides = new Map(
+      result?.configs.filter(({ isDefault }) => !isDefault).map(({ name, value }) => [name, value]),
+    );
     this.#missingConfigs = new Set(
-      [FLUSH_EVERY_WRITE, NEVER_COMPACT].filter(({ name, value }) => configs.get(name) !== value),
+      [FLUSH_EVERY_WRITE, this.#chooseLag(overrides)].filter((wanted) =>
+        Object.entries(wanted).some(([name, value]) => configs.get(name) !== value),
+      ),
     );
     try {
       await this.ensureDurability();
@@ -118,10 +123,10 @@ export class SchemasTopic {
    */
   async ensureDurability(): Promise<void> {
     const missing = this.#missingConfigs;
-    for (const change of missing) {
-      const error = await this.#tryAlter(change);
+    for (const configs of missing) {
+      const error = await this.#tryAlter(configs);
       if (error !== null && (error.retriable || error.reason === 'CLOSED')) throw error;
-      if (missing.delete(change) && error !== null) this.#logRejection(change, error);
+      if (missing.delete(configs) && error !== null) this.#logMissing(configs, error.message);
     }
   }
 
@@ -129,9 +134,18 @@ export class SchemasTopic {
     this.#admin.close();
   }
 
-  #logRejection(change: ConfigChange, error: ClientError): void {
-    const fields = { topic: this.#name, config: `${change.name}=${change.value}`, reason: error.message };
-    if (change === FLUSH_EVERY_WRITE)
+  /** A maximum lag on the topic itself is the operator's request to compact it. */
+  #chooseLag(overrides: ReadonlyMap<string, string | null>): Configs {
+    const maxLag = overrides.get(MAX_LAG) ?? UNLIMITED;
+    if (maxLag === UNLIMITED) return NEVER_COMPACT;
+    this.#logMissing(NEVER_COMPACT, `the topic has ${MAX_LAG}=${maxLag}`);
+    return { [MIN_LAG]: overrides.get(MIN_LAG) ?? maxLag };
+  }
+
+  #logMissing(configs: Configs, reason: string): void {
+    const pairs = Object.entries(configs).map((pair) => pair.join('='));
+    const fields = { topic: this.#name, configs: pairs.join(), reason };
+    if (configs === FLUSH_EVERY_WRITE)
       this.#logger.warn(
         'Cannot set flush.messages=1 on the schemas topic; a power failure may lose schemas',
         {
@@ -146,10 +160,12 @@ export class SchemasTopic {
       });
   }
 
-  async #tryAlter(change: ConfigChange): Promise<ClientError | null> {
+  async #tryAlter(configs: Configs): Promise<ClientError | null> {
     const topic = { type: ResourceType.TOPIC, name: this.#name };
+    const operation = ConfigOperation.SET;
+    const changes = Object.entries(configs).map(([name, value]) => ({ name, operation, value }));
     try {
-      const [result] = await alterConfigs(this.#admin, [topic], [change]);
+      const [result] = await alterConfigs(this.#admin, [topic], changes);
       return result?.error ?? null;
     } catch (error) {
       if (error instanceof ClientError) return error;
