@@ -3,10 +3,16 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
-import { deletedDirectoryName, partitionDirectoryName, strayDirectoryName } from './directory/file-names.ts';
+import {
+  deletedDirectoryName,
+  LOG_SUFFIX,
+  partitionDirectoryName,
+  strayDirectoryName,
+} from './directory/file-names.ts';
 import type { CorruptionListener } from './repair/corruption-report.ts';
 import { FutureLogs } from './directory/future-logs.ts';
 import type { IndexMemory } from './index/index-memory.ts';
+import type { LazyLog } from './manager/lazy-logs.ts';
 import { LogCloser } from './manager/log-closer.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './directory/log-directory.ts';
@@ -150,9 +156,19 @@ export class LogManager {
     return this.get(topic, partition) !== null || this.#registry.lazyLogs.get(name) !== undefined;
   }
 
-  /** Returns the partitions whose logs are not loaded yet. */
-  lazyLogs(): IterableIterator<{ readonly topic: string; readonly partition: number }> {
-    return this.#registry.lazyLogs.all();
+  /** Yields the logs for which `isLazy` is true. */
+  *lazyLogs(): Generator<LazyLog> {
+    for (const log of this.#registry.lazyLogs.all()) if (log.isQuarantined !== true) yield log;
+  }
+
+  /**
+   * Returns the size of a log's segments without loading it.
+   * @throws DiskError
+   */
+  lazyLogBytes({ entries, location }: LazyLog): number {
+    return (entries?.() ?? this.#environment.disk.list(location.path))
+      .filter(({ name }) => name.endsWith(LOG_SUFFIX))
+      .reduce((total, { sizeBytes }) => total + sizeBytes, 0);
   }
 
   /**

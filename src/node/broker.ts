@@ -1,6 +1,7 @@
 import type { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -146,7 +147,8 @@ export class Broker {
 
   /** Runs retention and compaction on demand. */
   get maintenance(): LogMaintenance {
-    return new LogMaintenance(this.#parts.logs as LogManager, this.#context.ports.clock);
+    const { logs, partitions } = this.#parts;
+    return new LogMaintenance(logs as LogManager, partitions as Partitions, this.#context.ports.clock);
   }
 
   /** Injects faults into client responses. */

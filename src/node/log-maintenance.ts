@@ -1,15 +1,20 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
+import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { Clock } from '../io/clock.ts';
 import type { LogManager } from '../log/log-manager.ts';
+
+const LOAD_POLL_MS = 10;
 
 /** Runs retention and compaction on demand, for tests that cannot wait for the schedule. */
 export class LogMaintenance {
   readonly #logs: LogManager;
+  readonly #partitions: Partitions;
   readonly #clock: Clock;
 
-  constructor(logs: LogManager, clock: Clock) {
+  constructor(logs: LogManager, partitions: Partitions, clock: Clock) {
     this.#logs = logs;
+    this.#partitions = partitions;
     this.#clock = clock;
   }
 
@@ -17,7 +22,8 @@ export class LogMaintenance {
    * Applies retention to all logs as if `aheadMs` had passed.
    * @throws DiskError
    */
-  applyRetention(aheadMs: number): Promise<void> {
+  async applyRetention(aheadMs: number): Promise<void> {
+    while (this.#isLoading()) await this.#pause();
     const logs = [...this.#logs.all()];
     const nowMs = this.#clock.wallMs() + aheadMs;
     const steps = (function* (): Steps<void> {
@@ -27,7 +33,7 @@ export class LogMaintenance {
         yield* log.applyRetentionInSteps(nowMs);
       }
     })();
-    return new Promise((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       runSteps(this.#clock, steps, (error) => (error === null ? resolve() : reject(error)));
     });
   }
@@ -37,7 +43,8 @@ export class LogMaintenance {
    * @throws BrokerError if this node has no replica of the topic, the topic is not compacted, or the cleaner
    * is disabled
    */
-  compact(topic?: string): Promise<void> {
+  async compact(topic?: string): Promise<void> {
+    while (this.#isLoading()) await this.#pause();
     const { cleaner } = this.#logs;
     const logs = [...this.#logs.all()].filter((log) => topic === undefined || log.topic === topic);
     const compacted = logs.filter(({ config }) => config.cleanupPolicy.includes('compact'));
@@ -46,8 +53,20 @@ export class LogMaintenance {
     if (cleaner === null) throw new BrokerError('NOT_COMPACTED', 'log.cleaner.enable is false');
     if (topic !== undefined && compacted.length === 0)
       throw new BrokerError('NOT_COMPACTED', `cleanup.policy of topic ${topic} is not compact`);
-    return new Promise((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       cleaner.cleanNow(compacted, (error) => (error === null ? resolve() : reject(error)));
+    });
+  }
+
+  /** After a clean restart, the broker serves requests before it has loaded every log. */
+  #isLoading(): boolean {
+    const { isStarted, settled } = this.#partitions;
+    return isStarted && (!settled || this.#logs.lazyLogs().next().done !== true);
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#clock.schedule(this.#clock.monotonicMs() + LOAD_POLL_MS, resolve);
     });
   }
 }

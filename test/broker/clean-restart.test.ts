@@ -44,3 +44,19 @@ test('repeated restarts that leave the partitions unused keep the records and lo
   assert.equal(env.lines.filter(({ level }) => level === 'warn' || level === 'error').length, 0);
   await env.end();
 });
+
+test('retention and compaction on demand include the logs that are still loading', async () => {
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('slow-expiring', 1, { 'retention.ms': '3600000' });
+  await harness.createTopic('slow-compacted', 1, { 'cleanup.policy': 'compact' });
+  await harness.produce('slow-expiring', batchOf(['old']));
+  await env.wait(harness.broker.close());
+  const lift = env.disk.faults.add({ operation: 'open', pathPrefix: '/data/slow-', code: 'EMFILE' });
+  await harness.startNewBroker();
+  lift();
+  const { maintenance } = harness.broker;
+  await env.wait(Promise.all([maintenance.applyRetention(7_200_000), maintenance.compact('slow-compacted')]));
+  assert.equal((await harness.fetch('slow-expiring', 1)).logStartOffset, 1);
+  await env.end();
+});

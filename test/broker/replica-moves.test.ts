@@ -237,6 +237,28 @@ testInVirtualEnv('an incomplete future replica is copied again after a restart',
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
+testInVirtualEnv('a log that is slow to load is described meanwhile, and its move resumes', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
+  await harness.createTopic('t');
+  await produceValues(harness, 20);
+  const describe = async () => {
+    const { results } = await env.wait(harness.client.call(DescribeLogDirs, 4, { topics: null }));
+    return results.map(({ topics }) => topics);
+  };
+  const before = await describe();
+  const [from] = await replicaLocations(harness);
+  const to = otherDirectory(from);
+  await env.wait(harness.broker.close());
+  env.disk.makeDirectory(`${to}/t-0.${UNIQUE_ID}-future`);
+  const lift = env.disk.faults.add({ operation: 'open', pathPrefix: `${from}/t-0/`, code: 'EMFILE' });
+  await harness.startNewBroker(SETTINGS);
+  assert.deepEqual(await describe(), before);
+  assert.ok(env.lines.some(isEvent('log.load_postponed')));
+  lift();
+  await env.advance(3000);
+  assert.deepEqual(await replicaLocations(harness), [to]);
+});
+
 testInVirtualEnv('a topic deleted during a move leaves no files behind', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');

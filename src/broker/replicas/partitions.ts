@@ -94,7 +94,10 @@ export class Partitions implements MetadataPublisher {
     return this.#queue.isStarted;
   }
 
-  /** Whether all metadata deltas and the resulting disk work have been processed. */
+  /**
+   * Whether all metadata deltas and the resulting disk work have been processed. Slow logs may still be
+   * loading, because a load can wait for the disk space that only a request will free.
+   */
   get settled(): boolean {
     return this.#queue.isDrained;
   }

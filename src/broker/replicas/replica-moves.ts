@@ -69,10 +69,16 @@ export class ReplicaMoves {
     this.#options = options;
   }
 
-  /** Restarts the moves that the last shutdown interrupted. Call it once the partitions are loaded. */
+  /** Restarts the moves that the last shutdown interrupted. Call it once the partitions have settled. */
   resume(): void {
-    for (const { topic, partition, directory } of this.#options.logs.futures.unfinishedMoves)
-      this.#move(topic, partition, directory.path);
+    const { logs } = this.#options;
+    for (const { topic, partition, directory } of logs.futures.unfinishedMoves) {
+      const restart = (): void => {
+        if (!this.#closed) this.#move(topic, partition, directory.path);
+      };
+      if (logs.isLazy(topic, partition)) logs.load(topic, partition, restart);
+      else restart();
+    }
   }
 
   /**

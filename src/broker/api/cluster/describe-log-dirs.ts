@@ -27,6 +27,7 @@ import {
 } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 
+type LocalLog = Pick<PartitionLog, 'topic' | 'partition' | 'directory'>;
 type Result = InputOf<typeof DescribeLogDirsResponse>['results'][number];
 
 const UNKNOWN_BYTES = -1;
@@ -69,8 +70,7 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
           errorCode: ErrorCode.NONE,
           results: logs.directories.map((directory) => describeLogDir(directory, logs, isRequested)),
         });
-      // Wait for the partitions to load: shortly after startup, many logs are not open yet and would be
-      // omitted.
+      // Logs may still have to be created or deleted.
       services.partitions.onceSettled(() => {
         if (!context.cancelled) context.guard(respond);
       });
@@ -90,7 +90,7 @@ function reportTraffic(
 }
 
 /** Returns a predicate that matches the requested logs. A null topic list matches all logs. */
-function requestedLogFilter({ topics }: DescribeLogDirsRequest): (log: PartitionLog) => boolean {
+function requestedLogFilter({ topics }: DescribeLogDirsRequest): (log: LocalLog) => boolean {
   if (topics === null) return () => true;
   const requested = new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
   return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false;
@@ -99,7 +99,7 @@ function requestedLogFilter({ topics }: DescribeLogDirsRequest): (log: Partition
 function describeLogDir(
   directory: LogDirectory,
   logs: LogManager,
-  isRequested: (log: PartitionLog) => boolean,
+  isRequested: (log: LocalLog) => boolean,
 ): Result {
   const errorResult = {
     errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
@@ -112,22 +112,21 @@ function describeLogDir(
   try {
     const { totalBytes, usableBytes } = logs.diskSpace(directory);
     const topics = new Map<string, Result['topics'][number]['partitions'][number][]>();
-    for (const log of logs.all()) {
-      if (log.directory !== directory || !isRequested(log)) continue;
-      const { topic, partition: partitionIndex, sizeBytes, highWatermark, logEndOffset } = log;
-      const partitions = topics.get(topic) ?? [];
-      topics.set(topic, partitions);
-      const offsetLag = Math.max(highWatermark - logEndOffset, 0);
-      partitions.push({ partitionIndex, partitionSize: sizeBytes, offsetLag, isFutureKey: false });
-    }
+    const isListed = (log: LocalLog): boolean => log.directory === directory && isRequested(log);
+    const add = (log: LocalLog, partitionSize: number, offsetLag: number, isFutureKey = false): void => {
+      const partitions = topics.get(log.topic) ?? [];
+      topics.set(log.topic, partitions);
+      partitions.push({ partitionIndex: log.partition, partitionSize, offsetLag, isFutureKey });
+    };
+    for (const log of logs.all())
+      if (isListed(log)) add(log, log.sizeBytes, Math.max(log.highWatermark - log.logEndOffset, 0));
+    for (const log of logs.lazyLogs()) if (isListed(log)) add(log, logs.lazyLogBytes(log), 0);
     for (const future of logs.futures.all()) {
-      if (future.directory !== directory || !isRequested(future)) continue;
-      const { topic, partition: partitionIndex, sizeBytes, logEndOffset } = future;
-      const partitions = topics.get(topic) ?? [];
-      topics.set(topic, partitions);
+      if (!isListed(future)) continue;
+      const { topic, partition, sizeBytes, logEndOffset } = future;
       // The lag of a future log is its distance from the end of the current log.
-      const offsetLag = (logs.get(topic, partitionIndex)?.logEndOffset ?? logEndOffset) - logEndOffset;
-      partitions.push({ partitionIndex, partitionSize: sizeBytes, offsetLag, isFutureKey: true });
+      const offsetLag = (logs.get(topic, partition)?.logEndOffset ?? logEndOffset) - logEndOffset;
+      add(future, sizeBytes, offsetLag, true);
     }
     return {
       errorCode: ErrorCode.NONE,
