@@ -40,6 +40,7 @@ const sources = globSync('**/*.ts', { cwd: SRC_DIRECTORY })
   )
   .map((file) => readFileSync(join(SRC_DIRECTORY, file), 'utf8'))
   .join('\n');
+const quotedNames = new Set(sources.match(/(?<=')[\w.-]+(?=')/g));
 
 /** Broker settings that supply the default or a bound for an effective topic or group config. */
 const readIndirectly = new Set<string | null>([
@@ -55,7 +56,7 @@ function isRead(name: string): boolean {
   // Code that all group types share reads their configs with the type as a variable.
   const withoutGroupType = /^(?:consumer|share|streams)(\..+)$/.exec(name)?.[1];
   if (withoutGroupType !== undefined && sources.includes(`type}${withoutGroupType}\``)) return true;
-  return sources.includes(`'${READ_WITH.get(name) ?? name}'`) || readIndirectly.has(name);
+  return quotedNames.has(READ_WITH.get(name) ?? name) || readIndirectly.has(name);
 }
 
 test('a setting is read in the sources if and only if it is not listed as having no effect', () => {

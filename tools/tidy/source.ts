@@ -49,8 +49,18 @@ export function readSources(): Source[] {
     .map((path) => readSource(path));
 }
 
+/** Several test files in a process read the same sources. */
+const parsedFiles = new Map<string, Source>();
+
 /** Parses one file. If `text` is given, it is used instead of the file's contents. */
-export function readSource(path: string, text: string = readFileSync(join(ROOT, path), 'utf8')): Source {
+export function readSource(path: string, text?: string): Source {
+  if (text !== undefined) return parseSource(path, text);
+  const source = parsedFiles.get(path) ?? parseSource(path, readFileSync(join(ROOT, path), 'utf8'));
+  parsedFiles.set(path, source);
+  return source;
+}
+
+function parseSource(path: string, text: string): Source {
   const parsed = parseSync(path, text, { lang: path.endsWith('.tsx') ? 'tsx' : 'ts', sourceType: 'module' });
   if (parsed.errors.length > 0) throw new Error(`cannot parse ${path}: ${parsed.errors[0]?.message}`);
   const program: Node = { ...parsed.program };

@@ -31,7 +31,8 @@ export async function awaitCallback<T>(
 
 /** Returns position-dependent bytes, so that any shifted or interleaved data is detected. */
 export function pattern(lengthBytes: number, seed = 0): Buffer {
-  const bytes = Buffer.alloc(lengthBytes);
-  for (let i = 0; i < lengthBytes; i++) bytes[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
-  return bytes;
+  // The sequence repeats every 64 KiB.
+  const period = Buffer.alloc(Math.min(lengthBytes, 1 << 16));
+  for (let i = 0; i < period.length; i++) period[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
+  return lengthBytes > period.length ? Buffer.alloc(lengthBytes, period) : period;
 }

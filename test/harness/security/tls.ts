@@ -34,6 +34,9 @@ export const trustStore: TlsStore = {
 
 const COMMON = { trustStore, protocols: ['TLSv1.2', 'TLSv1.3'], cipherSuites: [] };
 
+/** Generating a key is slow, so the servers of a process share one. */
+let defaultServerKeys: KeyPair | undefined;
+
 /** A message reported by the TLS layer. */
 export interface TlsReport {
   readonly message: string;
@@ -47,7 +50,7 @@ export function tlsServer(
 ): TlsServer & { settings: () => TlsServerSettings } {
   const settings: TlsServerSettings = {
     ...COMMON,
-    keyStore: keyStoreOf(certificateFor('node')),
+    keyStore: overrides.keyStore ?? keyStoreOf((defaultServerKeys ??= certificateFor('node'))),
     clientAuth: 'none',
     allowedChanges: { subject: false, names: false },
     ...overrides,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, sign } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import forge from 'node-forge';
@@ -52,7 +52,12 @@ function issue(
     issuer === null ? subject : pki.certificateFromPem(issuer.certificate).subject.attributes,
   );
   certificate.setExtensions(extensions);
-  certificate.sign(pki.privateKeyFromPem(issuer?.key ?? key), forge.md.sha256.create());
+  // forge's RSA implementation is slow.
+  const signNatively = (): string => {
+    const content = Buffer.from(forge.asn1.toDer(certificate.tbsCertificate).getBytes(), 'binary');
+    return sign('sha256', content, issuer?.key ?? key).toString('binary');
+  };
+  certificate.sign({ sign: signNatively } as unknown as forge.pki.rsa.PrivateKey, forge.md.sha256.create());
   return { key, certificate: pki.certificateToPem(certificate) };
 }
 
