@@ -58,10 +58,26 @@ const SHARED_PROCESSES = [
     'test/{control,memory,requests,share,storage}/**/*.test.ts',
     'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,metrics,replica-metrics}.test.ts',
   ],
-  ['sim/{determinism,regressions}.test.ts'],
+  ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
+  ['test/gateway/{records,records-finding,records-paging,replay,schemas,topic-codec}.test.ts'],
+  [
+    'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
+  ],
   ['src/{log,records,replication}/**/*.test.ts'],
   ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
   ['src/{broker,coordinator,node}/**/*.test.ts'],
+  [
+    'src/server/**/*.test.ts',
+    'test/embedded/{faults,imported-partition,records,retention-and-compaction}.test.ts',
+    'test/security/{addresses,bad-input,key-set-refresh}.test.ts',
+  ],
+  [
+    'src/io/*.test.ts',
+    'src/io/node/tls/{asn1,certificate-generator,keystores}.test.ts',
+    'sim/raft/{shrink,slow-freezing}.test.ts',
+    'test/{chaos,migration}/**/*.test.ts',
+    'test/conformance/virtual-*.test.ts',
+  ],
   ['src/{base,cli,client,config,embedded,gateway,protocol,schema,security,topic-data}/**/*.test.ts'],
   ['{bench,console,tools}/**/*.test.ts', 'sim/{checkers,core,replication,virtual}/**/*.test.ts'],
 ];
