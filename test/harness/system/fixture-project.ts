@@ -4,7 +4,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { findTool, ROOT_DIRECTORY } from '../environment.ts';
+import { findTool, IN_CI, ROOT_DIRECTORY } from '../environment.ts';
 import { releaseDirectory } from '../release.ts';
 import { run } from '../run.ts';
 import { temporaryDirectory } from '../temporary.ts';
@@ -43,7 +43,7 @@ export class FixtureProject implements Disposable {
     GOCACHE: undefined,
     GOMODCACHE: undefined,
     CGO_ENABLED: '0',
-    // The build cache starts empty, and compiling without optimization is faster.
+    // Compiling without optimization is faster. The flags match .ci/run, whose build cache is reused.
     GOFLAGS: "-modcacherw '-gcflags=all=-N -l -dwarf=false'",
     MAVEN_OPTS: `-Duser.home=${this.home} -Djansi.tmpdir=${this.home} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`,
   };
@@ -58,6 +58,7 @@ export class FixtureProject implements Disposable {
     this.copy(`test/interop/fixtures/${language.toLowerCase()}`, '.');
     if (language === 'Go')
       for (const file of ['go.mod', 'go.sum']) this.copy(`test/harness/franz-go/${file}`, file);
+    if (language === 'Go' && IN_CI) await copyGoCache(join(this.home, '.cache/go-build'));
     if (IS_ROOT) execFileSync('chown', ['-hR', `${NOBODY}:${NOBODY}`, this.home]);
     await this.shell('test "$(id -u)" != 0 && ! command -v node');
     if (language === 'Python') await this.shell('python3 -m venv ~/venv');
@@ -92,6 +93,14 @@ export class FixtureProject implements Disposable {
   [Symbol.dispose](): void {
     this.#temporary.remove();
   }
+}
+
+/** Saves compiling the standard library again. Go rebuilds whatever is missing from the copy. */
+async function copyGoCache(target: string): Promise<void> {
+  const { stdout } = await run('go', ['env', 'GOCACHE'], { timeoutMs: TIMEOUT_MS });
+  mkdirSync(target, { recursive: true });
+  // Another build may delete files meanwhile.
+  await run('cp', ['-r', `${stdout.trim()}/.`, target], { timeoutMs: TIMEOUT_MS, expectCodes: [0, 1] });
 }
 
 /** Links the system's programs, except Node, and the toolchains on this process's PATH. */

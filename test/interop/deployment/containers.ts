@@ -15,13 +15,15 @@ import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { reportOutputLine } from '../../harness/error-guard.ts';
 import { run, type RunOptions, type RunResult } from '../../harness/run.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
-import { eventually } from '../../harness/wait.ts';
+import { eventually, type WaitOptions } from '../../harness/wait.ts';
 import { asUser, type UnpackedImage, unpackImage } from './unpacked-image.ts';
 
 const TITLE_VARIABLE = 'ODRADEK_ISOLATED_TEST';
 const IMAGE_VARIABLE = 'ODRADEK_UNPACKED_IMAGE';
 const ISOLATED_TIMEOUT_MS = 120_000;
 const TIMEOUT = { timeoutMs: 15_000 };
+/** A health check starts processes, which compete with the node that is starting. */
+const HEALTH_CHECK_WAIT = { ...TIMEOUT, intervalMs: 1000 };
 
 export interface ContainerSpec {
   readonly hostName: string;
@@ -178,18 +180,25 @@ export class Container {
 
   async waitUntilReady(): Promise<void> {
     const { readinessPath, healthCheck = this.#image.config.Healthcheck.Test.slice(1) } = this.spec;
-    await this.waitUntil('is ready', async () =>
-      readinessPath === undefined
-        ? (await this.exec(healthCheck)).code === 0
-        : await this.probe(readinessPath),
+    await this.waitUntil(
+      'is ready',
+      async () =>
+        readinessPath === undefined
+          ? (await this.exec(healthCheck)).code === 0
+          : await this.probe(readinessPath),
+      readinessPath === undefined ? HEALTH_CHECK_WAIT : TIMEOUT,
     );
   }
 
   /** @throws Error with the container's output if it exits first or the condition times out */
-  async waitUntil(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  async waitUntil(
+    description: string,
+    condition: () => boolean | Promise<boolean>,
+    options: WaitOptions = TIMEOUT,
+  ): Promise<void> {
     const expectation = `${this.spec.hostName} ${description}`;
     try {
-      await eventually(expectation, async () => !this.#isRunning || (await condition()), TIMEOUT);
+      await eventually(expectation, async () => !this.#isRunning || (await condition()), options);
       if (!this.#isRunning) throw new Error(`${this.spec.hostName} exited with code ${await this.exited}`);
     } catch (cause) {
       throw new Error(this.output.slice(-1_000), { cause });

@@ -8,16 +8,23 @@ import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { jsonClient } from '../../harness/gateway/in-process.ts';
 import { isEvent } from '../../harness/logged-events.ts';
+import { unpackExecutable } from '../../harness/release.ts';
 import { run } from '../../harness/run.ts';
 import { reservePorts } from '../../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 
 const TIMEOUT = { timeoutMs: 120_000 };
 const work = temporaryDirectory('executable');
 const executable = join(work.path, 'odradek');
 
-before(() => run(process.execPath, [join(ROOT_DIRECTORY, 'tools/build-executable.ts'), work.path], TIMEOUT));
+// The release contains the same executable, and CI has already built that.
+before(() =>
+  'ODRADEK_RELEASE' in process.env && !IS_FULL
+    ? unpackExecutable(work.path)
+    : run(process.execPath, [join(ROOT_DIRECTORY, 'tools/build-executable.ts'), work.path], TIMEOUT),
+);
 after(work.remove);
 
 test('a three-node cluster serves every codec with the addon, serves the gateway, and leaves no temporary files', async (t) => {

@@ -22,7 +22,7 @@ import {
   workDirectory,
 } from './user-project.ts';
 
-const NPM_VERSIONS = ['10', '11'];
+const NPM_VERSIONS = IS_FULL ? ['10', '11'] : ['11'];
 /** Other dependencies of the test project. */
 const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
 /** Sample programs that use the package. */
@@ -148,7 +148,7 @@ suite('npm package', () => {
     assert.deepEqual({ name, scripts }, { name: 'odradek', scripts: undefined });
   });
 
-  for (const npm of IS_FULL ? NPM_VERSIONS : ['11']) {
+  for (const npm of NPM_VERSIONS) {
     test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
       await checkBrokerAndCli(directory, npm, 'addon');
