@@ -6,11 +6,12 @@ import { test, type TestContext } from 'node:test';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { replicasAreEqual, corruptBatch, segmentsOf } from '../harness/cluster/replica-files.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
-import { eventually } from '../harness/wait.ts';
+import { eventually, sleep } from '../harness/wait.ts';
 import {
   waitForIsr,
   cliOf,
@@ -32,6 +33,8 @@ expectErrors(
 const TOPIC = 'orders';
 /** Each batch holds one record, from one byte to almost a megabyte. */
 const VALUE_BYTES = [1, 100, 4_000, 66_000, 300_000, 990_000];
+/** Limits the size of the log, which the test reads repeatedly. */
+const PRODUCE_INTERVAL_MS = 400;
 
 async function startCluster(t: TestContext): Promise<NodeCluster> {
   const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
@@ -60,12 +63,19 @@ class BackgroundProducer {
   }
 
   async #run(): Promise<void> {
-    for (let round = 0; !this.#isStopping; round++) {
-      const lines = VALUE_BYTES.map((bytes, i) => `${round}-${i} ${'x'.repeat(bytes)}`);
-      for (const line of lines) {
-        await cliOf(this.#cluster, 1 + (round % 3)).text(['produce', TOPIC], { input: `${line}\n` });
-        this.written.push(line);
-      }
+    const { ports, close } = realPorts();
+    const producer = new Producer(ports, { bootstrap: this.#cluster.bootstrap.split(','), lingerMs: 0 });
+    try {
+      for (let round = 0; !this.#isStopping; round++)
+        for (const [i, bytes] of VALUE_BYTES.entries()) {
+          const value = `${round}-${i} ${'x'.repeat(bytes)}`;
+          await producer.send({ topic: TOPIC, value });
+          this.written.push(value);
+          await sleep(PRODUCE_INTERVAL_MS);
+        }
+    } finally {
+      producer.close();
+      await close();
     }
   }
 

@@ -7,7 +7,8 @@ import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 import { cliOf, metricsOf, partitionsOf, prepareCluster } from './odradek-cluster.ts';
 
-const WAIT = { timeoutMs: 120_000, intervalMs: 100 };
+/** Each poll starts a process, and a throttled replica takes several seconds to catch up. */
+const WAIT = { timeoutMs: 120_000, intervalMs: 500 };
 const MB = 1_000_000;
 
 /**
