@@ -14,7 +14,7 @@ import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
  * Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. They are tested
  * only in a full run.
  */
-const SUBSET_SCENARIOS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
+const SUBSET_SCENARIOS = /^(groups-)?(calm|kill|power|disk|broken|network|topics|segments|admin)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,
   // The first group scenario only picks one of the others.

@@ -49,7 +49,7 @@ function build(commit: string, directory: string): void {
   });
   execFileSync('tar', ['-xf', '-'], { cwd: directory, input: tree });
   for (const args of [
-    ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
+    ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'],
     // `npm run build` would also cross-compile the addon and generate type declarations.
     ['exec', '--call', 'node tools/preflight.mjs --bundle'],
   ])

@@ -9,6 +9,7 @@ import { MetadataImage } from './metadata-image.ts';
 import { MetadataLoader } from './metadata-loader.ts';
 import { type MetadataRecord, decodeRecord, encodeRecord, metadataRecord } from './metadata-record.ts';
 import { NO_LEADER, NO_LEADER_CHANGE, NO_PARTITION_CHANGE } from './topics/partition-registration.ts';
+import { rounds } from '../../test/harness/rounds.ts';
 
 function feature(name: string, featureLevel: number): MetadataRecord {
   return metadataRecord('FeatureLevelRecord', { name, featureLevel });
@@ -255,7 +256,7 @@ function recordsOf(image: MetadataImage): MetadataRecord[] {
 }
 
 test('incremental replay, one-shot replay of the encoded records, and a snapshot produce equal images', () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= rounds(30); seed++) {
     const random = new Random(seed);
     const source = new RecordSource(random);
     const incremental = new MetadataLoader();
@@ -393,7 +394,7 @@ test('removing a topic removes its configs but not those of other resources with
 });
 
 test('recordsBetween transforms one image into another and is empty for equal images', () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= rounds(40); seed++) {
     const random = new Random(seed);
     const source = new RecordSource(random);
     const loader = new MetadataLoader();

@@ -12,6 +12,7 @@ import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { eventually } from '../harness/wait.ts';
 import { startWithDirectories } from './jbod-cluster.ts';
 import { CLUSTER_WAIT } from './odradek-cluster.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 
 const IDS = [1, 2, 3];
 const PARTITIONS = 4;
@@ -61,7 +62,7 @@ async function startWithLoad(t: TestContext): Promise<{ cluster: DirectoryCluste
 
 test('replicas move between directories under load while brokers are killed and leaders change', async (t) => {
   const { cluster, load } = await startWithLoad(t);
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < (IS_FULL ? 3 : 2); round++) {
     const moves = IDS.flatMap((id) =>
       Array.from({ length: PARTITIONS }, (_, partition) => {
         const to = otherDirectory(cluster.directoryOnDisk(id, `orders-${partition}`));

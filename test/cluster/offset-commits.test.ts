@@ -8,8 +8,15 @@ import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 import { waitForIsr, cliOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './odradek-cluster.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 
 const GROUPS = 12;
+const OUTAGES = [
+  [1, 'kill'],
+  [2, 'stop'],
+  [3, 'kill'],
+  [1, 'stop'],
+] as const;
 const RETRY_INTERVAL_MS = 20;
 /** An OffsetCommit and OffsetFetch version that identifies topics by name. */
 const TOPIC_NAME_VERSION = 9;
@@ -127,12 +134,7 @@ test('coordinator failover loses no committed offsets and causes only retriable 
   let isStopped = false;
   const committing = Promise.all(committers.map((committer) => committer.run(() => isStopped)));
   const restartNodes = async (): Promise<void> => {
-    for (const [id, stopMethod] of [
-      [1, 'kill'],
-      [2, 'stop'],
-      [3, 'kill'],
-      [1, 'stop'],
-    ] as const) {
+    for (const [id, stopMethod] of OUTAGES.slice(0, IS_FULL ? undefined : 2)) {
       await sleep(500);
       const before = committers.map(({ committed }) => committed);
       await cluster.node(id).process[stopMethod]();

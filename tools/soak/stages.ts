@@ -93,7 +93,7 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     ),
     tests('group-sequences', ['--interop', 'group-sequences'], randomSeedEnv),
     tests('schemathesis', ['--interop', 'http-api/schemathesis'], randomSeedEnv),
-    tests('interop-cluster', ['--cluster']),
+    tests('interop-cluster', ['--cluster'], { ODRADEK_ROUNDS: 'full' }),
     tests('third-party', ['--third-party']),
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
     ...chaosRuns(seedArgs),

@@ -14,6 +14,7 @@ import { Partition } from '../../replication/partition.ts';
 import { ReplicationQuota } from '../../replication/replication-quota.ts';
 import { FakeReplicaHost } from '../../replication/testing/fake-replica-host.ts';
 import { ReplicaMoves } from './replica-moves.ts';
+import { rounds } from '../../../test/harness/rounds.ts';
 
 /** An empty fetch response. */
 const EMPTY_FETCH = { highWatermark: 0, logStartOffset: 0, divergingEpoch: null, records: Buffer.alloc(0) };
@@ -111,7 +112,7 @@ class FollowerFixture {
 
 test('a follower that is truncated during a move has the same records in its new directory', () => {
   let truncations = 0;
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= rounds(30); seed++) {
     const replica = new FollowerFixture(seed);
     const { harness, moves, random } = replica;
     const from = replica.log.directory.path;

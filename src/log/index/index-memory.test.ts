@@ -8,6 +8,7 @@ import type { DiskError } from '../../io/disk.ts';
 import { EntryTable, type IndexOwner } from './entry-table.ts';
 import { IndexMemory } from './index-memory.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { rounds } from '../../../test/harness/rounds.ts';
 
 const ENTRY_BYTES = 8;
 /** A table always keeps space for 16 entries, even under memory pressure. */
@@ -111,7 +112,7 @@ class RandomRun {
 
 test('tables keep their contents across spills, truncations and failed writes', () => {
   let failures = 0;
-  for (let seed = 0; seed < 200; seed++) {
+  for (let seed = 0; seed < rounds(200); seed++) {
     const run = new RandomRun(seed);
     for (let i = 0; i < 120; i++) run.step();
     for (const subject of run.tables) subject.checkAll();

@@ -7,6 +7,7 @@ import { LogHarness } from '../testing/log-harness.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { LookupCallback } from './timestamp-lookup.ts';
+import { rounds } from '../../../test/harness/rounds.ts';
 
 function find(log: PartitionLog, timestampMs: number): TimestampAndOffset | null {
   let result: TimestampAndOffset | null | undefined;
@@ -29,7 +30,7 @@ function findMax(log: PartitionLog): TimestampAndOffset | null {
 }
 
 test('timestamp lookups match a linear scan, even if timestamps are out of order', () => {
-  for (let seed = 0; seed < 40; seed++) {
+  for (let seed = 0; seed < rounds(40); seed++) {
     const random = new Random(seed, 3);
     const harness = new LogHarness({
       seed,

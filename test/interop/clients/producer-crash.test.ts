@@ -6,12 +6,15 @@ import { CHUNK_BYTES } from '../../../src/log/log-resources.ts';
 import { RECORD_COUNT } from '../../harness/environment.ts';
 import { produceThroughCrashes, readWithBuiltInClient } from '../../harness/clients/numbered-clients.ts';
 import { startTarget } from '../../harness/brokers/interop-target.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 
 const COUNT = Math.min(RECORD_COUNT, 20_000);
 const CRASHES = 3;
 
 /** Batch sizes: small, just above the recovery read buffer, and close to the broker's maximum. */
-for (const batchBytes of [16_384, CHUNK_BYTES + 2_048, 1_000_000]) {
+const BATCH_BYTES = [16_384, CHUNK_BYTES + 2_048, 1_000_000];
+
+for (const batchBytes of BATCH_BYTES.slice(IS_FULL ? 0 : 1)) {
   test(`an idempotent producer writes each record exactly once across crashes with ${batchBytes}-byte batches`, async (t) => {
     const target = await startTarget(t);
     const { bootstrap } = target.process;
