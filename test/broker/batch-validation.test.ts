@@ -44,6 +44,9 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   plain: { 'compression.type': 'uncompressed', 'max.message.bytes': String(MAX_MESSAGE_BYTES) },
 };
 
+/** Slow to build, so the environments share it. Its topic ignores the timestamp. */
+let zstdBomb: Buffer | undefined;
+
 function allCases(nowMs: number): TestCase[] {
   const validBatch = (values: readonly string[] = ['a', 'b', 'c'], timestampMs = nowMs): Buffer =>
     batchOf(values, {}, timestampMs);
@@ -228,7 +231,7 @@ function decompressionCases(nowMs: number): TestCase[] {
       name: 'zstd: a few kilobytes that expand to more than 128 MiB',
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'appendTime',
-      bytes: singleRecord(Codec.ZSTD, 135_000_000),
+      bytes: (zstdBomb ??= singleRecord(Codec.ZSTD, 135_000_000)),
     },
   ];
 }
