@@ -5,7 +5,8 @@
 import net from 'node:net';
 import { loadAddon } from '../node/addon/loader.ts';
 import { AddonNetwork } from '../node/addon/network.ts';
-import { framed, limits, pattern, Recorder } from './network-fixture.ts';
+import { framed, limits, Recorder } from './network-fixture.ts';
+import { pattern } from '../../../test/conformance/support/conformance-env.ts';
 
 const CHUNKS = 64;
 const { binding } = loadAddon();

@@ -169,14 +169,6 @@ export function framed(bytes: Buffer | string): Buffer {
   return Buffer.concat([prefix, payload]);
 }
 
-/** Returns deterministic bytes that vary with position. */
-export function pattern(lengthBytes: number, seed = 0): Buffer {
-  // The sequence repeats every 64 KiB.
-  const period = Buffer.alloc(Math.min(lengthBytes, 1 << 16));
-  for (let i = 0; i < period.length; i++) period[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
-  return lengthBytes > period.length ? Buffer.alloc(lengthBytes, period) : period;
-}
-
 /** Polls until the condition holds, and fails after eight seconds. */
 export async function waitUntil(condition: () => boolean, description: string): Promise<void> {
   const end = Date.now() + 8000;

@@ -9,7 +9,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { AddonFileOperations } from '../node/addon/file-operations.ts';
 import { loadAddon } from '../node/addon/loader.ts';
 import { AddonNetwork } from '../node/addon/network.ts';
-import { framed, limits, pattern, Recorder } from './network-fixture.ts';
+import { framed, limits, Recorder } from './network-fixture.ts';
+import { pattern } from '../../../test/conformance/support/conformance-env.ts';
 
 const { binding } = loadAddon();
 if (binding === null) throw new Error('addon unavailable');

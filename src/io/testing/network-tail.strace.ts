@@ -3,7 +3,8 @@
  * appends twenty times, alternating between 1 KB and 16 KB, and sends each append.
  */
 import assert from 'node:assert/strict';
-import { limits, pattern } from './network-fixture.ts';
+import { limits } from './network-fixture.ts';
+import { pattern } from '../../../test/conformance/support/conformance-env.ts';
 import { serveFile } from './strace-fixture.ts';
 
 const { file, network, port, server, client, shutdown } = await serveFile(1);

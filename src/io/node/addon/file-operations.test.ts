@@ -9,7 +9,8 @@ import type { SubdirectoryListing } from '../../disk.ts';
 import { PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
 import type { FilesBinding } from './binding.ts';
 import { AddonFileOperations } from './file-operations.ts';
-import { addonOrSkip, hasStrace, pattern, runUnderStrace, waitUntil } from '../../testing/network-fixture.ts';
+import { addonOrSkip, hasStrace, runUnderStrace, waitUntil } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { binding, skip } = addonOrSkip();
 

@@ -4,7 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { buildBatch } from '../../../records/builder.ts';
-import { addonOrSkip, pattern, waitUntil } from '../../testing/network-fixture.ts';
+import { addonOrSkip, waitUntil } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 import { AddonCompute } from './compute.ts';
 
 const { binding, skip } = addonOrSkip();

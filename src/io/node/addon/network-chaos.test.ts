@@ -11,14 +11,8 @@ import { NodeDisk } from '../disk/node-disk.ts';
 import type { NodeFile } from '../disk/node-file.ts';
 import { AddonFileOperations } from './file-operations.ts';
 import type { AddonNetwork } from './network.ts';
-import {
-  addonOrSkip,
-  framed,
-  startServer,
-  pattern,
-  type Recorder,
-  waitUntil,
-} from '../../testing/network-fixture.ts';
+import { addonOrSkip, framed, startServer, type Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { binding, skip } = addonOrSkip();
 

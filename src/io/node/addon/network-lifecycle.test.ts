@@ -16,10 +16,10 @@ import {
   framed,
   limits,
   startServer,
-  pattern,
   Recorder,
   waitUntil,
 } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 import { withFewDescriptors } from '../../testing/descriptor-limit.ts';
 
 const { binding, skip } = addonOrSkip();

@@ -11,10 +11,10 @@ import {
   runUnderStrace,
   limits as testLimits,
   startServer,
-  pattern,
   Recorder,
   waitUntil,
 } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { binding, skip } = addonOrSkip();
 

@@ -14,10 +14,10 @@ import {
   hasStrace,
   runUnderStrace,
   startServer,
-  pattern,
   Recorder,
   waitUntil,
 } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { binding, skip } = addonOrSkip();
 

@@ -10,10 +10,10 @@ import {
   connectClient,
   createFile,
   framed,
-  pattern,
   startServer,
   waitUntil,
 } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { binding, skip } = addonOrSkip();
 const LARGE = pattern(1_000_000);

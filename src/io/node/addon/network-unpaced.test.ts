@@ -10,9 +10,9 @@ import {
   createFile,
   framed,
   limits,
-  pattern,
   Recorder,
 } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 
 const { skip } = addonOrSkip();
 const RESPONSE_BYTES = 1 << 20;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Random } from '../../../base/random.ts';
 import type { DiskFile } from '../../disk.ts';
-import { pattern } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 import { NodeClock } from '../clock.ts';
 import { PortableFileOperations } from '../portable/file-operations.ts';
 import {

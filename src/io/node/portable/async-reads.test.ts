@@ -9,7 +9,8 @@ import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security
 import type { DiskFile } from '../../disk.ts';
 import type { ConnectionId, Network, SendPart } from '../../network.ts';
 import { READ_AHEAD_BYTES } from '../../read-ahead.ts';
-import { listenOn, framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import { listenOn, framed, limits, Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableFileOperations } from './file-operations.ts';

@@ -5,15 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
-import {
-  listenOn,
-  addonOrSkip,
-  framed,
-  limits,
-  pattern,
-  Recorder,
-  waitUntil,
-} from '../../testing/network-fixture.ts';
+import { listenOn, addonOrSkip, framed, limits, Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import { pattern } from '../../../../test/conformance/support/conformance-env.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableNetwork } from '../portable/network.ts';

@@ -25,10 +25,10 @@ import {
   createFile,
   framed,
   limits,
-  pattern,
   Recorder,
   waitUntil,
 } from '../../../testing/network-fixture.ts';
+import { pattern } from '../../../../../test/conformance/support/conformance-env.ts';
 import type { TlsServer, TlsServerSettings } from '../../../tls.ts';
 import { NodeClock } from '../../clock.ts';
 import { PortableNetwork } from '../../portable/network.ts';
