@@ -17,7 +17,6 @@ import { type ClusterContent, hashOf, readCluster, type TopicContent } from './c
 import { FORMATS, unpackDirectories } from './fixtures.ts';
 import { FAR_FUTURE_MS } from './topics.ts';
 import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './write-directories.ts';
-import { IS_FULL } from '../harness/rounds.ts';
 
 /** Prevents the committed offsets of empty groups from expiring as the fixtures age. */
 const SETTINGS = { 'offsets.retention.minutes': '2147483647' };
@@ -47,9 +46,8 @@ async function checkDirectories(
     await broker.dispose();
     directory.remove();
   });
-  // The second startup reads the files as the current version has left them. So does the final check,
-  // so the newer formats get one only in a full run.
-  for (const startup of IS_FULL || format === 1 ? ['first', 'second'] : ['first']) {
+  // The second startup reads the files as the current version has left them.
+  for (const startup of ['first', 'second']) {
     await broker.start();
     const content = await readCluster(broker.port, CONFIG_RESOURCES, released);
     assert.deepEqual(content, released, `after the ${startup} startup`);
