@@ -95,7 +95,9 @@ export class LogManager {
     this.#maintenance = new LogMaintenance(this.#resources, this.#registry, options);
     this.cleaner = options.cleaner === undefined ? null : this.#createCleaner(options.cleaner);
     this.scrubber =
-      options.scrub === undefined ? null : new LogScrubber(environment, this.#registry, options.scrub);
+      options.scrub === undefined
+        ? null
+        : new LogScrubber(environment, this.#registry, options.scrub, options.isTiered);
     for (const directory of options.directories)
       directory.onOffline((cause) => this.#onDirectoryFailed(directory, cause));
   }
@@ -148,6 +150,11 @@ export class LogManager {
   isLazy(topic: string, partition: number): boolean {
     const log = this.#registry.lazyLogs.get(partitionDirectoryName(topic, partition));
     return log !== undefined && log.isQuarantined !== true;
+  }
+
+  /** Whether `load` has been called and has not finished. A tiered log stays lazy without ever loading. */
+  isLoading(topic: string, partition: number): boolean {
+    return this.#registry.lazyLogs.isLoading(partitionDirectoryName(topic, partition));
   }
 
   /** Whether the partition has a log, even one that is not loaded yet or has failed to load. */

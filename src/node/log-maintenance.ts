@@ -23,7 +23,15 @@ export class LogMaintenance {
    * @throws DiskError
    */
   async applyRetention(aheadMs: number): Promise<void> {
-    while (this.#isLoading()) await this.#pause();
+    if (this.#isLoading()) {
+      // A load may be waiting for the disk space that this frees.
+      await this.#applyRetentionToOpenLogs(aheadMs);
+      await this.#waitForLoads();
+    }
+    await this.#applyRetentionToOpenLogs(aheadMs);
+  }
+
+  async #applyRetentionToOpenLogs(aheadMs: number): Promise<void> {
     const logs = [...this.#logs.all()];
     const nowMs = this.#clock.wallMs() + aheadMs;
     const steps = (function* (): Steps<void> {
@@ -44,7 +52,7 @@ export class LogMaintenance {
    * is disabled
    */
   async compact(topic?: string): Promise<void> {
-    while (this.#isLoading()) await this.#pause();
+    if (this.#isLoading(topic)) await this.#waitForLoads(topic);
     const { cleaner } = this.#logs;
     const logs = [...this.#logs.all()].filter((log) => topic === undefined || log.topic === topic);
     const compacted = logs.filter(({ config }) => config.cleanupPolicy.includes('compact'));
@@ -59,14 +67,22 @@ export class LogMaintenance {
   }
 
   /** After a clean restart, the broker serves requests before it has loaded every log. */
-  #isLoading(): boolean {
-    const { isStarted, settled } = this.#partitions;
-    return isStarted && (!settled || this.#logs.lazyLogs().next().done !== true);
+  #isLoading(topic?: string): boolean {
+    const logs = this.#logs;
+    if (!this.#partitions.settled) return true;
+    for (const log of logs.lazyLogs())
+      if ((topic === undefined || log.topic === topic) && logs.isLoading(log.topic, log.partition))
+        return true;
+    return false;
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#clock.schedule(this.#clock.monotonicMs() + LOAD_POLL_MS, resolve);
-    });
+  /** Polls, because a shutdown abandons the loads without notifying their waiters. */
+  async #waitForLoads(topic?: string): Promise<void> {
+    do {
+      await new Promise<void>((resolve) => {
+        this.#clock.schedule(this.#clock.monotonicMs() + LOAD_POLL_MS, resolve);
+      });
+      if (!this.#partitions.isStarted) throw new BrokerError('CLOSED', 'the broker is closed');
+    } while (this.#isLoading(topic));
   }
 }

@@ -54,9 +54,24 @@ test('retention and compaction on demand include the logs that are still loading
   await env.wait(harness.broker.close());
   const lift = env.disk.faults.add({ operation: 'open', pathPrefix: '/data/slow-', code: 'EMFILE' });
   await harness.startNewBroker();
+  await harness.createTopic('unrelated', 1, { 'cleanup.policy': 'compact' });
+  await env.wait(harness.broker.maintenance.compact('unrelated'));
   lift();
   const { maintenance } = harness.broker;
   await env.wait(Promise.all([maintenance.applyRetention(7_200_000), maintenance.compact('slow-compacted')]));
   assert.equal((await harness.fetch('slow-expiring', 1)).logStartOffset, 1);
+  await env.end();
+});
+
+test('retention on demand fails if the broker closes before a log has loaded', async () => {
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('slow');
+  await harness.produce('slow', batchOf(['old']));
+  await env.wait(harness.broker.close());
+  env.disk.faults.add({ operation: 'open', pathPrefix: '/data/slow-', code: 'EMFILE' });
+  await harness.startNewBroker();
+  const failed = assert.rejects(harness.broker.maintenance.applyRetention(0), { code: 'CLOSED' });
+  await env.wait(Promise.all([failed, harness.broker.close()]));
   await env.end();
 });

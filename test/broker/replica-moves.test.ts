@@ -254,6 +254,7 @@ testInVirtualEnv('a log that is slow to load is described meanwhile, and its mov
   await harness.startNewBroker(SETTINGS);
   assert.deepEqual(await describe(), before);
   assert.ok(env.lines.some(isEvent('log.load_postponed')));
+  assert.equal(await move(harness, to), ErrorCode.REPLICA_NOT_AVAILABLE);
   lift();
   await env.advance(3000);
   assert.deepEqual(await replicaLocations(harness), [to]);

@@ -64,10 +64,10 @@ function filesOf(disk: VirtualDisk): Record<string, string> {
 
 for (const wasClean of [true, false])
   test(`a tiered log is not served or changed after ${wasClean ? 'a clean' : 'an unclean'} shutdown`, async () => {
-    const cluster = await VirtualBrokers.start();
+    const cluster = await VirtualBrokers.start({ 'odradek.log.scrub.interval.ms': '1000' });
     const disk = cluster.disk(1);
     await cluster.createTopic('t', [[1]], { 'segment.ms': '1', 'file.delete.delay.ms': '0' });
-    await cluster.createTopic('other', [[1]]);
+    await cluster.createTopic('other', [[1]], { 'cleanup.policy': 'compact' });
     const producer = cluster.producer();
     for (let i = 0; i < 3; i++) await cluster.wait(producer.send({ topic: 't', value: 'value' }));
     await cluster.stopNode(1);
@@ -76,11 +76,19 @@ for (const wasClean of [true, false])
     for (const name of Object.keys(filesOf(disk)))
       if (name.startsWith('0'.repeat(20))) disk.remove(`${PARTITION_DIR}/${name}`);
     if (!wasClean) disk.remove(`${LOG_DIR}/.kafka_cleanshutdown`);
+    disk.makeDirectory(`${PARTITION_DIR}.${'0'.repeat(32)}-future`);
     const before = filesOf(disk);
 
     await cluster.startNode(1);
-    await cluster.wait(producer.send({ topic: 'other', value: 'value' }));
+    await cluster.wait(producer.send({ topic: 'other', key: 'key', value: 'value' }));
     assert.equal(cluster.broker(1).partition('t', 0)?.checkLeader(-1), ErrorCode.KAFKA_STORAGE_ERROR);
+    const { maintenance } = cluster.broker(1);
+    await cluster.wait(maintenance.compact());
+    const earlierLines = cluster.lines.length;
+    await cluster.waitUntil('the broker has scrubbed its logs', () =>
+      cluster.lines.slice(earlierLines).some((line) => /"node":1,.*log\.scrub_completed/.test(line)),
+    );
+    await cluster.wait(maintenance.applyRetention(30 * 86_400_000));
     await cluster.stopNode(1);
     assert.deepEqual(filesOf(disk), before);
     assert.equal(disk.exists(`${LOG_DIR}/.kafka_cleanshutdown`), wasClean);

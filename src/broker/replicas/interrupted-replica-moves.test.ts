@@ -180,6 +180,15 @@ suite('a future log that startup must promote', () => {
   });
 });
 
+test('an interrupted move that is canceled during startup does not resume', () => {
+  const replica = new LeaderFixture();
+  const directory = replica.harness.directories[1] ?? assert.fail();
+  replica.manager.futures.unfinishedMoves = [{ topic: 't', partition: 0, directory }];
+  assert.equal(replica.moves.move('t', 0, '/a'), ErrorCode.NONE);
+  replica.moves.resume();
+  assert.deepEqual(replica.directories(), ['/a/t-0']);
+});
+
 test('a move that fails to start leaves no future log', () => {
   const replica = new LeaderFixture();
   const { disk, clock } = replica.harness;

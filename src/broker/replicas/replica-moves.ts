@@ -76,7 +76,7 @@ export class ReplicaMoves {
       const restart = (): void => {
         if (!this.#closed) this.#move(topic, partition, directory.path);
       };
-      if (logs.isLazy(topic, partition)) logs.load(topic, partition, restart);
+      if (logs.isLoading(topic, partition)) logs.load(topic, partition, restart);
       else restart();
     }
   }
@@ -88,7 +88,14 @@ export class ReplicaMoves {
   move(topic: string, index: number, path: string): ErrorCode {
     const directory = this.#options.logs.directories.find((candidate) => candidate.path === path);
     if (directory?.cordoned === true && !directory.offline) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
-    return this.#move(topic, index, path);
+    const errorCode = this.#move(topic, index, path);
+    const { futures } = this.#options.logs;
+    // `resume` must not undo this request.
+    if (errorCode === ErrorCode.NONE)
+      futures.unfinishedMoves = futures.unfinishedMoves.filter(
+        (move) => move.topic !== topic || move.partition !== index,
+      );
+    return errorCode;
   }
 
   /** Ignores cordoning, which does not affect moves that were already accepted. */
@@ -104,6 +111,7 @@ export class ReplicaMoves {
       logs.factory.setPreferredDirectory(topic, index, directory);
       return ErrorCode.REPLICA_NOT_AVAILABLE;
     }
+    if (logs.isLoading(topic, index)) return ErrorCode.REPLICA_NOT_AVAILABLE;
     const { log } = partition;
     if (log === null || log.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
     const existing = [...this.#moves].find(

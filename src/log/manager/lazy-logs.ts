@@ -83,6 +83,10 @@ export class LazyLogs {
     return this.#byName.values();
   }
 
+  isLoading(name: string): boolean {
+    return this.#loadWaiters.has(name);
+  }
+
   countIn(directory: LogDirectory): number {
     return this.#counts.get(directory) ?? 0;
   }

@@ -42,16 +42,23 @@ export class LogScrubber {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
   readonly #settings: ScrubSettings;
+  readonly #isTiered: (topic: string) => boolean;
   readonly #counts = { readBytes: 0, corruptSegments: 0 };
   #loadedProgress: ScrubProgress | null = null;
   #savedAtMs = 0;
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
-  constructor(environment: LogEnvironment, registry: LogRegistry, settings: ScrubSettings) {
+  constructor(
+    environment: LogEnvironment,
+    registry: LogRegistry,
+    settings: ScrubSettings,
+    isTiered: (topic: string) => boolean = () => false,
+  ) {
     this.#environment = environment;
     this.#registry = registry;
     this.#settings = settings;
+    this.#isTiered = isTiered;
   }
 
   get stats(): ScrubStats {
@@ -105,6 +112,8 @@ export class LogScrubber {
     this.#savedAtMs = clock.monotonicMs();
     const context = this.#createContext();
     for (const { name, topic, partition } of this.#partitionsFrom(progress.partition ?? '')) {
+      // Loading a tiered log would remove its remote leader epochs and subject it to retention.
+      if (this.#isTiered(topic)) continue;
       if (name !== progress.partition) progress.offset = 0;
       progress.partition = name;
       const lazy = lazyLogs.get(name);
