@@ -95,9 +95,7 @@ export class LogManager {
     this.#maintenance = new LogMaintenance(this.#resources, this.#registry, options);
     this.cleaner = options.cleaner === undefined ? null : this.#createCleaner(options.cleaner);
     this.scrubber =
-      options.scrub === undefined
-        ? null
-        : new LogScrubber(environment, this.#registry, options.scrub, options.isTiered);
+      options.scrub === undefined ? null : new LogScrubber(environment, this.#registry, options.scrub);
     for (const directory of options.directories)
       directory.onOffline((cause) => this.#onDirectoryFailed(directory, cause));
   }
@@ -123,7 +121,6 @@ export class LogManager {
       if (error !== null) return manager.#closeLogs(() => done(error, null));
       manager.#maintenance.start();
       manager.cleaner?.start();
-      manager.scrubber?.start();
       return done(null, manager);
     });
   }

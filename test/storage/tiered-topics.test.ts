@@ -133,3 +133,23 @@ test('a hosted replica goes offline when tiered storage is enabled for its topic
   await commitAsKafka(cluster, [ENABLE_TIERING]);
   await cluster.waitUntil('the partition has no leader', () => cluster.partition('t').leader < 0);
 });
+
+test('retention spares a log that was loading when tiered storage was enabled', async () => {
+  const cluster = await VirtualBrokers.start();
+  const disk = cluster.disk(1);
+  await cluster.createTopic('t', [[1]]);
+  await cluster.wait(cluster.producer().send({ topic: 't', value: 'value' }));
+  await cluster.stopNode(1);
+  const segments = () => Object.entries(filesOf(disk)).filter(([name]) => name.endsWith('.log'));
+  const before = segments();
+  const lift = disk.faults.add({ operation: 'open', pathPrefix: `${PARTITION_DIR}/`, code: 'EMFILE' });
+  await cluster.startNode(1);
+  await commitAsKafka(cluster, [ENABLE_TIERING]);
+  await cluster.waitUntil('the replica is rejected', () =>
+    cluster.lines.some((line) => line.includes('replica.tiered_unsupported')),
+  );
+  lift();
+  await cluster.wait(cluster.broker(1).maintenance.applyRetention(30 * 86_400_000));
+  await cluster.stopNode(1);
+  assert.deepEqual(segments(), before);
+});

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Steps } from '../../base/steps.ts';
-import type { Uuid } from '../../base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { ConfigResourceType, parseConfigResourceKey } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -186,9 +186,18 @@ export class ReplicaDeltaApplier {
     this.#loggedTieredTopics.add(topic);
     this.#worker.cancelAssignment(partition);
     partition.markOffline();
-    partition.log?.takeOffline(
-      new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
-    );
+    const { logs } = this.#options;
+    // Retention also applies to a log that is not attached to its partition yet.
+    const takeOffline = (): void => {
+      const log = partition.log ?? logs.get(topic.name, partition.partition);
+      if (log?.topicId === topic.id || log?.topicId === ZERO_UUID)
+        log.takeOffline(
+          new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
+        );
+    };
+    if (logs.isLoading(topic.name, partition.partition))
+      logs.load(topic.name, partition.partition, takeOffline);
+    else takeOffline();
     // Report the replica as failed so that another replica can become the leader.
     if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
   }

@@ -24,7 +24,7 @@ export interface LogStartupOptions {
    * partition exists in several directories.
    */
   readonly topicIdOf?: (topic: string) => Uuid | undefined;
-  /** Whether a topic uses tiered storage. Its logs are neither recovered nor scrubbed. */
+  /** Whether a topic uses tiered storage. Its logs are not loaded at startup, even after a crash. */
   readonly isTiered?: (topic: string) => boolean;
   /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
   readonly loadLazily?: boolean;

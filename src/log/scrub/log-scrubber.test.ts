@@ -72,11 +72,11 @@ test('deleted records and segments that change during a read are not reported', 
   assert.ok(stats().passCompletedMs > 0);
 });
 
-test('a pass is throttled, resumes in a lazy log after a restart, and repeats only after the interval', () => {
+test('a pass is throttled, resumes after a restart, and repeats only after the interval', () => {
   const { harness, stats } = setUp({ sealedSegments: 10, bytesPerSecond: SLOW });
   const segmentsAfterRestart = (durationMs: number): number => {
     harness.close();
-    assert.equal(harness.open().manager?.isLazy('t', 0), true);
+    harness.open().manager?.load('t', 0, () => undefined);
     harness.clock.runFor(durationMs);
     return stats().readBytes / 240;
   };
@@ -84,4 +84,21 @@ test('a pass is throttled, resumes in a lazy log after a restart, and repeats on
   assert.equal(segmentsAfterRestart(2 * FIRST_PASS_MS), 4);
   assert.equal(segmentsAfterRestart(2 * FIRST_PASS_MS), 0);
   assert.equal(segmentsAfterRestart(INTERVAL_MS), 10);
+});
+
+test('a pass loads no log, but waits for one that is loading', () => {
+  const { harness, stats } = setUp({ intervalMs: 1000 });
+  harness.close();
+  harness.open().clock.runFor(5000);
+  const { passCompletedMs } = stats();
+  assert.ok(passCompletedMs > 0);
+  assert.equal(harness.manager?.isLazy('t', 0), true);
+
+  const lift = harness.disk.faults.add({ operation: 'open', pathPrefix: '/data/t-0/', code: 'EMFILE' });
+  harness.manager.load('t', 0, () => undefined);
+  harness.clock.runFor(5000);
+  assert.equal(stats().passCompletedMs, passCompletedMs);
+  lift();
+  harness.clock.runFor(2000);
+  assert.ok(stats().readBytes > 0);
 });

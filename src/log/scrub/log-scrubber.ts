@@ -42,29 +42,23 @@ export class LogScrubber {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
   readonly #settings: ScrubSettings;
-  readonly #isTiered: (topic: string) => boolean;
   readonly #counts = { readBytes: 0, corruptSegments: 0 };
   #loadedProgress: ScrubProgress | null = null;
   #savedAtMs = 0;
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
-  constructor(
-    environment: LogEnvironment,
-    registry: LogRegistry,
-    settings: ScrubSettings,
-    isTiered: (topic: string) => boolean = () => false,
-  ) {
+  constructor(environment: LogEnvironment, registry: LogRegistry, settings: ScrubSettings) {
     this.#environment = environment;
     this.#registry = registry;
     this.#settings = settings;
-    this.#isTiered = isTiered;
   }
 
   get stats(): ScrubStats {
     return { ...this.#counts, passCompletedMs: this.#progress.passCompletedMs };
   }
 
+  /** Call it once the logs have begun to load, because a pass skips the other lazy logs. */
   start(): void {
     if (this.#settings.bytesPerSecond === 0) return;
     const steps = stepsWhile(() => !this.#isStopped, this.#run());
@@ -112,12 +106,10 @@ export class LogScrubber {
     this.#savedAtMs = clock.monotonicMs();
     const context = this.#createContext();
     for (const { name, topic, partition } of this.#partitionsFrom(progress.partition ?? '')) {
-      // Loading a tiered log would remove its remote leader epochs and subject it to retention.
-      if (this.#isTiered(topic)) continue;
       if (name !== progress.partition) progress.offset = 0;
       progress.partition = name;
-      const lazy = lazyLogs.get(name);
-      if (lazy !== undefined && lazy.isQuarantined !== true) yield (resume) => lazyLogs.load(name, resume);
+      // Starting a load would subject a tiered or stray log to retention.
+      if (lazyLogs.isLoading(name)) yield (resume) => lazyLogs.load(name, resume);
       const log = this.#registry.get(topic, partition);
       if (log !== null) yield* log.tasks.guard('scrub', this.#scrubLog(log, context));
       yield;

@@ -79,6 +79,7 @@ export class LogHarness {
           (cause, manager) => {
             failure = cause;
             this.manager = manager;
+            manager?.scrubber?.start();
           },
         );
       },

@@ -74,7 +74,10 @@ export class BrokerStartup {
     server.connections.serve();
     // Has no effect if loading was already started above.
     partitions.start();
-    partitions.onceSettled(() => moves.resume());
+    partitions.onceSettled(() => {
+      moves.resume();
+      logs.scrubber?.start();
+    });
   }
 
   async #openLogs(): Promise<LogManager> {
