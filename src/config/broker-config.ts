@@ -21,7 +21,7 @@ import {
   type Settings,
   redactSecrets,
 } from './settings.ts';
-import { defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
+import { coresPerWorker, defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
 import { findUnsupported } from './validation/unsupported-features.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
@@ -176,7 +176,7 @@ export class BrokerConfig implements ConfigReader {
   /** Returns the default value if it depends on the host, and undefined otherwise. */
   hostDefault(name: string): TypedValue | undefined {
     if (!isIoThreadConfig(name)) return undefined;
-    const value = defaultThreadCount(name, this.#hostInfo.cores ?? 1);
+    const value = defaultThreadCount(name, coresPerWorker(this.#hostInfo.cores ?? 1, this.workerCount));
     return { value, text: String(value) };
   }
 
@@ -229,6 +229,25 @@ export class BrokerConfig implements ConfigReader {
   /** `node.id`, falling back to `broker.id`. */
   get nodeId(): number {
     return this.get('node.id');
+  }
+
+  /** The node ID of worker 0, which identifies the machine that this broker runs on. */
+  get machineId(): number {
+    return this.nodeId - this.workerIndex * this.get('odradek.worker.id.step');
+  }
+
+  get workerIndex(): number {
+    return this.get('odradek.worker.index');
+  }
+
+  /** The number of workers on this machine. The supervisor replaces `auto` if it means more than one. */
+  get workerCount(): number {
+    return Number(this.get('odradek.workers')) || 1;
+  }
+
+  /** Returns the broker ID of a worker on this machine. */
+  workerId(index: number): number {
+    return this.machineId + index * this.get('odradek.worker.id.step');
   }
 
   /** `odradek.cluster.id`, and whether already formatted directories must match it. */

@@ -20,6 +20,11 @@ export function isIoThreadConfig(name: string): name is IoThreadConfigName {
   return Object.hasOwn(KAFKA_THREAD_COUNTS, name);
 }
 
+/** A worker keeps one I/O thread, so that a large batch does not delay its other clients. */
+export function coresPerWorker(cores: number, workerCount: number): number {
+  return Math.min(cores, Math.max(2, cores / workerCount));
+}
+
 /** Each of the two pools gets half of the cores, and therefore no threads on a single core. */
 export function defaultThreadCount(name: IoThreadConfigName, cores: number): number {
   if (name === 'num.network.threads' && cores < MIN_CORES_FOR_NETWORK_THREADS) return 0;

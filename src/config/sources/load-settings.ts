@@ -29,6 +29,7 @@ export interface ConfigFlags {
   readonly port?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly adminPort?: string | undefined;
+  readonly workers?: string | undefined;
   readonly console?: boolean | undefined;
   /** Implies `console`. */
   readonly consolePort?: string | undefined;
@@ -79,6 +80,7 @@ export function fileSettings(name: string, content: Buffer): Settings {
 const FLAGS = [
   ['dataDir', '--data-dir', 'log.dirs'],
   ['adminPort', '--admin-port', 'odradek.admin.port'],
+  ['workers', '--workers', 'odradek.workers'],
   ['consolePort', '--console-port', 'odradek.console.port'],
   ['schemaRegistryPort', '--schema-registry-port', 'odradek.schema.registry.port'],
   ['clusterId', '--cluster-id', 'odradek.cluster.id'],

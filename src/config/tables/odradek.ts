@@ -1,5 +1,15 @@
 import { boolean, int, list, long, password, string } from '../definition.ts';
-import { atLeast, between, nonEmptyString, oneOf, orExactly, pathPrefix } from '../validation/value-rules.ts';
+import {
+  atLeast,
+  between,
+  countOrAuto,
+  nonEmptyString,
+  oneOf,
+  orExactly,
+  pathPrefix,
+} from '../validation/value-rules.ts';
+
+export const MAX_WORKERS = 64;
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
@@ -188,5 +198,37 @@ export const odradekConfigs = {
     doc:
       'Memory for counting traffic by principal, client ID and topic, at about 1 KiB for each combination. ' +
       'When it is full, the least busy are counted together. 0 disables the accounting.',
+  }),
+  'odradek.worker.id.step': int({
+    default: 10_000,
+    rule: atLeast(1),
+    importance: 'LOW',
+    doc: 'Difference between the broker IDs of consecutive workers. It cannot change while workers exist.',
+  }),
+  'odradek.worker.index': int({
+    default: 0,
+    rule: between(0, MAX_WORKERS - 1),
+    importance: 'LOW',
+    doc: "A broker's position among the workers of its node. Only the supervisor sets it.",
+  }),
+  'odradek.worker.port.step': int({
+    default: 100,
+    rule: between(1, 65535),
+    importance: 'LOW',
+    doc: 'Difference between the bound and advertised ports of one worker and those of the next.',
+  }),
+  'odradek.worker.timeout.ms': int({
+    default: 60_000,
+    rule: orExactly(0, atLeast(1000)),
+    importance: 'LOW',
+    doc: 'How long a worker may be unresponsive before it is killed and restarted; 0 disables the timeout.',
+  }),
+  'odradek.workers': string({
+    default: '1',
+    rule: countOrAuto(MAX_WORKERS),
+    importance: 'HIGH',
+    doc:
+      'Number of broker processes that this node runs. auto selects one per core, but at most one per GiB ' +
+      'of memory, and never fewer than the node already has.',
   }),
 };

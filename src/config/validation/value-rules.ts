@@ -36,6 +36,16 @@ export function orExactly(extra: number, rule: Rule): Rule {
   };
 }
 
+/** For a string setting. */
+export function countOrAuto(max: number): Rule {
+  return {
+    notation: `[1,...,${max}] or auto`,
+    allowed: `1 to ${max}, or auto`,
+    accepts: (value) =>
+      value === 'auto' || (typeof value === 'string' && /^[1-9]\d*$/.test(value) && Number(value) <= max),
+  };
+}
+
 /** Accepts one of `words`, or a list containing only them. `notation` preserves their order. */
 export function oneOf(...words: string[]): Rule {
   const known = new Set(words);
