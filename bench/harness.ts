@@ -94,8 +94,8 @@ export function residentBytes(pid: number): number {
 
 /** Sources that a bare program needs in addition to its own file and `frames.h`. */
 const EXTRA_SOURCES: Readonly<Record<string, readonly string[]>> = {
-  ingest: ['native/checksum.c'],
-  recover: ['native/checksum.c'],
+  ingest: ['native/records/checksum.c'],
+  recover: ['native/records/checksum.c'],
 };
 
 /** Flags for the programs that are shared libraries. */

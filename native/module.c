@@ -1,112 +1,38 @@
-// Module entry point and Node-API helpers.
-#include "addon.h"
+// The addon's entry point. See README.md for the layout.
+#include "base/napi.h"
 
-bool addon_exception_pending(napi_env env) {
-  bool pending = true;
-  napi_is_exception_pending(env, &pending);
-  return pending;
-}
+// Each subsystem registers its exports.
+bool crc32c_define(napi_env env, napi_value exports);
+bool memory_define(napi_env env, napi_value exports);
+bool scheduling_define(napi_env env, napi_value exports);
+bool records_define(napi_env env, napi_value exports);
+bool validator_define(napi_env env, napi_value exports);
+bool io_pool_define(napi_env env, napi_value exports);
+bool files_define(napi_env env, napi_value exports);
+bool listing_define(napi_env env, napi_value exports);
+bool file_threads_define(napi_env env, napi_value exports);
+bool network_define(napi_env env, napi_value exports);
+bool tls_context_define(napi_env env, napi_value exports);
+bool tls_handshake_define(napi_env env, napi_value exports);
 
-void addon_throw(napi_env env, const char *message) {
-  if (!addon_exception_pending(env)) napi_throw_type_error(env, NULL, message);
-}
-
-bool addon_arguments(napi_env env, napi_callback_info info, napi_value *values, size_t count) {
-  size_t actual_count = count;
-  if (napi_get_cb_info(env, info, &actual_count, values, NULL, NULL) == napi_ok && actual_count >= count)
-    return true;
-  addon_throw(env, "too few arguments");
-  return false;
-}
-
-double addon_number(napi_env env, napi_value value) {
-  double number = 0;
-  if (napi_get_value_double(env, value, &number) != napi_ok) addon_throw(env, "expected a number");
-  return number;
-}
-
-int64_t addon_integer(napi_env env, napi_value value) {
-  int64_t number = 0;
-  if (napi_get_value_int64(env, value, &number) != napi_ok) addon_throw(env, "expected a number");
-  return number;
-}
-
-static size_t element_bytes(napi_typedarray_type type) {
-  switch (type) {
-    case napi_int8_array:
-    case napi_uint8_array:
-    case napi_uint8_clamped_array:
-      return 1;
-    case napi_int16_array:
-    case napi_uint16_array:
-      return 2;
-    case napi_int32_array:
-    case napi_uint32_array:
-    case napi_float32_array:
-      return 4;
-    default:
-      return 8;
-  }
-}
-
-struct bytes addon_bytes(napi_env env, napi_value value) {
-  napi_typedarray_type type = napi_uint8_array;
-  size_t length = 0;
-  void *data = NULL;
-  if (napi_get_typedarray_info(env, value, &type, &length, &data, NULL, NULL) != napi_ok) {
-    addon_throw(env, "expected a buffer");
-    return (struct bytes){NULL, 0};
-  }
-  return (struct bytes){data, length * element_bytes(type)};
-}
-
-struct bytes addon_range(napi_env env, const napi_value *values) {
-  struct bytes bytes = addon_bytes(env, values[0]);
-  int64_t start = addon_integer(env, values[1]), end = addon_integer(env, values[2]);
-  if (start >= 0 && end >= start && (uint64_t)end <= bytes.length)
-    return (struct bytes){bytes.data + start, (size_t)(end - start)};
-  addon_throw(env, "range is out of bounds");
-  return (struct bytes){NULL, 0};
-}
-
-void *addon_external(napi_env env, napi_value value) {
-  void *pointer = NULL;
-  if (napi_get_value_external(env, value, &pointer) != napi_ok) addon_throw(env, "expected a handle");
-  return pointer;
-}
-
-bool addon_string(napi_env env, napi_value value, char *text, size_t capacity) {
-  size_t length = 0;
-  if (napi_get_value_string_utf8(env, value, NULL, 0, &length) == napi_ok && length < capacity &&
-      napi_get_value_string_utf8(env, value, text, capacity, &length) == napi_ok && strlen(text) == length)
-    return true;
-  addon_throw(env, "expected a string within the length limit and without NUL characters");
-  return false;
-}
-
-napi_value addon_make_number(napi_env env, double number) {
-  napi_value value = NULL;
-  napi_create_double(env, number, &value);
-  return value;
-}
-
-bool addon_define(napi_env env, napi_value exports, const struct addon_function *functions, size_t count) {
-  for (size_t i = 0; i < count; i++) {
-    napi_value function;
-    if (napi_create_function(env, functions[i].name, NAPI_AUTO_LENGTH, functions[i].callback, NULL,
-                             &function) != napi_ok ||
-        napi_set_named_property(env, exports, functions[i].name, function) != napi_ok)
-      return false;
-  }
-  return true;
-}
+static bool (*const subsystems[])(napi_env env, napi_value exports) = {
+    crc32c_define,
+    memory_define,
+    scheduling_define,
+    records_define,
+    validator_define,
+    io_pool_define,
+    files_define,
+    listing_define,
+    file_threads_define,
+    network_define,
+    tls_context_define,
+    tls_handshake_define,
+};
 
 NAPI_MODULE_INIT() {
-  if (!crc32c_define(env, exports) || !records_define(env, exports) || !files_define(env, exports) ||
-      !listing_define(env, exports) || !file_threads_define(env, exports) || !network_define(env, exports) ||
-      !memory_define(env, exports) || !scheduling_define(env, exports) || !validator_define(env, exports) ||
-      !io_pool_define(env, exports) || !tls_context_define(env, exports) ||
-      !tls_handshake_define(env, exports)) {
+  for (size_t i = 0; i < COUNT_OF(subsystems); i++) {
+    if (subsystems[i](env, exports)) continue;
     addon_throw(env, "failed to initialize the addon");
     return NULL;
   }

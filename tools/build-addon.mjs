@@ -24,10 +24,14 @@ const flags = [
 ];
 const linkFlags = ['-shared', '-nodefaultlibs', '-lgcc', '-pthread'];
 
-function sourcesOf(root) {
-  const folder = join(root, 'native');
-  const names = readdirSync(folder).filter((name) => /\.[ch]$/.test(name));
-  return names.sort().map((name) => join(folder, name));
+/** Returns the addon's sources and headers, relative to `root`. */
+function sourcesOf(root, folder = 'native') {
+  const paths = readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return entry.name === 'fuzz' ? [] : sourcesOf(root, path);
+    return /\.[ch]$/.test(path) ? [path] : [];
+  });
+  return paths.sort();
 }
 
 /** 32-bit architectures, which must opt in to 64-bit file offsets. */
@@ -39,9 +43,9 @@ function flagsFor(root, arch) {
   return [...flags, ...offsets, `-ffile-prefix-map=${root}=.`];
 }
 
-function hashOf(files, arch) {
+function hashOf(root, files, arch) {
   const hash = createHash('sha256').update([...flagsFor('.', arch), ...linkFlags].join(' '));
-  for (const file of files) hash.update(file.slice(file.lastIndexOf('/'))).update(readFileSync(file));
+  for (const file of files) hash.update(file).update(readFileSync(join(root, file)));
   return hash.digest('hex');
 }
 
@@ -83,7 +87,7 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
   const stamp = `${path}.sha256`;
   try {
     const sources = sourcesOf(root);
-    const hash = hashOf(sources, arch);
+    const hash = hashOf(root, sources, arch);
     if (existsSync(path) && existsSync(stamp) && readFileSync(stamp, 'utf8') === hash) return { path };
     if (!existsSync(headers)) return { reason: 'node-api-headers is not installed' };
     mkdirSync(folder, { recursive: true });

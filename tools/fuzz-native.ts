@@ -24,10 +24,20 @@ interface Target {
 }
 
 const TARGETS: Readonly<Record<string, Target>> = {
-  frames: { sources: ['frames.c', 'budget.c'], maxInputBytes: 512, sample: (random) => random.bytes(256) },
-  records: { sources: ['records.c'], maxInputBytes: 1024, sample: sampleRecords },
+  frames: {
+    sources: ['net/frames.c', 'net/budget.c'],
+    maxInputBytes: 512,
+    sample: (random) => random.bytes(256),
+  },
+  records: { sources: ['records/records.c'], maxInputBytes: 1024, sample: sampleRecords },
   batches: {
-    sources: ['validator.c', 'records.c', 'decompressor.c', 'codec-libraries.c', 'checksum.c'],
+    sources: [
+      'records/validator.c',
+      'records/records.c',
+      'records/decompressor.c',
+      'records/codec-libraries.c',
+      'records/checksum.c',
+    ],
     maxInputBytes: 16_384,
     sample: (random) => oddBatch(random, 0, 0).bytes,
   },

@@ -48,14 +48,11 @@ export function sanitizerEnvironment(sanitizer: keyof typeof SANITIZERS): Record
   const addon = join(ROOT, '.build', `odradek-${sanitizer}-sanitizer.node`);
   mkdirSync(join(ROOT, '.build'), { recursive: true });
   const headers = 'node_modules/node-api-headers/include';
-  execFileSync(
-    'gcc',
-    [...FLAGS, `-fsanitize=${checks}`, '-I', headers, ...listFiles('native/*.c'), '-o', addon],
-    {
-      cwd: ROOT,
-      stdio: 'inherit',
-    },
-  );
+  const sources = listFiles('native/**/*.c').filter((path) => !path.startsWith('native/fuzz/'));
+  execFileSync('gcc', [...FLAGS, `-fsanitize=${checks}`, '-I', headers, ...sources, '-o', addon], {
+    cwd: ROOT,
+    stdio: 'inherit',
+  });
   const env = {
     ODRADEK_ADDON: addon,
     // Node itself is not instrumented, so the sanitizer runtime must be preloaded.

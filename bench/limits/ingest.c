@@ -4,7 +4,7 @@
 // Usage: ingest DIRECTORY (prints its port, then serves until killed)
 #include "frames.h"
 
-#include "../../native/checksum.h"
+#include "../../native/records/checksum.h"
 
 #define MAX_FD 4096
 #define MAX_FRAME_BYTES (4 << 20)

@@ -4,7 +4,7 @@
 // Usage: recover (reads one path per line from stdin; prints the bytes read and the elapsed seconds)
 #include "frames.h"
 
-#include "../../native/checksum.h"
+#include "../../native/records/checksum.h"
 
 #define CHUNK_BYTES (1 << 20)
 #define MAX_PATH_BYTES 4096

@@ -1,7 +1,7 @@
 // A reused validator that is interrupted after every chunk must agree with a new one that is not.
 // Input: one batch, which is checked as it is and again with a correct length and CRC.
-#include "../checksum.h"
-#include "../validator.h"
+#include "../records/checksum.h"
+#include "../records/validator.h"
 #include "fuzz.h"
 
 enum { LENGTH = 8, OVERHEAD_BYTES = 12, CRC = 17, ATTRIBUTES = 21, MAX_OUTPUT_BYTES = 1 << 20 };

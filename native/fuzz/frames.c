@@ -1,7 +1,7 @@
 // The receive path must deliver exactly the frames of a byte stream and return all of its budget, for any
 // read sizes, credits and limits. This file stands in for the socket, the event loop and the JS buffers.
 // Input: the limits, the frame sizes, and then the credits and the bytes that arrive in each round.
-#include "../frames.h"
+#include "../net/frames.h"
 
 #include "fuzz.h"
 

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "../addon.h"
+#include "../base/napi.h"
 
 struct input {
   const uint8_t *data;

@@ -1,6 +1,6 @@
 // The record parser must give the same result however its input is split into chunks.
 // Input: the record count (1 byte), the chunk size minus 1 (1 byte), and the records.
-#include "../records.h"
+#include "../records/records.h"
 
 #include "fuzz.h"
 

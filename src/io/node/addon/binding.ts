@@ -4,7 +4,7 @@ import type { NativeTlsOptions, VerifyCallback } from './tls/tls-binding.ts';
 /** Opaque handle to a native object. */
 export type NativeHandle = { readonly native: unique symbol };
 
-/** See `native/network.c`. Negative return values are system errors. */
+/** See `native/net/network.c`. Negative return values are system errors. */
 export interface NetworkBinding extends TlsBinding {
   /**
    * Opens a reactor that calls `onWakeup` once per wakeup. `shared` holds the values of `SharedMemory`. If
@@ -69,7 +69,7 @@ export interface NetworkBinding extends TlsBinding {
   networkClose(handle: NativeHandle): void;
 }
 
-/** See `native/tls-context.c` and `native/tls-handshake.c`. */
+/** See `native/tls/context.c` and `native/net/handshake.c`. */
 export interface TlsBinding {
   /** Returns the version of the OpenSSL that the addon found. Throws if there is none that it can use. */
   tlsVersion(): string;
@@ -96,14 +96,14 @@ export interface TlsBinding {
   tlsHandshake(handle: NativeHandle, slot: number, generation: number, verify: VerifyCallback): number;
 }
 
-/** See `native/crc32c.c`. */
+/** See `native/records/crc32c.c`. */
 export interface ChecksumBinding {
   crc32c(buffer: Buffer, start: number, end: number, seed: number): number;
   /** Table-driven implementation that avoids the CPU's CRC instruction; for tests. */
   crc32cByTables(buffer: Buffer, start: number, end: number, seed: number): number;
 }
 
-/** See `native/records.c`. */
+/** See `native/records/records.c`. */
 export interface RecordsBinding {
   /** Validates records and fills `result` in the order of `WalkField`. */
   walkRecords(
@@ -116,7 +116,7 @@ export interface RecordsBinding {
   ): void;
 }
 
-/** See `native/validator.c`. */
+/** See `native/records/validator.c`. */
 export interface ValidatorBinding {
   /** Returns 1 if the codec's library is available, loading it if necessary. */
   codecAvailable(codec: number): number;
@@ -144,7 +144,7 @@ export interface ValidatorBinding {
   ): number;
 }
 
-/** See `native/io-pool.c`. Negative return values are system errors. */
+/** See `native/records/io-pool.c`. Negative return values are system errors. */
 export interface IoPoolBinding {
   /** Opens a pool that calls `completed` for each finished job, after writing its walk, if any, to `walk`. */
   ioPoolOpen(
@@ -167,8 +167,8 @@ export interface IoPoolBinding {
 }
 
 /**
- * See `native/files.c`, `native/listing.c` and `native/file-threads.c`. Negative return values are system
- * errors.
+ * See `native/disk/files.c`, `native/disk/listing.c` and `native/disk/file-threads.c`. Negative return values
+ * are system errors.
  */
 export interface FilesBinding {
   /** Returns a descriptor. */
@@ -239,13 +239,13 @@ export interface FilesBinding {
   ): number;
 }
 
-/** See `native/memory.c`. */
+/** See `native/base/memory.c`. */
 export interface MemoryBinding {
   /** Returns the free heap memory of all threads to the OS. Takes about a millisecond. */
   memoryTrim(): void;
 }
 
-/** See `native/scheduling.c`. Negative return values are system errors. */
+/** See `native/base/scheduling.c`. Negative return values are system errors. */
 export interface SchedulingBinding {
   /**
    * Lowers a thread's priority by setting its niceness and preventing it from preempting other threads on

@@ -32,7 +32,8 @@ test('hardware and table checksums match the standard test vectors', { skip }, (
 test('checksums match the portable implementation across lengths and alignments', { skip }, () => {
   assert.ok(binding);
   const bytes = new Random(3).bytes(70_000);
-  // The larger lengths straddle the three-block thresholds in native/checksum.c (768 and 12,288 bytes).
+  // The larger lengths straddle the three-block thresholds in native/records/checksum.c (768 and 12,288
+  // bytes).
   const lengths = [
     ...Array.from({ length: 900 }, (_, i) => i),
     767,

@@ -1,7 +1,7 @@
-/** Parses the directory listings produced by `native/listing.c`. */
+/** Parses the directory listings produced by `native/disk/listing.c`. */
 import type { DirectoryEntry, SubdirectoryListing } from '../../disk.ts';
 
-/** Entry kinds, in the order used by native/listing.c. */
+/** Entry kinds, in the order used by native/disk/listing.c. */
 const KINDS = ['file', 'directory', 'other'] as const;
 const FIELDS_PER_ENTRY = 4;
 

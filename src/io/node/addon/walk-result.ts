@@ -1,10 +1,10 @@
 /** Decodes the results that the addon's record walk and batch validator write to shared memory. */
 import type { RecordWalk } from '../../compute.ts';
 
-/** Values of `enum verdict` in native/validator.h. */
+/** Values of `enum verdict` in native/records/validator.h. */
 export const Verdict = { DECLINED: 0, VALID: 1, UNFINISHED: 2 } as const;
 
-/** Result fields, in the order used by native/records.c. */
+/** Result fields, in the order used by native/records/records.c. */
 const WalkField = {
   STATUS: 0,
   COUNT: 1,

@@ -32,7 +32,7 @@ export interface NativeTlsOptions {
  */
 export type VerifyCallback = (certificate: Buffer, error: number, errorText: string) => boolean;
 
-/** Must match `enum handshake_status` in native/tls-session.h. */
+/** Must match `enum handshake_status` in native/tls/session.h. */
 export const HandshakeStatus = {
   DONE: 0,
   WAITING: 1,

@@ -1,7 +1,7 @@
 // The socket I/O of network threads. See transfer.h.
 #include "transfer.h"
 
-#include "files.h"
+#include "../disk/page-cache.h"
 
 enum transfer_outcome transfer_fail(struct transfer *transfer, enum close_reason reason, int error) {
   transfer->failed = true;

@@ -2,7 +2,7 @@
 #ifndef ODRADEK_STREAMS_H
 #define ODRADEK_STREAMS_H
 
-#include "addon.h"
+#include "../base/napi.h"
 
 // The set of files that one thread is reading sequentially. Not thread-safe.
 struct streams;

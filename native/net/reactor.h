@@ -21,9 +21,9 @@
 #ifndef ODRADEK_REACTOR_H
 #define ODRADEK_REACTOR_H
 
-#include "addon.h"
-#include "hub.h"
-#include "threads.h"
+#include "../base/hub.h"
+#include "../base/list.h"
+#include "../base/threads.h"
 #include "transport.h"
 
 enum {
@@ -257,7 +257,7 @@ struct connection {
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
   bool readable, writable, hung_up, awaiting_prefetch;
-  bool handshaking;  // JS is running the TLS handshake (tls-handshake.c), so the reactor does no I/O
+  bool handshaking;  // JS is running the TLS handshake (handshake.c), so the reactor does no I/O
   bool was_bulk;     // whether its most recent responses were large
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;

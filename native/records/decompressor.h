@@ -5,7 +5,7 @@
 #ifndef ODRADEK_DECOMPRESSOR_H
 #define ODRADEK_DECOMPRESSOR_H
 
-#include "addon.h"
+#include "../base/napi.h"
 #include "codec-libraries.h"
 
 enum stream_status {

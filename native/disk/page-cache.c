@@ -4,7 +4,7 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
-#include "files.h"
+#include "page-cache.h"
 
 // cachestat(2) was added in Linux 6.5 and has the same number on every architecture. Its structures are
 // declared here to support older headers.

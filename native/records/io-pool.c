@@ -3,7 +3,7 @@
 // starts when a job finds none idle. JS must keep a job's buffer alive and unmodified until it completes.
 #include <sys/prctl.h>
 
-#include "threads.h"
+#include "../base/threads.h"
 #include "validator.h"
 
 enum { MAX_THREADS = 64 };

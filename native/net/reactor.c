@@ -3,8 +3,8 @@
 
 #include <sys/epoll.h>
 
-#include "streams.h"
-#include "tls-session.h"
+#include "../disk/streams.h"
+#include "../tls/session.h"
 
 enum { EVENTS_PER_WAIT = 256, WAITS_PER_ITERATION = 4 };
 

@@ -5,7 +5,7 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
-#include "addon.h"
+#include "napi.h"
 
 int thread_lower_priority(int thread, int niceness) {
   const struct sched_param none = {0};

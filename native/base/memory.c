@@ -1,7 +1,7 @@
 // Process-wide memory management.
 #include <stdlib.h>
 
-#include "addon.h"
+#include "napi.h"
 
 // Weak because only glibc provides it and the same binary must load with any libc.
 extern int malloc_trim(size_t pad) __attribute__((weak));

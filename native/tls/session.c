@@ -1,4 +1,4 @@
-// See tls-session.h.
+// See session.h.
 //
 //     socket ──recv──▶ input ──BIO──▶ SSL_read ──▶ the caller's buffers
 //     the caller's buffers and files ──▶ staged ──▶ SSL_write ──BIO──▶ output ──send──▶ socket
@@ -6,7 +6,7 @@
 // The BIO accepts every write, so OpenSSL never has to repeat one. It reports EOF and socket errors as "try
 // again", so OpenSSL can still send on a half-closed connection. A missing close_notify is not an error,
 // because frames carry their own length.
-#include "tls-session.h"
+#include "session.h"
 
 #include <errno.h>
 #include <pthread.h>

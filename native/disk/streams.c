@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "files.h"
-#include "hub.h"
+#include "../base/hub.h"
+#include "page-cache.h"
 
 enum {
   // Maximum concurrent readers. Beyond that, the least recently used stream is evicted.

@@ -3,10 +3,11 @@
 // unmodified until the write completes. Results are delivered to JS in batches of up to RESULT_ROWS.
 #include <fcntl.h>
 
+#include "../base/hub.h"
+#include "../base/scheduling.h"
+#include "../base/threads.h"
 #include "files.h"
-#include "hub.h"
-#include "scheduling.h"
-#include "threads.h"
+#include "page-cache.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
 enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_KINDS };

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "addon.h"
+#include "../base/napi.h"
 
 enum {
   PATH_BYTES = 4096,

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 
-#include "files.h"
+#include "../disk/page-cache.h"
+#include "../disk/streams.h"
 #include "reactor.h"
-#include "streams.h"
 
 enum {
   MAX_GATHER_BYTES = 256 << 10,

@@ -1,19 +1,10 @@
-// Positional I/O and page cache helpers. Unless noted otherwise, functions return a result >= 0 or a negative
-// errno.
-#ifndef ODRADEK_FILES_H
-#define ODRADEK_FILES_H
+// Queries and controls the page cache.
+#ifndef ODRADEK_PAGE_CACHE_H
+#define ODRADEK_PAGE_CACHE_H
 
 #include <sys/uio.h>
 
-#include "addon.h"
-
-enum {
-  // Maximum buffers per write. The caller writes the rest in further calls.
-  MAX_WRITE_PARTS = 64,
-};
-
-// Writes at `position`, retrying on EINTR. The write may be short.
-int64_t file_write(int fd, const struct iovec *parts, int count, int64_t position);
+#include "../base/common.h"
 
 // Reads cached data without blocking. Same return convention as preadv2(2) with RWF_NOWAIT.
 ssize_t file_read_nowait(int fd, const struct iovec *target, int64_t position);

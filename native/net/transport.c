@@ -8,7 +8,7 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
-#include "tls-session.h"
+#include "../tls/session.h"
 
 static bool set_option(const struct transport *transport, int level, int name, int value) {
   return setsockopt(transport->fd, level, name, &value, sizeof value) == 0;

@@ -1,5 +1,5 @@
 // JS bindings for CRC-32C.
-#include "addon.h"
+#include "../base/napi.h"
 #include "checksum.h"
 
 static napi_value crc_with(napi_env env, napi_callback_info info, crc_function function) {

@@ -2,8 +2,8 @@
 // those of Node's TLS stack, so both implementations accept the same peers. Documented in binding.ts.
 #include <limits.h>
 
-#include "addon.h"
-#include "tls-session.h"
+#include "../base/napi.h"
+#include "session.h"
 
 enum { MAX_CIPHER_LIST_BYTES = 16 << 10 };
 

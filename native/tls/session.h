@@ -4,8 +4,8 @@
 #ifndef ODRADEK_TLS_SESSION_H
 #define ODRADEK_TLS_SESSION_H
 
+#include "../net/transport.h"
 #include "openssl.h"
-#include "transport.h"
 
 // Accepts or rejects the peer's certificate. `error` is OpenSSL's result, an X509_V_* code.
 struct tls_verifier {

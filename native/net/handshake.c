@@ -1,7 +1,7 @@
 // JS bindings for TLS handshakes, documented in binding.ts. JS decides when a handshake starts, when it
 // advances and which certificates it accepts. Meanwhile the reactor only reports the socket's events.
+#include "../tls/session.h"
 #include "reactor.h"
-#include "tls-session.h"
 
 // Consults a JS function.
 struct js_verifier {

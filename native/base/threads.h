@@ -5,8 +5,8 @@
 
 #include <pthread.h>
 
-#include "addon.h"
 #include "hub.h"
+#include "napi.h"
 
 struct job;
 struct completions;

@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <sys/uio.h>
 
+#include "page-cache.h"
+
 // Platform-independent open modes. Must match FileMode in file-operations.ts.
 enum file_mode { MODE_CREATE, MODE_OPEN_OR_CREATE, MODE_READ_WRITE, MODE_READ };
 static const int mode_flags[] = {O_RDWR | O_CREAT | O_EXCL, O_RDWR | O_CREAT, O_RDWR, O_RDONLY};

@@ -2,7 +2,7 @@
 #ifndef ODRADEK_RECORDS_H
 #define ODRADEK_RECORDS_H
 
-#include "addon.h"
+#include "../base/napi.h"
 
 // Number of doubles in the result of a walk.
 enum { WALK_RESULT_FIELDS = 7 };

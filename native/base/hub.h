@@ -4,7 +4,7 @@
 #ifndef ODRADEK_HUB_H
 #define ODRADEK_HUB_H
 
-#include "addon.h"
+#include "napi.h"
 
 // Epoll data for the hub's internal descriptors. Other descriptors must use values below 2^63.
 #define HUB_WAKE UINT64_MAX
