@@ -1,8 +1,9 @@
 // Generates the tables in docs/reference/metrics.md. `--check` only verifies that they are up to date.
 import { FAMILIES } from '../src/node/metrics/families.ts';
+import { WORKER_FAMILIES } from '../src/node/metrics/worker-families.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 
-const sections = Object.entries(FAMILIES).map(([title, families]) => {
+const sections = Object.entries({ ...FAMILIES, Workers: WORKER_FAMILIES }).map(([title, families]) => {
   const rows = families.map(({ name, kind, labels, help }) => {
     const labelSuffix = labels.length === 0 ? '' : `{${labels.join(',')}}`;
     return `| \`${name}${labelSuffix}\` | ${kind} | ${help} |`;

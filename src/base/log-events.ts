@@ -253,4 +253,9 @@ export type LogEvent =
   | 'topic.internal_single_node_default'
   | 'topic.internal_under_replicated'
   | 'transaction.marker_fenced'
-  | 'transaction.marker_write_failed';
+  | 'transaction.marker_write_failed'
+  | 'worker.directory_deleted'
+  | 'worker.exited'
+  | 'worker.ready'
+  | 'worker.starting'
+  | 'worker.unexpected_error';

@@ -44,6 +44,7 @@ const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   tls: true,
   topic: true,
   transaction: true,
+  worker: true,
 };
 
 export const LOGGER_NAMES: readonly string[] = [ROOT_LOGGER, ...Object.keys(AREAS)];

@@ -140,6 +140,11 @@ export class BrokerConfig implements ConfigReader {
     return new BrokerConfig(new Map([...this.#settings, ...resolved]), this.#hostInfo);
   }
 
+  /** The unparsed settings, including secrets. */
+  get settings(): Settings {
+    return this.#settings;
+  }
+
   /** Returns the names of all settings, including unknown ones. */
   settingNames(): Iterable<string> {
     return this.#settings.keys();
@@ -243,6 +248,11 @@ export class BrokerConfig implements ConfigReader {
   /** The number of workers on this machine. The supervisor replaces `auto` if it means more than one. */
   get workerCount(): number {
     return Number(this.get('odradek.workers')) || 1;
+  }
+
+  /** Whether this is the configuration of a node that may have several workers, rather than of one worker. */
+  get needsSupervisor(): boolean {
+    return this.get('odradek.workers') !== '1' && !this.isSet('odradek.worker.index');
   }
 
   /** Returns the broker ID of a worker on this machine. */

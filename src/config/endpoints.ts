@@ -91,6 +91,6 @@ export function endpointConflict(endpoints: readonly Endpoint[]): string | null 
 }
 
 /** Whether two listeners on these hosts would conflict if they used the same port. */
-function addressesOverlap(a: string, b: string): boolean {
+export function addressesOverlap(a: string, b: string): boolean {
   return a === b || isWildcard(a) || isWildcard(b);
 }

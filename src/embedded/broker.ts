@@ -35,6 +35,7 @@ import {
   type TopicOptions,
 } from './start-options.ts';
 import { warnUnknownOptions } from './unknown-options.ts';
+import { requireSingleWorker } from './single-worker.ts';
 
 interface BrokerResources {
   readonly node: Node;
@@ -307,7 +308,7 @@ async function buildConfig(options: StartOptions, dataDirectory: string): Promis
     ...toSettingStrings(options.settings ?? {}),
     'log.dir': dataDirectory,
   };
-  return await configureForHost(
+  const config = await configureForHost(
     (name) =>
       developmentConfig(
         settings,
@@ -316,6 +317,7 @@ async function buildConfig(options: StartOptions, dataDirectory: string): Promis
       ),
     { local: hostName(), canonical: canonicalHostName },
   );
+  return requireSingleWorker(config);
 }
 
 /** Returns an address to connect to, replacing a wildcard host with the loopback address. */

@@ -44,6 +44,7 @@ import {
   type TopicOptions,
 } from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+import { requireSingleWorker } from './single-worker.ts';
 
 /** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
 export interface ClusterOptions extends StartOptions {
@@ -329,5 +330,7 @@ async function buildConfig(settings: Settings): Promise<BrokerConfig> {
       workingDirectory: workingDirectory(),
       providers: providerSources(),
     });
-  return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
+  return requireSingleWorker(
+    await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName }),
+  );
 }

@@ -22,26 +22,41 @@ export interface AdminSources {
 
 const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
+export interface AdminRoutes {
+  readonly probe: (path: '/healthz' | '/readyz' | '/insyncz', respond: HttpResponder) => void;
+  readonly metrics: (respond: HttpResponder) => void;
+}
+
+export function adminHandler(sources: AdminSources): HttpHandler {
+  const reasons = {
+    '/healthz': sources.unhealthyReason,
+    '/readyz': sources.notReadyReason,
+    '/insyncz': sources.notInSyncReason,
+  };
+  return adminRouter({
+    probe: (path, respond) => respond(probeResponse(reasons[path]())),
+    metrics: (respond) => metrics(sources, respond),
+  });
+}
+
 /**
  * Serves `/metrics` for Prometheus, and the probes (200, or 503 with the
  * reason). All endpoints are read-only and expose no record data.
  */
-export function adminHandler(sources: AdminSources): HttpHandler {
+export function adminRouter(routes: AdminRoutes): HttpHandler {
   return ({ method, path }, respond) => {
     if (method !== 'GET' && method !== 'HEAD')
       return respond(textResponse(405, 'method not allowed; use GET or HEAD\n'));
     // A response shows that the event loop runs. A restart would not help a node that is recovering its logs
     // or has lost the quorum, so those states must not fail this probe.
     if (path === '/livez') return respond(probeResponse(null));
-    if (path === '/healthz') return respond(probeResponse(sources.unhealthyReason()));
-    if (path === '/readyz') return respond(probeResponse(sources.notReadyReason()));
-    if (path === '/insyncz') return respond(probeResponse(sources.notInSyncReason()));
-    if (path === '/metrics') return metrics(sources, respond);
+    if (path === '/healthz' || path === '/readyz' || path === '/insyncz') return routes.probe(path, respond);
+    if (path === '/metrics') return routes.metrics(respond);
     return respond(textResponse(404, 'not found; use /metrics, /livez, /healthz, /readyz or /insyncz\n'));
   };
 }
 
-function probeResponse(reason: string | null): HttpResponse {
+export function probeResponse(reason: string | null): HttpResponse {
   return reason === null ? textResponse(200, 'ok\n') : textResponse(503, `${reason}\n`);
 }
 

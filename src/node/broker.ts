@@ -12,7 +12,7 @@ import type { BoundListener, RequestServer } from '../server/request-server.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { LogMaintenance } from './log-maintenance.ts';
 import { createNodeContext, type NodeContext } from './node-context.ts';
-import { openNodeDirectories } from './node-directories.ts';
+import { openNodeDirectories, prepareWorkerDirectories } from './node-directories.ts';
 import { NodeParts } from './node-parts.ts';
 import { NodeShutdown } from './node-shutdown.ts';
 import { QuorumMember } from './quorum-member.ts';
@@ -40,6 +40,8 @@ export interface BrokerOptions {
   readonly metadataObserver?: MetadataPublisher | undefined;
   /** The health probes fail while this returns false, so that the owner can start its own services first. */
   readonly isOwnerReady?: (() => boolean) | undefined;
+  /** Called when the node's directories are locked, and those of its other workers are formatted. */
+  readonly onDirectoriesOpened?: (() => void) | undefined;
   /** Aborts a startup that is waiting for the controllers. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -119,12 +121,12 @@ export class Broker {
   }
 
   /**
-   * First phase of stopping a whole cluster: call it on every node before closing any. Moves partition
-   * leadership away and drains connections while a controller is still available. `close` then skips the
-   * quorum handover.
+   * First phase of stopping several brokers: call it on each before closing any. Moves partition leadership
+   * away and drains connections while a controller is still available. If the whole cluster is stopping,
+   * `close` then skips the quorum handover.
    */
-  prepareShutdown(): Promise<void> {
-    return this.#shutdown.prepare();
+  prepareShutdown({ isClusterStopping } = { isClusterStopping: true }): Promise<void> {
+    return this.#shutdown.prepare(isClusterStopping);
   }
 
   /**
@@ -179,6 +181,8 @@ export class Broker {
     const parts = this.#parts;
     parts.storage = context.storage;
     parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
+    await prepareWorkerDirectories(context.environment, context.config, parts.directories);
+    options.onDirectoriesOpened?.();
     context.storage.start(parts.directories);
     parts.admin = await openAdminServer(context, parts, options.isOwnerReady);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);

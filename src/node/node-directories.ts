@@ -1,9 +1,16 @@
+import { runSteps } from '../base/steps.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { Disk } from '../io/disk.ts';
+import { type Disk, DiskError } from '../io/disk.ts';
+import { unreadableDirectoryError } from '../log/directory/directory-ownership.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { openLogDirectories } from '../log/directory/open-directories.ts';
 import { rejectLocalCluster } from './local-cluster.ts';
+import {
+  checkWorkerDirectories,
+  existingWorkerCount,
+  updateWorkerDirectories,
+} from './worker-directories.ts';
 
 /**
  * Opens and locks a node's log directories and its metadata directory.
@@ -17,6 +24,7 @@ export async function openNodeDirectories(
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;
   const { id, isRequired } = clusterId;
   rejectLocalCluster(disk, config);
+  checkWorkerDirectories(disk, config);
   const options = {
     paths: [...new Set([...logDirs, metadataLogDir])],
     nodeId,
@@ -37,4 +45,24 @@ export async function openNodeDirectories(
       { event: 'node.cluster_id_ignored', clusterId: storedId, given: id },
     );
   return directories;
+}
+
+/**
+ * On worker 0, makes the worker directories inside the open `directories` match the number of workers.
+ * @throws BrokerError
+ */
+export async function prepareWorkerDirectories(
+  environment: LogEnvironment,
+  config: BrokerConfig,
+  directories: readonly LogDirectory[],
+): Promise<void> {
+  if (config.workerIndex > 0) return;
+  if (config.workerCount === 1 && existingWorkerCount(environment.disk, config) === 1) return;
+  for (const directory of directories.filter(({ offline }) => !offline)) {
+    const error = await new Promise<unknown>((resolve) =>
+      runSteps(environment.clock, updateWorkerDirectories(environment, config, directory), resolve),
+    );
+    if (error !== null)
+      throw error instanceof DiskError ? unreadableDirectoryError(error.path, error) : error;
+  }
 }

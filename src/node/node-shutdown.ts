@@ -27,6 +27,7 @@ export class NodeShutdown {
   readonly #options: NodeShutdownOptions;
   #preparing: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
+  #isClusterStopping = false;
 
   constructor(parts: NodeParts, options: NodeShutdownOptions) {
     this.#parts = parts;
@@ -34,7 +35,8 @@ export class NodeShutdown {
   }
 
   /** Moves partition leadership away and drains the broker listeners. Runs only once. */
-  prepare(): Promise<void> {
+  prepare(isClusterStopping = false): Promise<void> {
+    this.#isClusterStopping ||= isClusterStopping;
     this.#preparing ??= this.#prepare();
     return this.#preparing;
   }
@@ -70,8 +72,8 @@ export class NodeShutdown {
   }
 
   async #close(): Promise<void> {
-    // An earlier `prepare` means that the whole cluster is stopping, so no voter could take over.
-    if (this.#preparing !== null) this.#parts.quorumMember?.disableHandover();
+    // No voter could take over.
+    if (this.#isClusterStopping) this.#parts.quorumMember?.disableHandover();
     await this.prepare();
     await this.#drainQuorumMember();
     await this.#closeStorage(true);

@@ -17,6 +17,7 @@ import { createPeerSecurity } from '../security/create-peer-security.ts';
 import { createListenerSasl } from '../security/sasl/listener-sasl.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { createPrincipalMapper } from '../security/tls/principals.ts';
+import { checkWorkerDirectories } from './worker-directories.ts';
 
 export interface PredictionPorts extends SecurityPorts {
   readonly disk: Disk;
@@ -63,6 +64,7 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
     });
   }
   collectProblems(() => warnings.push(...checkDirectories(config, disk)));
+  collectProblems(() => checkWorkerDirectories(disk, config));
   return { problems: [...problems], warnings };
 }
 

@@ -18,7 +18,11 @@ import { openListenerWarnings } from './open-listeners.ts';
  */
 export async function checkConfig(
   config: BrokerConfig,
-  options: { readonly warnings: readonly string[]; readonly createsCertificates: boolean },
+  options: {
+    readonly warnings: readonly string[];
+    readonly workers: readonly BrokerConfig[] | null;
+    readonly createsCertificates: boolean;
+  },
 ): Promise<never> {
   const err = lineSink('stderr');
   const warnings = new Set([
@@ -36,7 +40,7 @@ export async function checkConfig(
       throw new BrokerError('TLS_INVALID', 'ssl.keystore.location is not set');
   };
   const ports = createPorts({ background: true });
-  const prediction = predictStartup(config, { ...ports, loadTls });
+  const prediction = predictStartup(options.workers?.[0] ?? config, { ...ports, loadTls });
   for (const line of [
     ...warnings,
     ...prediction.warnings,
@@ -48,6 +52,10 @@ export async function checkConfig(
   const out = lineSink('stdout');
   for (const { name, text, origin } of config.explicitSettings)
     out(`${name} = ${printable(text, 1000)} (${origin})`);
+  for (const { workerIndex, nodeId, listeners, logDirs } of options.workers ?? [])
+    out(
+      `worker ${workerIndex}: broker ${nodeId}, ${listeners.advertised.map(formatEndpoint).join()}, ${logDirs.join()}`,
+    );
   return await exitAfterOutput(0);
 }
 

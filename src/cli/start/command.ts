@@ -9,6 +9,7 @@ import { type Example, withExamples } from '../help-examples.ts';
 const EXAMPLES: readonly Example[] = [
   ['Start a development broker on 127.0.0.1:9092', 'odradek start'],
   ['Also serve the web console and a schema registry', 'odradek start --console --schema-registry'],
+  ['Use all cores of a server', 'odradek start --config server.properties --workers auto'],
   ['Start a three-node cluster with TLS and ACLs', 'odradek start --nodes 3 --secure'],
   [
     'Validate a Kafka properties file without starting the broker',
@@ -51,6 +52,11 @@ export function startCommand(): Command {
     .option('--schema-registry', 'serve a Confluent-compatible schema registry')
     .option('--schema-registry-port <port>', 'port of the registry, or 0 for any free port (default: 8081)')
     .option(
+      '--workers <count>',
+      'run this many broker processes as one node, or auto for one per core; each uses ports 100 above the ' +
+        "previous one's (default: 1)",
+    )
+    .option(
       '--nodes <count>',
       'start a development cluster of this many nodes on consecutive ports starting at --port (default ' +
         'data directory: ./odradek-cluster)',
@@ -73,12 +79,15 @@ export function startCommand(): Command {
     .option('--log-level <level>', 'log level: debug, info, warn or error (default: info)')
     // Internal: marks a child process of `--nodes`.
     .addOption(new Option('--member').hideHelp())
+    // Internal: marks a child process of `--workers`.
+    .addOption(new Option('--supervised').hideHelp())
     .allowExcessArguments(false)
     .action(runStart);
   return withExamples(command, EXAMPLES);
 }
 
 async function runStart(file: string | undefined, options: StartFlags): Promise<void> {
+  if (options.supervised === true) return await (await import('../workers/run-worker.ts')).runWorker();
   if (file !== undefined && options.config !== undefined)
     throw new UsageError(`unexpected argument "${file}"; --config already names a properties file`);
   const flags = file === undefined ? options : { ...options, config: file };

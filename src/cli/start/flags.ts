@@ -19,4 +19,6 @@ export interface StartFlags extends ConfigFlags {
   readonly racks?: string;
   /** Internal option that `--nodes` passes to its child processes. */
   readonly member?: boolean;
+  /** Internal option that `--workers` passes to its child processes. */
+  readonly supervised?: boolean;
 }

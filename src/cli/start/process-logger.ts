@@ -11,15 +11,28 @@ export interface ProcessLogger {
   readonly isHumanReadable: boolean;
 }
 
+export interface TerminalInfo {
+  readonly isTerminal: boolean;
+  readonly hasColor: boolean;
+}
+
+export function terminalInfo(): TerminalInfo {
+  return { isTerminal: isTerminal('stdout'), hasColor: supportsColor('stdout') };
+}
+
 /** Creates the logger with the configured format and level. */
-export function createProcessLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
+export function createProcessLogger(
+  config: BrokerConfig,
+  clock: Clock,
+  terminal = terminalInfo(),
+): ProcessLogger {
   const format = config.get('odradek.log.format');
-  const isHumanReadable = format === 'human' || (format === 'auto' && isTerminal('stdout'));
+  const isHumanReadable = format === 'human' || (format === 'auto' && terminal.isTerminal);
   const logger = createLogger({
     sink: writeLogLine,
     wallMs: () => clock.wallMs(),
     format: isHumanReadable ? 'human' : 'json',
-    color: supportsColor('stdout'),
+    color: terminal.hasColor,
     level: config.get('odradek.log.level') as LogLevel,
   });
   return { logger, isHumanReadable };

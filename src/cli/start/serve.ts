@@ -37,7 +37,7 @@ export interface RunningBroker {
    * Moves partition leadership away and drains connections. When a whole cluster stops, this is called on
    * every node before any is closed, while a controller is still available.
    */
-  prepareShutdown(): Promise<void>;
+  prepareShutdown(scope?: { readonly isClusterStopping: boolean }): Promise<void>;
   /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
   close(): Promise<void>;
 }
@@ -103,13 +103,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     if (broker !== null) void shutDown(broker, logger, system);
     else startupAbort.abort();
   });
-  system.onUncaught((error) => {
-    logger.error('Exiting because of an unexpected error; please report this as a bug', {
-      event: 'node.uncaught_error',
-      error,
-    });
-    system.exit(EXIT_FAILURE);
-  });
+  exitOnUncaught(logger, system);
 
   logger.info('Starting Odradek', { event: 'node.starting', version: VERSION, nodeId: config.nodeId });
   for (const warning of config.warnings) logger.warn(warning, { event: 'config.warning' });
@@ -127,6 +121,26 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     system.exit(EXIT_FAILURE);
     return;
   }
+  exitOnStorageLoss(broker, logger, system);
+  if (stopping) await shutDown(broker, logger, system);
+  else announceReady(service, system, broker);
+}
+
+export function exitOnUncaught(logger: Logger, system: Pick<ServeSystem, 'onUncaught' | 'exit'>): void {
+  system.onUncaught((error) => {
+    logger.error('Exiting because of an unexpected error; please report this as a bug', {
+      event: 'node.uncaught_error',
+      error,
+    });
+    system.exit(EXIT_FAILURE);
+  });
+}
+
+export function exitOnStorageLoss(
+  broker: RunningBroker,
+  logger: Logger,
+  system: Pick<ServeSystem, 'exit'>,
+): void {
   void broker.storageLost.then((error) => {
     // Exit with a failure code so that the service manager sees that the broker is down.
     logger.error('Shutting down because of a storage failure', {
@@ -136,8 +150,6 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     });
     system.exit(EXIT_FAILURE);
   });
-  if (stopping) await shutDown(broker, logger, system);
-  else announceReady(service, system, broker);
 }
 
 function announceReady(service: Service, system: ServeSystem, broker: RunningBroker): void {

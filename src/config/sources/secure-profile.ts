@@ -53,7 +53,12 @@ export function secureSettings(settings: Settings, tls: Readonly<Record<string, 
 function secureListeners(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
   if (endpoint?.listenerName !== 'PLAINTEXT') return {};
-  const secured = { listeners: listenerPair(endpoint), 'inter.broker.listener.name': CERTIFICATE_LISTENER };
+  const secured = {
+    listeners: listenerPair(endpoint),
+    'inter.broker.listener.name': CERTIFICATE_LISTENER,
+    // With the default step, the next worker's SSL port would be this one's SASL port.
+    ...(settings.has('odradek.workers') && { 'odradek.worker.port.step': String(2 * SASL_PORT_OFFSET) }),
+  };
   if (endpoint.host === '127.0.0.1') return secured;
   const advertised = parseEndpoint(settings.get('advertised.listeners')?.text ?? '');
   // The user's own protocol map may already secure the listener under its current name.

@@ -1,11 +1,23 @@
 import { readFileSync } from 'node:fs';
 import type { MemoryLimits } from '../../base/memory-budget.ts';
 
+let shareBytes = Number.POSITIVE_INFINITY;
+
+/** Declares that the rest of the container's memory belongs to other processes. */
+export function setProcessMemoryShare(bytes: number): void {
+  shareBytes = bytes;
+}
+
 export const processMemoryLimits: Required<MemoryLimits> = {
   get processBytes() {
     const machineBytes = process.getBuiltinModule('node:os').totalmem();
     // Without a container limit, this is either 0 or a huge number.
-    return Math.min(process.constrainedMemory() || machineBytes, machineBytes, cgroupV2LimitBytes());
+    return Math.min(
+      process.constrainedMemory() || machineBytes,
+      machineBytes,
+      cgroupV2LimitBytes(),
+      shareBytes,
+    );
   },
   heapBytes: () =>
     Math.min(process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit, oldSpaceFlagBytes()),

@@ -1,5 +1,5 @@
 /**
- * Runs this program again as a child process that does not outlive its parent. The two exchange string
+ * Runs this program again as a child process that does not outlive its parent. The two exchange
  * messages over an IPC channel, and each detects the other's exit when the channel closes.
  */
 import childProcess, { type ChildProcess } from 'node:child_process';
@@ -12,27 +12,32 @@ export interface ExitStatus {
   readonly signal: string | null;
 }
 
-export interface ChildOptions {
+export interface ChildOptions<Incoming> {
   /** Command-line arguments. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly onMessage: (message: string) => void;
+  readonly onMessage: (message: Incoming) => void;
+  /** Receives the child's stdout. If omitted, the child shares this process's. */
+  readonly onOutputLine?: (line: string) => void;
   /** Called once, even if the process fails to start. */
   readonly onExit: (status: ExitStatus) => void;
 }
 
-export class ChildProgram {
+/** Messages are copied as by `structuredClone`. */
+export class ChildProgram<Incoming = string, Outgoing extends string | object = string> {
   readonly #child: ChildProcess;
 
   /**
-   * Spawns the child. It shares this process's stdout and stderr but is detached from the terminal, so Ctrl-C
-   * reaches only the parent, which then instructs the child.
+   * Spawns the child. It is detached from the terminal, so Ctrl-C reaches only the parent,
+   * which then instructs the child.
    */
-  constructor({ args, environment, onMessage, onExit }: ChildOptions) {
+  constructor({ args, environment, onMessage, onOutputLine, onExit }: ChildOptions<Incoming>) {
     const program = IS_SINGLE_EXECUTABLE ? args : [...process.execArgv, process.argv[1] ?? '', ...args];
     this.#child = childProcess.spawn(process.execPath, program, {
-      env: environment,
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      // Under `node --watch`, the child would send a message for each module that it loads.
+      env: { ...environment, WATCH_REPORT_DEPENDENCIES: undefined },
+      stdio: ['ignore', onOutputLine === undefined ? 'inherit' : 'pipe', 'inherit', 'ipc'],
+      serialization: 'advanced',
       detached: true,
     });
     let exited = false;
@@ -40,11 +45,12 @@ export class ChildProgram {
       if (!exited) onExit({ code, signal });
       exited = true;
     };
-    this.#child.on('message', (message) => {
-      if (typeof message === 'string') onMessage(message);
-    });
+    this.#child.on('message', (message) => onMessage(message as Incoming));
+    const { stdout } = this.#child;
+    if (stdout && onOutputLine !== undefined)
+      process.getBuiltinModule('node:readline').createInterface(stdout).on('line', onOutputLine);
     this.#child.once('error', () => reportExit(null, null));
-    this.#child.once('exit', reportExit);
+    this.#child.once('close', reportExit);
   }
 
   /** 0 if the process failed to start. */
@@ -53,12 +59,12 @@ export class ChildProgram {
   }
 
   /** Has no effect if the child has exited. */
-  send(message: string): void {
+  send(message: Outgoing): void {
     if (this.#child.connected) this.#child.send(message, () => undefined);
   }
 
   kill(): void {
-    this.#child.kill('SIGKILL');
+    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
   }
 }
 

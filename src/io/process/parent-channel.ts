@@ -1,4 +1,4 @@
-/** The child's end of a `Subprocess`. */
+/** The child's end of a `Subprocess`, or of a worker's `ChildProgram`. */
 import { saveCodeCache } from './code-cache.ts';
 
 export function subprocessRole(): string | undefined {

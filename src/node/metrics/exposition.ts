@@ -36,11 +36,16 @@ export interface Family<Sample> {
   readonly series: (sample: Sample) => Iterable<Series>;
 }
 
-/** Returns the page in UTF-8 chunks. `maxSeries` limits each family that has an `overflow` rule. */
+/**
+ * Returns the page in UTF-8 chunks.
+ * @param maxSeries limits each family that has an `overflow` rule
+ * @param commonLabel a formatted label, such as `worker="1"`, for every series
+ */
 export function* renderFamilies<Sample>(
   families: readonly Family<Sample>[],
   sample: Sample,
   maxSeries: number,
+  commonLabel = '',
 ): Steps<Buffer[]> {
   const page = new ChunkedText();
   for (const family of families) {
@@ -51,16 +56,19 @@ export function* renderFamilies<Sample>(
     let rest: number | null = null;
     for (const series of family.series(sample)) {
       const { labels, value } = series;
-      if (labels.length === 0 || overflow === undefined) page.append(formatSeries(family, series));
+      if (labels.length === 0 || overflow === undefined)
+        page.append(formatSeries(family, commonLabel, series));
       else if (written < maxSeries && series.isOverflow !== true && labels.every(isShortLabel)) {
-        page.append(formatSeries(family, series));
+        page.append(formatSeries(family, commonLabel, series));
         written++;
       } else if (rest === null) rest = value;
       else rest = overflow === 'sum' ? rest + value : Math.max(rest, value);
       if (++visited % SERIES_PER_STEP === 0) yield;
     }
     if (rest !== null && overflow !== 'drop')
-      page.append(formatSeries(family, { labels: family.labels.map(() => OVERFLOW_LABEL), value: rest }));
+      page.append(
+        formatSeries(family, commonLabel, { labels: family.labels.map(() => OVERFLOW_LABEL), value: rest }),
+      );
     yield;
   }
   return page.finish();
@@ -70,13 +78,20 @@ export function isShortLabel(label: string | number): boolean {
   return typeof label === 'number' || label.length <= MAX_LABEL_LENGTH;
 }
 
-function formatSeries(family: Pick<Family<never>, 'name' | 'labels'>, series: Series): string {
+function formatSeries(
+  family: Pick<Family<never>, 'name' | 'labels'>,
+  commonLabel: string,
+  series: Series,
+): string {
   const { labels, value, suffix = '' } = series;
-  let pairs = '';
+  let pairs = commonLabel;
   for (const [i, label] of labels.entries())
-    pairs += `${i === 0 ? '' : ','}${family.labels[i]}="${escapeLabel(label)}"`;
-  for (const [name, label] of series.extraLabels ?? [])
-    pairs += `${pairs === '' ? '' : ','}${name}="${escapeLabel(label)}"`;
+    pairs += `${pairs === '' ? '' : ','}${family.labels[i]}="${escapeLabel(label)}"`;
+  for (const [name, label] of series.extraLabels ?? []) {
+    // Clients choose these names, and a duplicate would fail the whole scrape.
+    const isTaken = commonLabel.startsWith(`${name.replace(/^(exported_)+/, '')}=`);
+    pairs += `${pairs === '' ? '' : ','}${isTaken ? 'exported_' : ''}${name}="${escapeLabel(label)}"`;
+  }
   const number = Number.isFinite(value)
     ? value
     : String(value)

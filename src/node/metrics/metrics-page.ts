@@ -9,10 +9,12 @@ export class MetricsPage {
   readonly #sampler: ScrapeSampler;
   readonly #clock: StepClock;
   readonly #maxSeries: number;
+  readonly #commonLabel: string;
   readonly #waiters: StepsCallback<readonly Buffer[]>[] = [];
 
   /** @param maxSeries `odradek.admin.metrics.max.series` */
-  constructor(sampler: ScrapeSampler, clock: StepClock, maxSeries: number) {
+  constructor(sampler: ScrapeSampler, clock: StepClock, maxSeries: number, commonLabel: string) {
+    this.#commonLabel = commonLabel;
     this.#sampler = sampler;
     this.#clock = clock;
     this.#maxSeries = maxSeries;
@@ -28,6 +30,11 @@ export class MetricsPage {
   *#scrape(): Steps<Buffer[]> {
     const scrape = yield* this.#sampler.sample();
     const pushed = yield* pushedFamilies(scrape.telemetry?.clients ?? []);
-    return yield* renderFamilies([...Object.values(FAMILIES).flat(), ...pushed], scrape, this.#maxSeries);
+    return yield* renderFamilies(
+      [...Object.values(FAMILIES).flat(), ...pushed],
+      scrape,
+      this.#maxSeries,
+      this.#commonLabel,
+    );
   }
 }
