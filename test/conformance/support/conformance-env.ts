@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createCipheriv } from 'node:crypto';
 import type { Clock } from '../../../src/io/clock.ts';
 
 /**
@@ -31,8 +32,8 @@ export async function awaitCallback<T>(
 
 /** Returns position-dependent bytes, so that any shifted or interleaved data is detected. */
 export function pattern(lengthBytes: number, seed = 0): Buffer {
-  // The sequence repeats every 64 KiB.
-  const period = Buffer.alloc(Math.min(lengthBytes, 1 << 16));
-  for (let i = 0; i < period.length; i++) period[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
-  return lengthBytes > period.length ? Buffer.alloc(lengthBytes, period) : period;
+  // A cipher's key stream never repeats, and is much faster to generate than a loop in JavaScript.
+  const key = Buffer.alloc(16);
+  key.writeDoubleBE(seed);
+  return createCipheriv('aes-128-ctr', key, Buffer.alloc(16)).update(Buffer.alloc(lengthBytes));
 }
