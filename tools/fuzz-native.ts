@@ -25,7 +25,7 @@ interface Target {
 
 const TARGETS: Readonly<Record<string, Target>> = {
   frames: {
-    sources: ['net/frames.c', 'net/budget.c'],
+    sources: ['net/frames.c', 'net/assembly.c', 'net/budget.c'],
     maxInputBytes: 512,
     sample: (random) => random.bytes(256),
   },

@@ -13,6 +13,8 @@
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define CONTAINER_OF(pointer, type, member) ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
+static inline uint64_t min_of(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
 // Borrowed memory. That of a JS buffer or typed array is valid while the JS object is alive.
 struct bytes {
   uint8_t *data;

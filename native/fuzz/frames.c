@@ -3,6 +3,7 @@
 // Input: the limits, the frame sizes, and then the credits and the bytes that arrive in each round.
 #include "../net/frames.h"
 
+#include "../net/assembly.h"
 #include "fuzz.h"
 
 enum { MAX_FRAMES = 16, MAX_FRAME_BYTES = 2 << 20, MAX_POOL_BUFFERS = MAX_FRAMES + 2, MAX_ROUNDS = 10000 };

@@ -1,6 +1,7 @@
-// Receive budgets, which limit the memory used by incomplete large frames. Small frames never wait for a
-// budget, and a large frame waits only when its buffer is full.
-#include "frames.h"
+// See budget.h.
+#include "budget.h"
+
+#include "schedule.h"
 
 void progress_restart(const struct reactor *reactor, struct connection *connection) {
   connection->progress_ms = reactor->now_ms;
@@ -85,47 +86,11 @@ bool budget_admits(struct reactor *reactor, struct connection *connection) {
   return false;
 }
 
-// Checks for data that the kernel has not reported because it is below the low-water mark. If there is enough
-// to qualify as progress, schedules a read and returns true.
-static bool check_unreported_progress(struct reactor *reactor, struct connection *connection) {
-  if (connection->transport.low_water <= 1) return false;
-  uint32_t unread = transport_unread_bytes(&connection->transport);
-  if (connection->progress_bytes + unread < PROGRESS_BYTES) return false;
-  connection->readable = true;
-  connection_schedule(reactor, connection);
-  return true;
-}
-
-// Whether the connection holds a sizable partial frame or the exemption, and has made no progress in time.
-static bool is_stalled(const struct reactor *reactor, const struct connection *connection) {
-  const struct assembly *assembly = &connection->assembly;
-  if (connection->state != CONNECTION_OPEN || connection->credits <= 0 || !link_empty(&connection->waiting))
-    return false;
-  bool blocks_others =
-      assembly->capacity >= PROGRESS_BYTES || connection->limits.budget->exempt == connection;
-  if (!blocks_others || assembly_complete(assembly)) return false;
-  return reactor->now_ms - connection->progress_ms >= connection->limits.budget->cell[BUDGET_STALL_MS];
-}
-
 bool budgets_resume(struct reactor *reactor) {
   bool waiting = false;
   for (uint32_t i = 0; i < reactor->budget_count; i++) {
     budget_resume(reactor, reactor->budgets[i]);
     waiting |= !link_empty(&reactor->budgets[i]->waiting);
-  }
-  return waiting;
-}
-
-bool budgets_reclaim(struct reactor *reactor) {
-  // JS may have released memory.
-  bool waiting = budgets_resume(reactor);
-  for (uint32_t slot = 0; waiting && slot < reactor->slot_count; slot++) {
-    struct connection *connection = reactor->slots[slot];
-    if (!connection || link_empty(&connection->limits.budget->waiting)) continue;
-    // The progress of a network thread is known only once its transfer is back.
-    if (connection->transfer && is_stalled(reactor, connection)) handoff_recall(reactor, connection);
-    if (!is_stalled(reactor, connection) || check_unreported_progress(reactor, connection)) continue;
-    connection_close(reactor, connection, CLOSE_FRAME_TIMEOUT, 0);
   }
   return waiting;
 }

@@ -1,7 +1,9 @@
-// The pool of dedicated buffers for large frames. Each is a JS buffer, so JS can take ownership of a frame.
+// See frame-pool.h.
+#include "frame-pool.h"
+
 #include <sys/mman.h>
 
-#include "frames.h"
+#include "schedule.h"
 
 static bool pool_set(struct reactor *reactor, uint32_t index, napi_value value) {
   napi_env env = reactor->hub.env;

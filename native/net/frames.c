@@ -1,73 +1,21 @@
-// Receive path: reads from sockets and splits the input into frames.
-//
-// Data is read into the shared buffer, and complete frames are passed to JS in place. Leftover bytes are kept
-// per connection: a partial frame in `assembly`, and input that is waiting for credits in `backlog`. A large
-// frame gets a dedicated buffer, and the rest of it is read directly into that buffer.
-//
-// Buffers are charged to the connection's budget (budget.c). A buffer normally grows to twice the bytes
-// received. Between 16 KiB and 1 MiB it instead gets 1 MiB of headroom in two cases:
-// - less than 25% of the budget is in use, so that most frames need no copy;
-// - at least 50% is in use and the frame was already admitted, so that it completes and frees its memory.
+// See frames.h.
 #include "frames.h"
 
+#include "assembly.h"
+#include "budget.h"
+#include "close.h"
+#include "frame-pool.h"
+#include "handoff.h"
+#include "schedule.h"
+
 // A read is not worth the system call if the shared buffer has less than RECEIVE_MIN_BYTES free.
-enum { RECEIVE_MIN_BYTES = 4 << 10, ASSEMBLY_MIN_BYTES = 512 };
+enum { RECEIVE_MIN_BYTES = 4 << 10 };
 
 static uint32_t read_size(const uint8_t *prefix) {
   return (uint32_t)prefix[0] << 24 | (uint32_t)prefix[1] << 16 | (uint32_t)prefix[2] << 8 | prefix[3];
 }
 
 // --- incomplete frames ---
-
-static void assembly_release(struct reactor *reactor, struct connection *connection) {
-  struct assembly *assembly = &connection->assembly;
-  uint32_t charged_bytes = assembly->capacity;
-  if (assembly->large >= 0) pool_release(reactor, (uint32_t)assembly->large);
-  else free(assembly->data);
-  *assembly = (struct assembly){.large = -1};
-  budget_release(reactor, connection, charged_bytes);
-}
-
-// Picks the buffer size for a frame that needs room for `min_bytes`; see the file header for the policy.
-// `admitted` means that the frame already has data, so the budget was checked before this read.
-static uint32_t assembly_capacity(const struct budget *budget, uint32_t size, uint32_t min_bytes,
-                                  bool admitted) {
-  uint64_t capacity = (uint64_t)min_bytes * 2;
-  bool use_headroom = budget->cell[BUDGET_USED_BYTES] < budget->cell[BUDGET_MAX_BYTES] / 4 ||
-                      (admitted && budget->cell[BUDGET_USED_BYTES] >= budget->cell[BUDGET_MAX_BYTES] / 2);
-  if (use_headroom && min_bytes >= FRAME_HEADROOM_THRESHOLD_BYTES && min_bytes < FRAME_HEADROOM_BYTES)
-    capacity = (uint64_t)min_bytes + FRAME_HEADROOM_BYTES;
-  if (capacity < ASSEMBLY_MIN_BYTES) capacity = ASSEMBLY_MIN_BYTES;
-  return capacity < size ? (uint32_t)capacity : size;
-}
-
-// Makes room for `incoming` more bytes, or for the rest of the frame if that is less. Returns false if out of
-// memory.
-static bool assembly_reserve(struct reactor *reactor, struct connection *connection, uint32_t incoming) {
-  struct assembly *assembly = &connection->assembly;
-  uint32_t remaining = assembly->size - assembly->received;
-  uint32_t min_bytes = assembly->received + (incoming < remaining ? incoming : remaining);
-  if (min_bytes <= assembly->capacity) return true;
-  uint32_t capacity =
-      assembly_capacity(connection->limits.budget, assembly->size, min_bytes, assembly->received > 0);
-  if (capacity <= SMALL_FRAME_BYTES) {
-    uint8_t *data = realloc(assembly->data, capacity);
-    if (!data) return false;
-    assembly->data = data;
-  } else {
-    int32_t index = pool_acquire(reactor, capacity);
-    if (index < 0) return false;
-    uint8_t *data = reactor->pool[index].data;
-    if (assembly->received > 0) memcpy(data, assembly->data, assembly->received);
-    if (assembly->large >= 0) pool_release(reactor, (uint32_t)assembly->large);
-    else free(assembly->data);
-    assembly->data = data;
-    assembly->large = index;
-  }
-  budget_charge(reactor, connection, capacity - assembly->capacity);
-  assembly->capacity = capacity;
-  return true;
-}
 
 // Appends bytes to the current frame, stopping at its end, and returns the number consumed. Closes the
 // connection if the frame is too large or memory runs out.
@@ -181,14 +129,6 @@ static uint32_t split_frames(struct reactor *reactor, struct connection *connect
   return position;
 }
 
-static void backlog_free(struct reactor *reactor, struct connection *connection) {
-  uint32_t charged_bytes = connection->backlog_end;
-  free(connection->backlog);
-  connection->backlog = NULL;
-  connection->backlog_start = connection->backlog_end = 0;
-  budget_release(reactor, connection, charged_bytes);
-}
-
 static void backlog_save(struct reactor *reactor, struct connection *connection, const uint8_t *data,
                          uint32_t length) {
   connection->backlog = malloc(length);
@@ -226,10 +166,7 @@ static void on_eof(struct reactor *reactor, struct connection *connection) {
     return;
   }
   // Half-closed: the client may still be waiting for responses.
-  connection->state = CONNECTION_DRAINING;
-  connection->reason = CLOSE_PEER;
-  connection_drop_received(reactor, connection);
-  connection_set_deadline(reactor, connection, DRAIN_TIMEOUT_MS);
+  connection_drain(reactor, connection, CLOSE_PEER);
 }
 
 // Reads into one or two buffers. Returns the number of bytes read, or 0 if none are available or the
@@ -337,9 +274,6 @@ static void set_low_water(struct connection *connection) {
 }
 
 void connection_receive(struct reactor *reactor, struct connection *connection) {
-  if (connection->transfer &&
-      !(connection_can_receive(connection) && handoff_yield(reactor, connection, DIRECTION_RECEIVE)))
-    return;
   int64_t quantum =
       reactor->receive_left < RECEIVE_QUANTUM_BYTES ? reactor->receive_left : RECEIVE_QUANTUM_BYTES;
   while (connection->state == CONNECTION_OPEN && deliver_buffered(reactor, connection)) {
@@ -376,14 +310,6 @@ void connection_set_limits(struct reactor *reactor, struct connection *connectio
   connection->limits.budget = budget;
   budget_charge(reactor, connection, charged_bytes);
   if (connection_has_work(connection)) connection_schedule(reactor, connection);
-}
-
-void connection_drop_received(struct reactor *reactor, struct connection *connection) {
-  if (connection->handed_off == DIRECTION_RECEIVE) handoff_cancel(reactor, connection);
-  if (connection->backlog) backlog_free(reactor, connection);
-  assembly_release(reactor, connection);
-  link_remove(&connection->waiting);
-  budget_update(reactor, connection);
 }
 
 void frames_recycle(struct reactor *reactor) {

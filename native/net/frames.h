@@ -1,30 +1,21 @@
-// Functions shared within the receive path. Its entry points are declared in reactor.h.
+// Receive path: reads from sockets and splits the input into frames.
+//
+// Data is read into the shared buffer, and complete frames are passed to JS in place. Leftover bytes are kept
+// per connection: a partial frame in `assembly`, and input that is waiting for credits in `backlog`. A large
+// frame gets a dedicated buffer, and the rest of it is read directly into that buffer.
 #ifndef ODRADEK_FRAMES_H
 #define ODRADEK_FRAMES_H
 
-#include "reactor.h"
+#include "state.h"
 
-// --- budget.c ---
-
-// Restarts the stall timeout of the current frame.
-void progress_restart(const struct reactor *reactor, struct connection *connection);
-void budget_charge(struct reactor *reactor, struct connection *connection, uint64_t bytes);
-// The caller must call `budget_update` when it is done with the connection.
-void budget_release(struct reactor *reactor, struct connection *connection, uint64_t bytes);
-// Whether the connection may keep reading. To guarantee progress, one frame at a time is exempt from the
-// limit while the others wait. A socket event can bring a waiting connection here before it is resumed.
-bool budget_admits(struct reactor *reactor, struct connection *connection);
-bool budget_exhausted(const struct budget *budget);
-// Ends the connection's exemption from the limit if it holds no memory or has no credits, then resumes
-// waiters. Must be called whenever either changes, even if the exemption went unused; otherwise the next
-// waiter would block forever.
-void budget_update(struct reactor *reactor, struct connection *connection);
-
-// --- frame-pool.c ---
-
-void pool_release(struct reactor *reactor, uint32_t index);
-// Acquires a buffer of at least `min_bytes`, reusing an idle buffer of the same size class if possible.
-// Returns its pool index, or -1 if out of memory.
-int32_t pool_acquire(struct reactor *reactor, uint32_t min_bytes);
+// Reads and delivers frames, up to the quantum. Call `handoff_yield` first. May close the connection.
+void connection_receive(struct reactor *reactor, struct connection *connection);
+void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);
+// Changes the maximum frame size and moves the connection's charged bytes to the new budget.
+void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,
+                           struct budget *budget);
+// Called after JS has processed the frames. Returns large buffers to the pool unless JS took ownership of
+// them.
+void frames_recycle(struct reactor *reactor);
 
 #endif

@@ -1,5 +1,7 @@
-// The reactor's side of network threads: hands the byte work of large frames to a thread as a transfer
-// (transfer.h), and applies the result to the connection. A connection has at most one transfer.
+// See handoff.h.
+#include "handoff.h"
+
+#include "connection.h"
 #include "network-threads.h"
 
 enum {
@@ -49,10 +51,10 @@ bool handoff_receive(struct reactor *reactor, struct connection *connection) {
   uint32_t space = assembly->capacity - assembly->received;
   if (connection->hung_up || !handoff_is_worthwhile(reactor, connection, DIRECTION_RECEIVE, space))
     return false;
-  return start(reactor, connection,
-               (struct transfer){.direction = DIRECTION_RECEIVE,
-                                 .buffer = assembly->data + assembly->received,
-                                 .length = space});
+  return start(
+      reactor, connection,
+      (struct transfer){
+          .direction = DIRECTION_RECEIVE, .buffer = assembly->data + assembly->received, .length = space});
 }
 
 bool handoff_send(struct reactor *reactor, struct connection *connection) {
@@ -69,8 +71,7 @@ bool handoff_send(struct reactor *reactor, struct connection *connection) {
                                  .cache = cache});
 }
 
-// Frees a transfer that the pool has given back, and returns its final state.
-static struct transfer release(struct reactor *reactor, struct connection *connection) {
+struct transfer handoff_release(struct reactor *reactor, struct connection *connection) {
   struct transfer result = *connection->transfer;
   free(connection->transfer);
   connection->transfer = NULL;
@@ -83,57 +84,9 @@ static struct transfer release(struct reactor *reactor, struct connection *conne
   return result;
 }
 
-static void apply_receive(struct connection *connection, const struct transfer *result) {
-  connection->assembly.received += (uint32_t)result->transferred;
-  connection->progress_bytes += (uint32_t)result->transferred;
-  if (connection->progress_bytes >= PROGRESS_BYTES && result->last_active_ms > connection->progress_ms) {
-    connection->progress_ms = result->last_active_ms;
-    connection->progress_bytes = 0;
-  }
-  connection->expects_large_frame = true;
-  // Read again even if no input is pending, because that read lowers the socket's low-water mark.
-  connection->readable = true;
-  // The connection may have been muted since the handoff, so EOF must wait for the main thread's next read.
-  connection->hung_up |= result->reached_eof;
-}
-
-// Applies the result of a transfer that the pool has given back. May close the connection.
-static void complete(struct reactor *reactor, struct connection *connection) {
-  struct transfer result = release(reactor, connection);
-  if (result.failed) {
-    connection_close(reactor, connection, result.reason, result.error);
-    return;
-  }
-  if (result.direction == DIRECTION_SEND) connection_sent(reactor, connection, result.transferred);
-  else apply_receive(connection, &result);
-  if (connection->state != CONNECTION_CLOSED) connection_wake(reactor, connection);
-}
-
-void handoffs_poll(struct reactor *reactor) {
-  for (struct transfer *transfer;
-       reactor->handoffs.count > 0 && (transfer = network_threads_take(reactor->handoffs.pool));)
-    complete(reactor, transfer->connection);
-}
-
-bool handoff_yield(struct reactor *reactor, struct connection *connection, enum direction direction) {
-  if (connection_is_blocked(connection, direction)) return false;
-  if (!connection->transport.tls) return true;
-  if (!network_threads_recall(reactor->handoffs.pool, connection->transfer, false)) {
-    connection->blocked = direction;
-    return false;
-  }
-  complete(reactor, connection);
-  return connection->state != CONNECTION_CLOSED;
-}
-
-void handoff_recall(struct reactor *reactor, struct connection *connection) {
-  network_threads_recall(reactor->handoffs.pool, connection->transfer, true);
-  complete(reactor, connection);
-}
-
 void handoff_cancel(struct reactor *reactor, struct connection *connection) {
   network_threads_recall(reactor->handoffs.pool, connection->transfer, true);
-  release(reactor, connection);
+  handoff_release(reactor, connection);
 }
 
 double connection_last_active_ms(const struct reactor *reactor, const struct connection *connection) {
@@ -143,16 +96,4 @@ double connection_last_active_ms(const struct reactor *reactor, const struct con
       connection->assembly.large >= 0 ? hub_now_ms() - transport_input_age_ms(&connection->transport) : 0;
   double last_ms = transfer_ms > input_ms ? transfer_ms : input_ms;
   return last_ms > connection->last_active_ms ? last_ms : connection->last_active_ms;
-}
-
-void handoffs_set_threads(struct reactor *reactor, uint32_t max_threads) {
-  struct handoffs *handoffs = &reactor->handoffs;
-  bool shrinks = max_threads < handoffs->max_threads;
-  handoffs->max_threads = max_threads;
-  if (!shrinks || !handoffs->pool) return;
-  // Stop all threads. Those that are still allowed start again on demand.
-  for (uint32_t slot = 0; slot < reactor->slot_count; slot++)
-    if (reactor->slots[slot] && reactor->slots[slot]->transfer) handoff_recall(reactor, reactor->slots[slot]);
-  network_threads_free(handoffs->pool);
-  handoffs->pool = NULL;
 }

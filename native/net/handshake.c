@@ -1,7 +1,8 @@
 // JS bindings for TLS handshakes, documented in binding.ts. JS decides when a handshake starts, when it
 // advances and which certificates it accepts. Meanwhile the reactor only reports the socket's events.
-#include "../tls/session.h"
+#include "connection.h"
 #include "reactor.h"
+#include "schedule.h"
 
 // Consults a JS function.
 struct js_verifier {
@@ -40,7 +41,8 @@ static napi_value tls_start(napi_env env, napi_callback_info info) {
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   // A connection that has closed in the meantime is reported by its event.
   if (!connection || connection->transport.tls) return addon_make_number(env, 0);
-  connection->handshaking = tls_open(&connection->transport, context, server_name);
+  connection->transport.tls = tls_open(connection->transport.fd, context, server_name);
+  connection->handshaking = connection->transport.tls != NULL;
   return addon_make_number(env, connection->handshaking ? 0 : -ENOMEM);
 }
 
@@ -54,8 +56,8 @@ static napi_value tls_advance(napi_env env, napi_callback_info info) {
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   if (!connection || !connection->handshaking) return addon_make_number(env, HANDSHAKE_WAITING);
   struct js_verifier js = {.verifier = {js_accepts}, .env = env, .function = arguments[3]};
-  enum handshake_status status = tls_handshake(&connection->transport, &js.verifier);
-  if (status == HANDSHAKE_FAILED) return addon_make_number(env, -tls_error(&connection->transport));
+  enum handshake_status status = tls_handshake(connection->transport.tls, &js.verifier);
+  if (status == HANDSHAKE_FAILED) return addon_make_number(env, -tls_error(connection->transport.tls));
   if (status == HANDSHAKE_DONE) {
     connection->handshaking = false;
     connection->last_active_ms = hub_now_ms();

@@ -105,13 +105,13 @@ static void run_next(struct network_thread *thread) {
   transfer->state = TRANSFER_RUNNING;
   pthread_mutex_unlock(&pool->mutex);
   uint64_t transferred = transfer->transferred;
-  uint32_t output_bytes = transfer->transport->output_bytes;
+  size_t output_bytes = transport_output_bytes(transfer->transport);
   enum transfer_outcome outcome = transfer_run(transfer);
   if (outcome == TRANSFER_BLOCKED && !watch(transfer)) outcome = transfer_fail(transfer, CLOSE_RESET, errno);
   if (outcome == TRANSFER_ENDED) unwatch(transfer);
   pthread_mutex_lock(&pool->mutex);
   // Writing what TLS had collected is activity too.
-  if (transfer->transferred > transferred || transfer->transport->output_bytes < output_bytes)
+  if (transfer->transferred > transferred || transport_output_bytes(transfer->transport) < output_bytes)
     transfer->last_active_ms = hub_now_ms();
   if (outcome == TRANSFER_ENDED || transfer->recalled) {
     finish(pool, transfer);

@@ -5,7 +5,16 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
+#include "budget.h"
+#include "connection.h"
+#include "frame-pool.h"
+#include "frames.h"
+#include "handback.h"
+#include "handoff.h"
+#include "operations.h"
 #include "reactor.h"
+#include "schedule.h"
+#include "sockets.h"
 
 // The event loop and the JS handle both point to the reactor, so the last one to release it frees it.
 static void finalize(napi_env env, void *data, void *hint) {
@@ -84,13 +93,6 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
   completions_open(&reactor->prefetched, &reactor->hub);
   TRY(napi_create_external(env, reactor, finalize, NULL, &handle));
   return handle;
-}
-
-struct reactor *reactor_of(napi_env env, napi_value handle) {
-  struct reactor *reactor = addon_external(env, handle);
-  if (reactor && !reactor->shut_down) return reactor;
-  addon_throw(env, "the network has been closed");
-  return NULL;
 }
 
 // networkAddBudget(handle, cell) -> index of the budget. JS keeps the cell alive in SHARED_BUDGETS.

@@ -1,4 +1,6 @@
-// Socket setup and teardown: listen, accept, connect and close.
+// See sockets.h.
+#include "sockets.h"
+
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -7,7 +9,9 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include "reactor.h"
+#include "connection.h"
+#include "events.h"
+#include "schedule.h"
 
 // Maximum input discarded before a close. Closing with unread input makes the kernel send a reset, and the
 // client could lose the last bytes sent to it.
@@ -189,20 +193,6 @@ int connection_connect(struct reactor *reactor, const char *host, uint16_t port,
   }
   if (fd >= 0) close(fd);
   return error;
-}
-
-void connection_finish_connect(struct reactor *reactor, struct connection *connection) {
-  int error = 0;
-  socklen_t length = sizeof error;
-  if (getsockopt(connection->transport.fd, SOL_SOCKET, SO_ERROR, &error, &length) < 0) error = errno;
-  if (error != 0) {
-    connection_close(reactor, connection, CLOSE_CONNECT, error);
-    return;
-  }
-  connection->state = CONNECTION_OPEN;
-  connection->writable = true;
-  connection->readable = true;
-  event_add(reactor, EVENT_CONNECTED, connection->slot, connection->generation, 0);
 }
 
 void socket_close(int fd, enum close_reason reason) {

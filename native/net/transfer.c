@@ -2,6 +2,7 @@
 #include "transfer.h"
 
 #include "../disk/page-cache.h"
+#include "send-queue.h"
 
 enum transfer_outcome transfer_fail(struct transfer *transfer, enum close_reason reason, int error) {
   transfer->failed = true;
@@ -86,9 +87,9 @@ static enum transfer_outcome run_send(struct transfer *transfer) {
     bool is_range = transfer->part->kind == PART_RANGE;
     if (is_range && !window_ready(transfer)) return TRANSFER_ENDED;
     uint64_t max_bytes = end - transfer->transferred;
-    ssize_t count = is_range ? send_range(transfer, max_bytes)
-                             : parts_send_bytes(transfer->transport, transfer->part, transfer->part_offset,
-                                                max_bytes);
+    ssize_t count =
+        is_range ? send_range(transfer, max_bytes)
+                 : parts_send_bytes(transfer->transport, transfer->part, transfer->part_offset, max_bytes);
     if (count < 0) return on_send_error(transfer, is_range);
     if (count == 0) return transfer_fail(transfer, CLOSE_RANGE, 0);  // unexpected EOF
     advance(transfer, (uint64_t)count);

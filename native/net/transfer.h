@@ -7,7 +7,7 @@
 #ifndef ODRADEK_TRANSFER_H
 #define ODRADEK_TRANSFER_H
 
-#include "reactor.h"
+#include "state.h"
 
 // The result of `transfer_run`.
 enum transfer_outcome {

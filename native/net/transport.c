@@ -8,8 +8,6 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
-#include "../tls/session.h"
-
 static bool set_option(const struct transport *transport, int level, int name, int value) {
   return setsockopt(transport->fd, level, name, &value, sizeof value) == 0;
 }
@@ -22,7 +20,7 @@ static void set_cork(struct transport *transport, bool on) {
 }
 
 ssize_t transport_receive(struct transport *transport, const struct iovec *vectors, int count) {
-  if (transport->tls) return tls_receive(transport, vectors, count);
+  if (transport->tls) return tls_receive(transport->tls, vectors, count);
   ssize_t result;
   do
     result = count > 1 ? readv(transport->fd, vectors, count)
@@ -32,7 +30,7 @@ ssize_t transport_receive(struct transport *transport, const struct iovec *vecto
 }
 
 ssize_t transport_send(struct transport *transport, const struct iovec *vectors, int count, bool more) {
-  if (transport->tls) return tls_send(transport, vectors, count);
+  if (transport->tls) return tls_send(transport->tls, vectors, count);
   struct msghdr message = {.msg_iov = (struct iovec *)(uintptr_t)vectors, .msg_iovlen = (size_t)count};
   int flags = MSG_NOSIGNAL | (more ? MSG_MORE : 0);
   ssize_t result;
@@ -44,7 +42,7 @@ ssize_t transport_send(struct transport *transport, const struct iovec *vectors,
 }
 
 ssize_t transport_send_file(struct transport *transport, int fd, int64_t position, size_t length, bool more) {
-  if (transport->tls) return tls_send_file(transport, fd, position, length);
+  if (transport->tls) return tls_send_file(transport->tls, fd, position, length);
   set_cork(transport, more);
   off_t offset = position;
   ssize_t result;
@@ -54,7 +52,7 @@ ssize_t transport_send_file(struct transport *transport, int fd, int64_t positio
   return result;
 }
 
-int transport_flush(struct transport *transport) { return transport->tls ? tls_flush(transport) : 0; }
+int transport_flush(struct transport *transport) { return transport->tls ? tls_flush(transport->tls) : 0; }
 
 void transport_push(struct transport *transport, bool expect_file) {
   // Setting TCP_NODELAY again pushes the pending data and leaves the socket corked.
@@ -64,7 +62,7 @@ void transport_push(struct transport *transport, bool expect_file) {
 
 void transport_set_low_water(struct transport *transport, int bytes) {
   if (transport->tls) {
-    size_t buffered = tls_buffered_input_bytes(transport);
+    size_t buffered = tls_buffered_input_bytes(transport->tls);
     bytes = (size_t)bytes > buffered ? bytes - (int)buffered : 1;
   }
   if (bytes != transport->low_water && set_option(transport, SOL_SOCKET, SO_RCVLOWAT, bytes))

@@ -20,29 +20,32 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
-struct tls_session;
+#include "../tls/session.h"
 
 struct transport {
   int fd;
   int low_water;  // current SO_RCVLOWAT of the socket
   bool corked;
-  // Maintained by the TLS session; see the accessors below.
-  bool has_input, send_needs_input;
-  uint32_t output_bytes;    // accepted by a send, but not yet written to the socket
   struct tls_session *tls;  // NULL for plaintext
 };
 
 static inline struct transport transport_of(int fd) { return (struct transport){.fd = fd, .low_water = 1}; }
 
 // Whether the next receive may return data, EOF or an error that epoll will not report.
-static inline bool transport_has_input(const struct transport *transport) { return transport->has_input; }
+static inline bool transport_has_input(const struct transport *transport) {
+  return transport->tls && tls_has_input(transport->tls);
+}
 // Whether the last receive ended within a post-handshake message, which must be complete before TLS can send.
 static inline bool transport_send_needs_input(const struct transport *transport) {
-  return transport->send_needs_input;
+  return transport->tls && tls_send_needs_input(transport->tls);
+}
+// Bytes that a send has accepted but not yet written to the socket.
+static inline size_t transport_output_bytes(const struct transport *transport) {
+  return transport->tls ? tls_output_bytes(transport->tls) : 0;
 }
 // Whether data is waiting to be written to the socket. A graceful close must wait for it.
 static inline bool transport_has_output(const struct transport *transport) {
-  return transport->output_bytes > 0;
+  return transport_output_bytes(transport) > 0;
 }
 
 // Like readv. Returns 0 at EOF.

@@ -48,6 +48,7 @@ struct tls_session {
   bool failed;     // by a fatal TLS error, after which OpenSSL must not be called
   int error;       // OpenSSL's code for that error
   bool output_blocked, output_ended;
+  bool has_input, send_needs_input;
 };
 
 static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
@@ -149,10 +150,8 @@ static void create_bio_method(void) {
 
 // --- sending ---
 
-static void update_output(struct transport *transport) {
-  const struct tls_session *session = transport->tls;
-  transport->output_bytes =
-      (uint32_t)(byte_queue_length(&session->staged) + byte_queue_length(&session->output));
+size_t tls_output_bytes(const struct tls_session *session) {
+  return byte_queue_length(&session->staged) + byte_queue_length(&session->output);
 }
 
 static bool encrypt_bytes(struct tls_session *session, const void *data, size_t length) {
@@ -172,8 +171,7 @@ static bool encrypt_staged(struct tls_session *session) {
 }
 
 // Writes the output queue to the socket. Returns 0 once it is empty.
-static int write_output(struct transport *transport) {
-  struct tls_session *session = transport->tls;
+static int write_output(struct tls_session *session) {
   struct byte_queue *output = &session->output;
   int error = 0;
   while (byte_queue_length(output) > 0 && error == 0) {
@@ -183,32 +181,28 @@ static int write_output(struct transport *transport) {
   }
   session->output_blocked = error != 0;
   byte_queue_park(output);
-  update_output(transport);
   return error == 0 ? 0 : fail_with(error);
 }
 
-int tls_flush(struct transport *transport) {
-  if (transport->tls->failed || !encrypt_staged(transport->tls)) return fail_with(EPROTO);
-  return write_output(transport);
+int tls_flush(struct tls_session *session) {
+  if (session->failed || !encrypt_staged(session)) return fail_with(EPROTO);
+  return write_output(session);
 }
 
-static int finish_message(struct transport *transport);
+static int finish_message(struct tls_session *session);
 
 // Returns how much more plaintext the current batch takes, after flushing it if it is full. Returns -1 if it
 // cannot take any yet.
-static ssize_t batch_room(struct transport *transport) {
-  const struct tls_session *session = transport->tls;
-  if (transport->send_needs_input && finish_message(transport) < 0) return -1;
-  update_output(transport);
-  bool full = session->failed || session->output_blocked || transport->output_bytes >= BATCH_BYTES;
-  if (full && tls_flush(transport) < 0) return -1;
-  return BATCH_BYTES - (ssize_t)transport->output_bytes;
+static ssize_t batch_room(struct tls_session *session) {
+  if (session->send_needs_input && finish_message(session) < 0) return -1;
+  bool full = session->failed || session->output_blocked || tls_output_bytes(session) >= BATCH_BYTES;
+  if (full && tls_flush(session) < 0) return -1;
+  return BATCH_BYTES - (ssize_t)tls_output_bytes(session);
 }
 
 // Adds bytes to the current batch and returns how many it took, or -1.
-static ssize_t add_bytes(struct transport *transport, const uint8_t *data, size_t length) {
-  struct tls_session *session = transport->tls;
-  ssize_t room = batch_room(transport);
+static ssize_t add_bytes(struct tls_session *session, const uint8_t *data, size_t length) {
+  ssize_t room = batch_room(session);
   if (room < 0) return -1;
   length = min_size(length, (size_t)room);
   if (length < MAX_RECORD_PLAINTEXT_BYTES)
@@ -218,9 +212,9 @@ static ssize_t add_bytes(struct transport *transport, const uint8_t *data, size_
 }
 
 // Adds a part of a file to the current batch and returns its length, 0 at the end of the file, or -1.
-static ssize_t add_file(struct transport *transport, int fd, int64_t position, size_t length) {
-  struct byte_queue *staged = &transport->tls->staged;
-  ssize_t room = batch_room(transport), count;
+static ssize_t add_file(struct tls_session *session, int fd, int64_t position, size_t length) {
+  struct byte_queue *staged = &session->staged;
+  ssize_t room = batch_room(session), count;
   if (room < 0) return -1;
   length = min_size(length, (size_t)room);
   uint8_t *target = byte_queue_reserve(staged, length);
@@ -232,33 +226,32 @@ static ssize_t add_file(struct transport *transport, int fd, int64_t position, s
 }
 
 // As with a socket, an error after partial progress is reported by the next call.
-static ssize_t finish_send(struct transport *transport, size_t total, ssize_t last_result) {
-  update_output(transport);
+static ssize_t finish_send(size_t total, ssize_t last_result) {
   return total > 0 ? (ssize_t)total : last_result;
 }
 
-ssize_t tls_send(struct transport *transport, const struct iovec *vectors, int count) {
+ssize_t tls_send(struct tls_session *session, const struct iovec *vectors, int count) {
   size_t total = 0;
   for (const struct iovec *vector = vectors; vector < vectors + count; vector++) {
     const uint8_t *data = vector->iov_base;
     for (size_t offset = 0; offset < vector->iov_len;) {
-      ssize_t added = add_bytes(transport, data + offset, vector->iov_len - offset);
-      if (added < 0) return finish_send(transport, total, -1);
+      ssize_t added = add_bytes(session, data + offset, vector->iov_len - offset);
+      if (added < 0) return finish_send(total, -1);
       offset += (size_t)added;
       total += (size_t)added;
     }
   }
-  return finish_send(transport, total, 0);
+  return finish_send(total, 0);
 }
 
-ssize_t tls_send_file(struct transport *transport, int fd, int64_t position, size_t length) {
+ssize_t tls_send_file(struct tls_session *session, int fd, int64_t position, size_t length) {
   size_t total = 0;
   while (total < length) {
-    ssize_t added = add_file(transport, fd, position + (int64_t)total, length - total);
-    if (added <= 0) return finish_send(transport, total, added);
+    ssize_t added = add_file(session, fd, position + (int64_t)total, length - total);
+    if (added <= 0) return finish_send(total, added);
     total += (size_t)added;
   }
-  return finish_send(transport, total, 0);
+  return finish_send(total, 0);
 }
 
 // --- receiving ---
@@ -271,12 +264,11 @@ static void begin_input(struct tls_session *session, size_t wanted_bytes) {
   if (openssl.ERR_peek_error()) openssl.ERR_clear_error();
 }
 
-static void end_input(struct transport *transport) {
-  struct tls_session *session = transport->tls;
+static void end_input(struct tls_session *session) {
   session->reads_left = 0;
   byte_queue_park(&session->input);
   // Sends handshake messages and alerts. If the socket fails, the next flush reports it.
-  if (byte_queue_length(&session->output) > 0) write_output(transport);
+  if (byte_queue_length(&session->output) > 0) write_output(session);
 }
 
 // Classifies the result of an OpenSSL call that did not succeed.
@@ -301,8 +293,7 @@ static size_t decrypt_into(struct tls_session *session, uint8_t *target, size_t 
   return total;
 }
 
-ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, int count) {
-  struct tls_session *session = transport->tls;
+ssize_t tls_receive(struct tls_session *session, const struct iovec *vectors, int count) {
   size_t capacity = 0, total = 0;
   for (int i = 0; i < count; i++) capacity += vectors[i].iov_len;
   begin_input(session, capacity);
@@ -311,10 +302,10 @@ ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, in
     total += decrypted;
     if (decrypted < vectors[i].iov_len) break;
   }
-  end_input(transport);
-  transport->send_needs_input = !session->failed && openssl.SSL_in_init(session->ssl);
-  transport->has_input = total == capacity || !session->socket_drained || session->input_ended ||
-                         session->read_errno != 0 || session->failed;
+  end_input(session);
+  session->send_needs_input = !session->failed && openssl.SSL_in_init(session->ssl);
+  session->has_input = total == capacity || !session->socket_drained || session->input_ended ||
+                       session->read_errno != 0 || session->failed;
   if (total > 0) return (ssize_t)total;
   if (session->failed) return fail_with(EPROTO);
   if (session->read_errno != 0) return fail_with(session->read_errno);
@@ -323,14 +314,13 @@ ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, in
 
 // Reads the rest of a post-handshake message, such as a session ticket that spans several records. OpenSSL
 // encrypts nothing until then, and a muted connection would not receive it. Returns 0 once it is complete.
-static int finish_message(struct transport *transport) {
-  struct tls_session *session = transport->tls;
+static int finish_message(struct tls_session *session) {
   begin_input(session, BATCH_BYTES);
   int result = openssl.SSL_do_handshake(session->ssl);
   if (result != 1) note_interruption(session, result);
-  end_input(transport);
-  transport->has_input = true;
-  transport->send_needs_input = result != 1 && !session->failed;
+  end_input(session);
+  session->has_input = true;
+  session->send_needs_input = result != 1 && !session->failed;
   if (result == 1) return 0;
   if (session->failed) return fail_with(EPROTO);
   if (session->read_errno != 0) return fail_with(session->read_errno);
@@ -338,7 +328,9 @@ static int finish_message(struct transport *transport) {
   return fail_with(session->input_ended || !session->socket_drained ? EPIPE : EAGAIN);
 }
 
-size_t tls_buffered_input_bytes(const struct transport *transport) { return transport->tls->partial_bytes; }
+bool tls_has_input(const struct tls_session *session) { return session->has_input; }
+bool tls_send_needs_input(const struct tls_session *session) { return session->send_needs_input; }
+size_t tls_buffered_input_bytes(const struct tls_session *session) { return session->partial_bytes; }
 
 // --- handshake and shutdown ---
 
@@ -365,7 +357,7 @@ void tls_install_verifier(SSL_CTX *context) {
   openssl.SSL_CTX_set_cert_verify_callback(context, verify_chain, NULL);
 }
 
-bool tls_open(struct transport *transport, SSL_CTX *context, const char *server_name) {
+struct tls_session *tls_open(int fd, SSL_CTX *context, const char *server_name) {
   pthread_once(&bio_method_once, create_bio_method);
   struct tls_session *session = calloc(1, sizeof *session);
   SSL *ssl = session && bio_method ? openssl.SSL_new(context) : NULL;
@@ -376,7 +368,7 @@ bool tls_open(struct transport *transport, SSL_CTX *context, const char *server_
     openssl.SSL_free(ssl);
     openssl.ERR_clear_error();
     free(session);
-    return false;
+    return NULL;
   }
   openssl.BIO_set_data(bio, session);
   openssl.BIO_set_init(bio, 1);
@@ -384,21 +376,18 @@ bool tls_open(struct transport *transport, SSL_CTX *context, const char *server_
   if (openssl.SSL_is_server(ssl)) openssl.SSL_set_accept_state(ssl);
   else openssl.SSL_set_connect_state(ssl);
   session->ssl = ssl;
-  session->fd = transport->fd;
-  transport->tls = session;
-  return true;
+  session->fd = fd;
+  return session;
 }
 
 // Sends the rest of the alert, followed by EOF.
-static void end_output(struct transport *transport) {
-  struct tls_session *session = transport->tls;
-  if (session->output_ended || write_output(transport) < 0) return;
+static void end_output(struct tls_session *session) {
+  if (session->output_ended || write_output(session) < 0) return;
   shutdown(session->fd, SHUT_WR);
   session->output_ended = true;
 }
 
-enum handshake_status tls_handshake(struct transport *transport, struct tls_verifier *verifier) {
-  struct tls_session *session = transport->tls;
+enum handshake_status tls_handshake(struct tls_session *session, struct tls_verifier *verifier) {
   bool failed_earlier = session->failed;
   begin_input(session, 0);
   if (failed_earlier) {
@@ -412,9 +401,9 @@ enum handshake_status tls_handshake(struct transport *transport, struct tls_veri
     openssl.ERR_clear_error();
   }
   bool out_of_reads = session->reads_left == 0;
-  end_input(transport);
+  end_input(session);
   if (session->established) return HANDSHAKE_DONE;
-  if (session->failed) end_output(transport);
+  if (session->failed) end_output(session);
   if (session->failed && !failed_earlier) return HANDSHAKE_FAILED;
   if (session->input_ended || session->read_errno != 0)
     return session->received_any ? HANDSHAKE_PEER_CLOSED : HANDSHAKE_PEER_SILENT;
@@ -422,13 +411,12 @@ enum handshake_status tls_handshake(struct transport *transport, struct tls_veri
   return session->sent_any ? HANDSHAKE_WAITING : HANDSHAKE_NO_HELLO;
 }
 
-int tls_error(const struct transport *transport) { return transport->tls->error; }
+int tls_error(const struct tls_session *session) { return session->error; }
 
-void tls_close(struct transport *transport, bool notify) {
-  struct tls_session *session = transport->tls;
-  if (notify && session->established && !session->failed && !transport_has_output(transport)) {
+void tls_close(struct tls_session *session, bool notify) {
+  if (notify && session->established && !session->failed && tls_output_bytes(session) == 0) {
     openssl.SSL_shutdown(session->ssl);
-    write_output(transport);
+    write_output(session);
   }
   openssl.SSL_free(session->ssl);
   openssl.ERR_clear_error();
@@ -436,5 +424,4 @@ void tls_close(struct transport *transport, bool notify) {
   byte_queue_clear(&session->output);
   byte_queue_clear(&session->staged);
   free(session);
-  *transport = transport_of(transport->fd);
 }

@@ -115,6 +115,11 @@ export function importCycles(sources: readonly Source[]): string[] {
       source.imports.filter((name) => name.startsWith('.')).map((name) => resolveImport(source.path, name)),
     );
   }
+  return findCycles(edges);
+}
+
+/** Describes the cycles of a directed graph. */
+export function findCycles(edges: ReadonlyMap<string, Iterable<string>>): string[] {
   const violations: string[] = [];
   // Depth-first search. A file is 'open' while it is on the stack, so an edge to it closes a cycle.
   const state = new Map<string, 'open' | 'done'>();

@@ -2,7 +2,7 @@ import { assert } from '../../../base/assert.ts';
 import { DEFAULT_STALL_MS, type ReceiveBudget } from '../../network.ts';
 import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 
-/** Indexes into a budget's cell; must match `enum budget_field` in native/net/reactor.h. */
+/** Indexes into a budget's cell; must match `enum budget_field` in native/net/layout.h. */
 const Field = { MAX_BYTES: 0, USED_BYTES: 1, PRIORITY: 2, STALL_MS: 3, MAX_FRAMES: 4, CONGESTED: 5 } as const;
 
 interface Entry {

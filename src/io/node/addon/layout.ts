@@ -1,5 +1,5 @@
 /**
- * Layout of the memory shared between the reactor and JavaScript; must match native/net/reactor.h. The tables
+ * Layout of the memory shared between the reactor and JavaScript; must match native/net/layout.h. The tables
  * are flat numeric arrays, so that a wakeup with a thousand frames takes one call and allocates no objects.
  */
 import type { CloseReason } from '../../network.ts';
