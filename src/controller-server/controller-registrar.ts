@@ -8,7 +8,11 @@ import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/features/metadata-version.ts';
-import { ADVERTISED_FEATURES, PRODUCT_MARKER } from '../metadata/features/supported-features.ts';
+import {
+  ADVERTISED_FEATURES,
+  MACHINES_MARKER,
+  PRODUCT_MARKER,
+} from '../metadata/features/supported-features.ts';
 
 const RETRY_DELAY_MS = 1_000;
 
@@ -60,11 +64,13 @@ export class ControllerRegistrar implements MetadataPublisher {
       incarnationId,
       zkMigrationReady: false,
       listeners: endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER].map(({ name, minLevel, maxLevel }) => ({
-        name,
-        minSupportedVersion: minLevel,
-        maxSupportedVersion: maxLevel,
-      })),
+      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER, MACHINES_MARKER].map(
+        ({ name, minLevel, maxLevel }) => ({
+          name,
+          minSupportedVersion: minLevel,
+          maxSupportedVersion: maxLevel,
+        }),
+      ),
     };
     channel.registerController(request, (errorCode, response) => {
       this.#isInFlight = false;

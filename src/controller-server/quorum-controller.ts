@@ -469,16 +469,15 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   /**
-   * A controller that this node cannot reach may be a combined node that has crashed. Treats the broker with
-   * the same id as disconnected, so that it is fenced soon unless it sends a heartbeat.
+   * A controller that this node cannot reach may be a combined node that has crashed. Treats the brokers on
+   * its machine as disconnected, so that each is fenced soon unless it sends a heartbeat.
    */
   #suspectUnreachableBrokers(): void {
     const transport = this.#options.quorum?.transport;
     const { brokers, controllers } = this.#controller.image.cluster;
-    for (const { id, endpoints } of controllers.values()) {
-      const broker = brokers.get(id);
-      if (broker !== undefined && endpoints.some(({ host, port }) => transport?.isFailing(host, port)))
-        this.onBrokerLost(id, broker.epoch);
+    for (const { id, epoch, machineId } of brokers.values()) {
+      const endpoints = controllers.get(machineId)?.endpoints ?? [];
+      if (endpoints.some(({ host, port }) => transport?.isFailing(host, port))) this.onBrokerLost(id, epoch);
     }
   }
 

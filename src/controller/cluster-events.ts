@@ -10,7 +10,7 @@ import {
   RECOVERING,
 } from '../metadata/topics/partition-registration.ts';
 import { sameList } from '../metadata/topics/interned-lists.ts';
-import { isReassigning } from './partitions/reassignment.ts';
+import { isReassigning, targetReplicas } from './partitions/reassignment.ts';
 
 /** The log level and message of each event. */
 export const CLUSTER_EVENTS = {
@@ -145,7 +145,7 @@ function* partitionEvents(
 ): IterableIterator<ClusterEvent> {
   const reassignment = reassignmentEvent(before, after);
   if (reassignment !== null) {
-    const replicas = after.replicas.filter((id) => !after.removingReplicas.includes(id)).join();
+    const replicas = targetReplicas(after).join();
     yield {
       event: reassignment,
       fields: { partition, replicas, previousReplicas: before.replicas.join() },
@@ -181,7 +181,9 @@ function reassignmentEvent(
     sameList(before.addingReplicas, after.addingReplicas) &&
     sameList(before.removingReplicas, after.removingReplicas);
   if (isUnchanged) return null;
-  if (isReassigning(after)) return 'controller.reassignment_started';
+  // The target stays the same when only a move within a machine completes.
+  if (isReassigning(after))
+    return sameList(targetReplicas(before), targetReplicas(after)) ? null : 'controller.reassignment_started';
   // The reassignment has ended, or needed no copying. It was canceled if the original replicas are restored.
   const original = before.replicas.filter((id) => !before.addingReplicas.includes(id));
   const isReverted = isReassigning(before) && sameList(original, after.replicas);

@@ -9,6 +9,7 @@ import type { ApiError } from './controller-request.ts';
 import type { ControllerState } from './controller-state.ts';
 import type { PartitionRules } from './partitions/partition-change.ts';
 import type { UncleanRecovery } from './partitions/unclean-recovery.ts';
+import { machineOf } from '../metadata/cluster/machines.ts';
 
 /** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {
@@ -67,10 +68,11 @@ export function topicRules(
   context: ControllerContext,
   topic: string,
 ): Omit<PartitionRules, 'isAcceptableLeader'> {
-  const { features, configs } = context.state.image;
+  const { features, configs, cluster } = context.state.image;
   return {
     recovery: context.recovery,
     isActive: (brokerId) => isActive(context, brokerId),
+    machineOf: (brokerId) => machineOf(cluster, brokerId),
     metadataVersion: features.metadataVersion,
     elrEnabled: features.level(ELR_FEATURE) > 0,
     minIsr: context.configRules.topicValue(configs, topic, 'min.insync.replicas'),

@@ -41,6 +41,7 @@ import { ExpiredTokenSweeper } from './security/expired-token-sweeper.ts';
 import { alterScramCredentials } from './security/scram-credentials.ts';
 import { createPartitions, createTopics, deleteTopics } from './topics/topic-requests.ts';
 import { alterReassignments, listReassignments } from './partitions/reassignment-requests.ts';
+import { RemovedWorkerSweeper } from './cluster/removed-workers.ts';
 
 export interface ControllerOptions {
   readonly clusterId: string;
@@ -83,6 +84,7 @@ export class Controller {
   #active = false;
   readonly #elections: PeriodicElections;
   readonly #tokenSweeper: ExpiredTokenSweeper;
+  readonly #workerSweeper: RemovedWorkerSweeper;
 
   constructor(options: ControllerOptions) {
     this.#colocatedBrokerId = options.colocatedBrokerId;
@@ -101,6 +103,7 @@ export class Controller {
     };
     this.#elections = new PeriodicElections(this.#context);
     this.#tokenSweeper = new ExpiredTokenSweeper(this.#context);
+    this.#workerSweeper = new RemovedWorkerSweeper(this.#context);
   }
 
   get isActive(): boolean {
@@ -238,6 +241,8 @@ export class Controller {
       return { records: electionRecords, reason: 'periodic leader election', response: null };
     const tokenRecords = this.#tokenSweeper.run(nowMs, wallMs);
     if (tokenRecords !== null) return { records: tokenRecords, response: null };
+    const workerRecords = this.#workerSweeper.run();
+    if (workerRecords !== null) return { records: workerRecords, reason: 'worker removed', response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
     // A timer that is more than half a session timeout late means that the controller itself stalled and may
@@ -260,21 +265,23 @@ export class Controller {
    */
   mayBeDueBefore(timeMs: number): boolean {
     const heartbeatMs = this.#context.heartbeats.earliestPossibleDeadlineMs(this.#state.image);
-    return (
-      Math.min(heartbeatMs, this.#elections.nextDeadlineMs(), this.#tokenSweeper.nextDeadlineMs()) < timeMs
-    );
+    return Math.min(heartbeatMs, this.#nextTaskMs()) < timeMs;
   }
 
   /** Monotonic time at which `tick` is next due, or null if nothing is scheduled. */
   nextDeadlineMs(): number | null {
     if (!this.#active) return null;
     const heartbeatMs = this.#context.heartbeats.nextDeadlineMs(this.#state.image) ?? Infinity;
-    const nextMs = Math.min(
-      heartbeatMs,
+    const nextMs = Math.min(heartbeatMs, this.#nextTaskMs());
+    return nextMs === Infinity ? null : nextMs;
+  }
+
+  #nextTaskMs(): number {
+    return Math.min(
       this.#elections.nextDeadlineMs(),
       this.#tokenSweeper.nextDeadlineMs(),
+      this.#workerSweeper.nextDeadlineMs(),
     );
-    return nextMs === Infinity ? null : nextMs;
   }
 
   /**

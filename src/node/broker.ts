@@ -20,6 +20,7 @@ import { openAdminServer } from './startup/admin-server.ts';
 import { BrokerStartup } from './startup/broker-startup.ts';
 import { StorageWatch } from './storage-watch.ts';
 import { ThreadPools } from './thread-pools.ts';
+import { checkMachinesEnforced, checkNodeId } from './startup/machine-checks.ts';
 
 export interface BrokerOptions {
   readonly config: BrokerConfig;
@@ -187,6 +188,8 @@ export class Broker {
     parts.admin = await openAdminServer(context, parts, options.isOwnerReady);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);
     const quorumMember = await this.#joinQuorum(options);
+    checkNodeId(context, quorumMember);
+    if (context.config.workerIndex > 0) await checkMachinesEnforced(context, quorumMember, signal);
     quorumMember.source.subscribe(threadPools);
     if (context.config.isBroker)
       await new BrokerStartup(context, parts, { quorumMember, groupAssignmentStepSize, signal }).run();

@@ -3,6 +3,7 @@ import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import type { Clock } from '../io/clock.ts';
 import type { NodeParts } from './node-parts.ts';
+import { machineCount } from '../metadata/cluster/machines.ts';
 
 /** How long shutdown waits for pending requests before it closes their connections. */
 const DRAIN_TIMEOUT_MS = 10_000;
@@ -50,8 +51,8 @@ export class NodeShutdown {
   async #prepare(): Promise<void> {
     this.#parts.state = 'stopping';
     this.#parts.storageWatch?.close();
-    if (this.#options.metadataCache.image.cluster.brokers.size <= 1) {
-      // No other broker can take over, so pending requests are completed first.
+    if (machineCount(this.#options.metadataCache.image.cluster) <= 1) {
+      // No other machine can take over, so pending requests are completed first.
       await this.#drain(DRAIN_TIMEOUT_MS);
       await this.#controlledShutdown();
       return;

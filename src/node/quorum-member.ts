@@ -153,6 +153,11 @@ export class QuorumMember {
     return this.#replica?.quorum.isReceivingMetadata === true;
   }
 
+  /** Empty if this node does not know the voters. */
+  get voterIds(): number[] {
+    return this.#replica?.quorum.voters.map(({ voterId }) => voterId) ?? [];
+  }
+
   /** Whether so many voters are refusing connections that the rest cannot form a majority. */
   get isQuorumDown(): boolean {
     const voters = this.#replica?.quorum.voters ?? [];

@@ -52,6 +52,7 @@ function createFixture() {
     brokerId: 1,
     clusterId: 'c',
     incarnationId: 'AAAAAAAAAAAAAAAAAAAAAg',
+    worker: { machineId: 1, workerIndex: 0, workerCount: 1 },
     rack: null,
     endpoints: [],
     directoryIds: [],

@@ -23,6 +23,7 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
 import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
 
 /** Backoff after a retriable failure. */
 const RETRY_MS = 100;
@@ -40,6 +41,7 @@ export interface BrokerLifecycleOptions {
   readonly brokerId: number;
   readonly clusterId: string;
   readonly incarnationId: Uuid;
+  readonly worker: WorkerIdentity;
   readonly rack: string | null;
   readonly endpoints: readonly NodeEndpoint[];
   readonly directoryIds: readonly Uuid[];
@@ -255,11 +257,13 @@ export class BrokerLifecycle implements MetadataPublisher {
       clusterId: options.clusterId,
       incarnationId: options.incarnationId,
       listeners: options.endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER].map(({ name, minLevel, maxLevel }) => ({
-        name,
-        minSupportedVersion: minLevel,
-        maxSupportedVersion: maxLevel,
-      })),
+      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER]
+        .map(({ name, minLevel, maxLevel }) => ({
+          name,
+          minSupportedVersion: minLevel,
+          maxSupportedVersion: maxLevel,
+        }))
+        .concat(workerFeatures(options.worker)),
       rack: options.rack,
       isMigratingZkBroker: false,
       logDirs: [...options.directoryIds],
@@ -312,7 +316,9 @@ export class BrokerLifecycle implements MetadataPublisher {
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
         ? `; another broker with node.id ${this.#options.brokerId} is running, and each node needs a ` +
           'unique node.id'
-        : '';
+        : code === ErrorCode.INVALID_REGISTRATION
+          ? `; ID ${this.#options.brokerId} or one of its log directories may belong to another node or worker`
+          : '';
     const message = `the controller rejected this broker's registration: ${errorName(code)}${advice}`;
     this.#completeStartup(new BrokerError('REGISTRATION_FAILED', message));
   }

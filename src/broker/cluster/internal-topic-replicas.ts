@@ -7,12 +7,13 @@ import {
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { machineCount } from '../../metadata/cluster/machines.ts';
 
 /** Kafka's default replication factor for both internal topics. */
 const CLUSTER_REPLICATION_FACTOR = 3;
 
 /**
- * Warns once about each internal topic that has fewer replicas than configured although more brokers are
+ * Warns once about each internal topic that has fewer replicas than configured although more machines are
  * available. Such a topic was created when the cluster was smaller and may not survive the loss of a node.
  * Only the leader of its first partition logs the warning.
  */
@@ -39,7 +40,7 @@ export class InternalTopicReplicationWarner implements MetadataPublisher {
     const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
     const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
     const replicas = firstPartition.replicas.length;
-    if (replicas >= configured || replicas >= image.cluster.brokers.size) return;
+    if (replicas >= configured || replicas >= machineCount(image.cluster)) return;
     this.#warned.add(topic);
     if (isSingleNodeDefault) {
       this.#logger.warn('Internal topic uses the single-node replication factor in a multi-node cluster', {

@@ -9,8 +9,8 @@ interface HeartbeatState {
   lastContactMs: number | null;
   /** Monotonic time at which the connection was lost; null while the broker is presumed connected. */
   disconnectedAtMs: number | null;
-  /** False if this incarnation is known to have exited, even though its session has not expired. */
-  readonly isPossiblyAlive: boolean;
+  /** False if this incarnation is presumed to have exited, even though its session has not expired. */
+  isPossiblyAlive: boolean;
   /** Last metadata offset that the broker reported as applied; -1 before its first heartbeat. */
   metadataOffset: number;
   /** Offset of the last leadership change written for controlled shutdown; -1 if not shutting down. */
@@ -51,13 +51,14 @@ export class BrokerHeartbeats {
   /**
    * Gives every unfenced broker a new session. Called on controller activation.
    * @param deadBrokerId a broker known to have exited because it shares the controller's process, which has
-   * just started. Its next incarnation can register without waiting for the session to expire.
+   * just started. Its next incarnation can register without waiting for the session to expire. So can those
+   * of its workers until they send a heartbeat; the directory lock keeps a worker from running twice.
    */
   reset(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
     this.#states = new Map();
     this.#lastDeadline = null;
     for (const broker of image.cluster.brokers.values()) {
-      const isPossiblyAlive = broker.id !== deadBrokerId;
+      const isPossiblyAlive = broker.machineId !== deadBrokerId;
       this.#states.set(
         broker.id,
         newHeartbeatState(broker.epoch, broker.fenced ? null : nowMs, isPossiblyAlive),
@@ -70,6 +71,7 @@ export class BrokerHeartbeats {
     const state = this.#getOrCreate(brokerId, epoch);
     state.lastContactMs = nowMs;
     state.disconnectedAtMs = null;
+    state.isPossiblyAlive = true;
     state.metadataOffset = metadataOffset;
   }
 

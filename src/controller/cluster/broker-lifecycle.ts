@@ -24,6 +24,8 @@ import {
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from '../controller-request.ts';
+import { conflictingOwner } from '../../metadata/cluster/machines.ts';
+import { parseWorkerIdentity } from '../../metadata/cluster/worker-identity.ts';
 
 type RegistrationRequest = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
@@ -51,6 +53,7 @@ export function registerBroker(
     epoch,
     endpoints: request.listeners,
     features: request.features,
+    ...parseWorkerIdentity(request.brokerId, request.features),
     rack: request.rack,
     fenced: isSameIncarnation ? existing.fenced : true,
     inControlledShutdown: isSameIncarnation ? existing.inControlledShutdown : false,
@@ -257,6 +260,9 @@ function validateRegistration(
   ) {
     return ErrorCode.INVALID_REGISTRATION;
   }
+  const worker = parseWorkerIdentity(request.brokerId, request.features);
+  if (conflictingOwner(image.cluster, request.brokerId, worker, context.configRules.staticVoterIds) !== null)
+    return ErrorCode.INVALID_REGISTRATION;
   const existing = image.cluster.broker(request.brokerId);
   if (
     existing !== undefined &&

@@ -8,7 +8,7 @@ import {
   RECOVERING,
 } from '../../metadata/topics/partition-registration.ts';
 import { sameList } from '../../metadata/topics/interned-lists.ts';
-import { type Assignment, completeReassignment } from './reassignment.ts';
+import { type Assignment, advanceReassignment } from './reassignment.ts';
 import type { RecoveredLeader, RecoveryCandidates, UncleanRecovery } from './unclean-recovery.ts';
 import { type MetadataRecordOf, metadataRecord } from '../../metadata/metadata-record.ts';
 import {
@@ -49,6 +49,7 @@ export interface PartitionRules {
   readonly minIsr: number;
   readonly election: Election;
   readonly recovery: UncleanRecovery;
+  readonly machineOf: (brokerId: number) => number;
   /** Whether the broker is unfenced and is not shutting down. */
   readonly isActive: (brokerId: number) => boolean;
   /** Whether the broker is active and has the replica in an online directory. */
@@ -82,11 +83,13 @@ export function changePartition(
   rules: PartitionRules,
 ): ChangeRecord | null {
   const change: ChangeValue = { ...NO_PARTITION_CHANGE, topicId, partitionId };
-  const assignment = target.assignment ?? partition;
-  const completed = completeReassignment(assignment, target.isr ?? partition.isr);
-  const { replicas, addingReplicas, removingReplicas } =
-    completed === null ? assignment : { ...completed, addingReplicas: [], removingReplicas: [] };
-  let isr = completed?.isr ?? target.isr ?? partition.isr;
+  const next = advanceReassignment(
+    target.assignment ?? partition,
+    target.isr ?? partition.isr,
+    rules.machineOf,
+  );
+  const { replicas, addingReplicas, removingReplicas } = next.assignment;
+  let { isr } = next;
   const minIsr = Math.min(rules.minIsr, replicas.length);
   let elr = rules.elrEnabled
     ? targetElr(partition, isr, target.uncleanShutdown ?? [], minIsr).filter((id) => replicas.includes(id))

@@ -16,7 +16,7 @@ import {
 import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
 import { changePartition, type PartitionTarget } from './partition-change.ts';
 import { defaultDirectory, validateReplicas } from '../topics/partition-records.ts';
-import { isReassigning, revertReassignment, startReassignment } from './reassignment.ts';
+import { isReassigning, revertReassignment, startReassignment, targetReplicas } from './reassignment.ts';
 
 type AlterRequest = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['request'];
 type AlterResponse = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['response'];
@@ -113,11 +113,8 @@ function reassignmentTarget(
 ): PartitionTarget | ApiError {
   const error = validateReplicas(context, replicas, null);
   if (error !== null) return error;
-  const { removingReplicas } = partition;
   // If a reassignment is in progress, its target determines the current replication factor.
-  const replicationFactor = partition.replicas.filter(
-    (replica) => !removingReplicas.includes(replica),
-  ).length;
+  const replicationFactor = targetReplicas(partition).length;
   if (!allowReplicationFactorChange && replicationFactor !== replicas.length) {
     const message = `The replication factor is changed from ${replicationFactor} to ${replicas.length}`;
     return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);

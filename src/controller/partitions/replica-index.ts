@@ -36,10 +36,13 @@ export class ReplicaIndex {
   readonly #elr: TimelineMap<number, PartitionsByTopic>;
   /** Number of partitions led by each broker. Zero counts are omitted. */
   readonly #leaderCounts: TimelineMap<number, number>;
+  /** Number of replicas assigned to each broker. Zero counts are omitted. */
+  readonly #replicaCounts: TimelineMap<number, number>;
 
   constructor(timeline: Timeline) {
     this.#isr = timeline.createMap();
     this.#elr = timeline.createMap();
+    this.#replicaCounts = timeline.createMap();
     this.#leaderCounts = timeline.createMap();
   }
 
@@ -69,6 +72,10 @@ export class ReplicaIndex {
     return iteratePartitions(this.#isr.get(IMBALANCED));
   }
 
+  hostsAny(brokerId: number): boolean {
+    return this.#replicaCounts.has(brokerId);
+  }
+
   leadsAny(brokerId: number): boolean {
     return this.#leaderCounts.has(brokerId);
   }
@@ -76,7 +83,12 @@ export class ReplicaIndex {
   /** Updates the index from a delta. The index is inconsistent until all steps have finished. */
   *apply(delta: MetadataDelta): Steps<void> {
     if (delta.topics === null) return;
-    const edit = { isr: new MembershipEdit(this.#isr), elr: new MembershipEdit(this.#elr) };
+    const edit: IndexEdit = {
+      isr: new MembershipEdit(this.#isr),
+      elr: new MembershipEdit(this.#elr),
+      leaders: new CountEdit(this.#leaderCounts),
+      replicas: new CountEdit(this.#replicaCounts),
+    };
     let count = 0;
     for (const topic of delta.topics.deletedTopics.values()) {
       for (const [partitionId, partition] of topic.partitions) {
@@ -93,6 +105,8 @@ export class ReplicaIndex {
     }
     edit.isr.finish();
     edit.elr.finish();
+    edit.leaders.finish();
+    edit.replicas.finish();
   }
 
   /** Returns all index entries as strings, for comparison with `expectedIndex`. */
@@ -109,44 +123,46 @@ export class ReplicaIndex {
       }
     }
     for (const [brokerId, count] of this.#leaderCounts.view()) entries.add(`leads ${brokerId} ${count}`);
+    for (const [brokerId, count] of this.#replicaCounts.view()) entries.add(`hosts ${brokerId} ${count}`);
     return entries;
   }
 
   #updatePartition(
-    edit: { readonly isr: MembershipEdit; readonly elr: MembershipEdit },
+    edit: IndexEdit,
     topicPartition: TopicIdPartition,
     before: PartitionRegistration | null,
     after: PartitionRegistration | null,
   ): void {
     edit.isr.move(topicPartition, isrKeys(before), isrKeys(after));
     edit.elr.move(topicPartition, before?.elr ?? NO_KEYS, after?.elr ?? NO_KEYS);
+    if (before?.replicas !== after?.replicas) {
+      for (const id of before?.replicas ?? NO_KEYS) edit.replicas.add(id, -1);
+      for (const id of after?.replicas ?? NO_KEYS) edit.replicas.add(id, 1);
+    }
     const oldLeader = before?.leader ?? NO_LEADER;
     const newLeader = after?.leader ?? NO_LEADER;
     if (oldLeader === newLeader) return;
-    if (oldLeader !== NO_LEADER) this.#adjustLeaderCount(oldLeader, -1);
-    if (newLeader !== NO_LEADER) this.#adjustLeaderCount(newLeader, 1);
-  }
-
-  #adjustLeaderCount(brokerId: number, change: number): void {
-    const count = (this.#leaderCounts.get(brokerId) ?? 0) + change;
-    if (count === 0) this.#leaderCounts.delete(brokerId);
-    else this.#leaderCounts.set(brokerId, count);
+    if (oldLeader !== NO_LEADER) edit.leaders.add(oldLeader, -1);
+    if (newLeader !== NO_LEADER) edit.leaders.add(newLeader, 1);
   }
 }
 
 /** Returns the expected result of `ReplicaIndex.describe` for `topics`. */
 export function expectedIndex(topics: TopicsImage): ReadonlySet<string> {
   const entries = new Set<string>();
+  const replicaCounts = new Map<number, number>();
   const leaderCounts = new Map<number, number>();
   for (const topic of topics.all()) {
     for (const [partitionId, partition] of topic.partitions) {
       for (const key of isrKeys(partition)) entries.add(`isr ${key} ${topic.id} ${partitionId}`);
       for (const key of partition.elr) entries.add(`elr ${key} ${topic.id} ${partitionId}`);
+      for (const id of partition.replicas) replicaCounts.set(id, (replicaCounts.get(id) ?? 0) + 1);
       if (partition.leader !== NO_LEADER)
         leaderCounts.set(partition.leader, (leaderCounts.get(partition.leader) ?? 0) + 1);
     }
   }
   for (const [brokerId, count] of leaderCounts) entries.add(`leads ${brokerId} ${count}`);
+  for (const [brokerId, count] of replicaCounts) entries.add(`hosts ${brokerId} ${count}`);
   return entries;
 }
 
@@ -155,6 +171,34 @@ function isrKeys(partition: PartitionRegistration | null): readonly number[] {
   if (partition === null) return [];
   if (partition.leader === NO_LEADER) return [...partition.isr, NO_LEADER];
   return partition.leader === partition.replicas[0] ? partition.isr : [...partition.isr, IMBALANCED];
+}
+
+interface IndexEdit {
+  readonly isr: MembershipEdit;
+  readonly elr: MembershipEdit;
+  readonly leaders: CountEdit;
+  readonly replicas: CountEdit;
+}
+
+/** Accumulates changes to per-broker counts and publishes them at the end. */
+class CountEdit {
+  readonly #counts: TimelineMap<number, number>;
+  readonly #pending = new Map<number, number>();
+
+  constructor(counts: TimelineMap<number, number>) {
+    this.#counts = counts;
+  }
+
+  add(brokerId: number, change: number): void {
+    this.#pending.set(brokerId, (this.#pending.get(brokerId) ?? this.#counts.get(brokerId) ?? 0) + change);
+  }
+
+  finish(): void {
+    for (const [brokerId, count] of this.#pending) {
+      if (count === 0) this.#counts.delete(brokerId);
+      else this.#counts.set(brokerId, count);
+    }
+  }
 }
 
 /**

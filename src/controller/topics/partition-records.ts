@@ -8,6 +8,7 @@ import { type ControllerContext, isActive } from '../controller-context.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 import { PARTITIONS_PER_STEP, placeReplicas } from './placement.ts';
+import { isRemovedWorker, machineOf } from '../../metadata/cluster/machines.ts';
 
 /**
  * Returns the log directory for a new replica: the broker's only directory, or otherwise
@@ -76,8 +77,9 @@ export function* placePartitions(
 ): Steps<number[][] | ApiError> {
   // Skip brokers that are still shutting down. Fenced brokers, including those that have completed a
   // shutdown, remain usable because they may come back.
-  const candidates = [...context.state.image.cluster.brokers.values()].filter(
-    ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
+  const { cluster } = context.state.image;
+  const candidates = [...cluster.brokers.values()].filter((broker) =>
+    broker.fenced ? !isRemovedWorker(cluster, broker) : !broker.inControlledShutdown,
   );
   const brokers = candidates.filter((broker) => !isCordoned(broker));
   const placements = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
@@ -121,8 +123,9 @@ export function validateReplicas(
   const invalid = (message: string) => apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
   if (replicas.length === 0)
     return invalid('The manual partition assignment includes an empty replica list.');
+  const { cluster } = context.state.image;
   for (const [i, replica] of replicas.entries()) {
-    const broker = context.state.image.cluster.broker(replica);
+    const broker = cluster.broker(replica);
     if (broker === undefined) {
       return invalid(
         `The manual partition assignment includes broker ${replica}, but no such broker is registered.`,
@@ -135,6 +138,17 @@ export function validateReplicas(
     }
     if (replicas.indexOf(replica) !== i) {
       return invalid(`The manual partition assignment includes the broker ${replica} more than once.`);
+    }
+    if (isRemovedWorker(cluster, broker)) {
+      return invalid(
+        `The manual partition assignment includes broker ${replica}, but node ${broker.machineId} no longer runs that worker.`,
+      );
+    }
+    const firstOnMachine = replicas.find((other) => machineOf(cluster, other) === broker.machineId);
+    if (firstOnMachine !== replica) {
+      return invalid(
+        `The manual partition assignment includes brokers ${firstOnMachine} and ${replica}, but both are workers on machine ${broker.machineId}, and each replica needs its own machine.`,
+      );
     }
   }
   if (replicationFactor !== null && replicas.length !== replicationFactor) {

@@ -4,10 +4,11 @@ import fc from 'fast-check';
 import { ErrorCode } from '../../base/errors.ts';
 import { Random } from '../../base/random.ts';
 import { finishSteps } from '../../base/steps.ts';
-import { placeReplicas, type UsableBroker } from './placement.ts';
+import { placeReplicas } from './placement.ts';
+import type { UsableBroker } from './usable-broker.ts';
 
 function brokers(...racks: (string | null)[]): UsableBroker[] {
-  return racks.map((rack, id) => ({ id, rack, fenced: false }));
+  return racks.map((rack, id) => ({ id, machineId: id, rack, fenced: false }));
 }
 
 function placeOrFail(usable: UsableBroker[], count: number, replicationFactor: number, seed = 1): number[][] {
@@ -27,7 +28,7 @@ test('every partition has distinct replicas and an unfenced leader, and spans as
       fc.integer({ min: 1, max: 12 }),
       fc.nat(),
       (brokerSpecs, replicationFactor, seed) => {
-        const usable = brokerSpecs.map((broker, id) => ({ id, ...broker }));
+        const usable = brokerSpecs.map((broker, id) => ({ id, machineId: id, ...broker }));
         const result = finishSteps(placeReplicas(usable, 20, replicationFactor, new Random(seed)));
         const unfenced = usable.filter((broker) => !broker.fenced);
         if (unfenced.length === 0 || replicationFactor > usable.length) {

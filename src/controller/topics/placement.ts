@@ -2,16 +2,11 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import type { Steps } from '../../base/steps.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
+import { shuffle, type UsableBroker } from './usable-broker.ts';
+import { WorkerPlacer } from './worker-placer.ts';
 
 /** Number of partitions to place or create before yielding to the event loop. */
 export const PARTITIONS_PER_STEP = 32;
-
-/** A broker that replicas can be placed on. */
-export interface UsableBroker {
-  readonly id: number;
-  readonly rack: string | null;
-  readonly fenced: boolean;
-}
 
 /**
  * Places the replicas of new partitions in stripes and returns the broker ids for each partition, with the
@@ -25,6 +20,8 @@ export interface UsableBroker {
  *
  * A fenced broker is used only when its rack has no unfenced broker left, and never as the preferred leader.
  * With N unfenced brokers, the order is reshuffled every N partitions so that replica sets do not repeat.
+ *
+ * If brokers share a machine, `WorkerPlacer` is used instead of stripes.
  */
 export function* placeReplicas(
   brokers: readonly UsableBroker[],
@@ -34,12 +31,19 @@ export function* placeReplicas(
 ): Steps<number[][] | ApiError> {
   const unfencedCount = brokers.filter((broker) => !broker.fenced).length;
   if (unfencedCount === 0) return invalidReplicationFactor('All brokers are currently fenced.');
-  if (replicationFactor > brokers.length) {
+  const machineCount = new Set(brokers.map(({ machineId }) => machineId)).size;
+  const hasWorkers = machineCount < brokers.length;
+  if (replicationFactor > machineCount) {
+    const reason = hasWorkers
+      ? `the ${brokers.length} registered brokers are workers on only ${machineCount} machine(s), and each replica needs its own machine`
+      : `only ${brokers.length} broker(s) are registered`;
     return invalidReplicationFactor(
-      `The target replication factor of ${replicationFactor} cannot be reached because only ${brokers.length} broker(s) are registered.`,
+      `The target replication factor of ${replicationFactor} cannot be reached because ${reason}.`,
     );
   }
-  const placer = new StripedPlacer(brokers, replicationFactor, random);
+  const placer = hasWorkers
+    ? new WorkerPlacer(brokers, partitionCount, replicationFactor, random)
+    : new StripedPlacer(brokers, replicationFactor, random);
   const placements: number[][] = [];
   for (let i = 0; i < partitionCount; i++) {
     if (i > 0 && i % unfencedCount === 0) placer.shuffle();
@@ -151,11 +155,4 @@ function greatestCommonDivisor(a: number, b: number): number {
 function rotated(list: readonly number[], distance: number): number[] {
   const start = list.length === 0 ? 0 : distance % list.length;
   return [...list.slice(start), ...list.slice(0, start)];
-}
-
-function shuffle<T>(list: T[], random: Random): void {
-  for (let i = list.length - 1; i > 0; i--) {
-    const j = random.below(i + 1);
-    [list[i], list[j]] = [list[j] as T, list[i] as T];
-  }
 }

@@ -19,6 +19,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateManualAssignment, newPartitionRecords, placePartitions } from './partition-records.ts';
 import { canCollide, normalizeTopicName, validateTopicName } from '../../metadata/topics/topic-names.ts';
+import { machineOf } from '../../metadata/cluster/machines.ts';
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
@@ -304,7 +305,9 @@ function* addPartitions(
   if (additional > maxNewPartitions) {
     return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.');
   }
-  const replicationFactor = topic.partition(0)?.replicas.length ?? 1;
+  // A replica that is moving between two workers of a machine counts once.
+  const machines = topic.partition(0)?.replicas.map((id) => machineOf(context.state.image.cluster, id));
+  const replicationFactor = machines === undefined ? 1 : new Set(machines).size;
   let placements: (readonly number[])[] | ApiError;
   if (requested.assignments === null) {
     placements = yield* placePartitions(context, additional, replicationFactor);

@@ -3,6 +3,7 @@ import type { BrokerRegistrationChangeRecord } from '../../protocol/records/brok
 import type { RegisterBrokerRecord } from '../../protocol/records/register-broker-record.ts';
 import { type MetadataRecordOf, metadataRecord } from '../metadata-record.ts';
 import { type MetadataVersion, registerBrokerRecordVersion } from '../features/metadata-version.ts';
+import { parseWorkerIdentity, type WorkerIdentity } from './worker-identity.ts';
 
 export interface NodeEndpoint {
   /** Listener name. */
@@ -21,7 +22,7 @@ export interface SupportedFeature {
   readonly maxSupportedVersion: number;
 }
 
-export interface BrokerRegistration {
+export interface BrokerRegistration extends WorkerIdentity {
   readonly id: number;
   /** Random id generated each time the broker process starts. */
   readonly incarnationId: Uuid;
@@ -47,6 +48,7 @@ export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): Broker
     epoch: record.brokerEpoch,
     endpoints: record.endPoints,
     features: record.features,
+    ...parseWorkerIdentity(record.brokerId, record.features),
     rack: record.rack,
     fenced: record.fenced,
     inControlledShutdown: record.inControlledShutdown,

@@ -68,6 +68,9 @@ export const PRODUCT_MARKER = { name: 'odradek.controller', minLevel: 0, maxLeve
 /** Marks the registration of a broker that reports its logs for elections (ADR 49). It is never finalized. */
 export const LOG_REPORTS_MARKER = { name: 'odradek.log.reports', minLevel: 0, maxLevel: 0 } as const;
 
+/** Marks the registration of a controller that treats machines as failure domains (ADR 64). */
+export const MACHINES_MARKER = { name: 'odradek.machines', minLevel: 0, maxLevel: 0 } as const;
+
 /** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);

@@ -6,6 +6,7 @@ import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
+import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
 type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
@@ -15,6 +16,7 @@ const CHECKS: readonly Check[] = [
   diskFindings,
   memoryFindings,
   quarantinedTaskFindings,
+  unenforcedMachineFindings,
 ];
 
 export function nodeFindings(parts: NodeParts, context: NodeContext): Finding[] {

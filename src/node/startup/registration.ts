@@ -29,6 +29,7 @@ export function createBrokerLifecycle(context: NodeContext, options: Registratio
     brokerId: config.nodeId,
     clusterId: options.clusterId,
     incarnationId: randomUuid(random),
+    worker: config,
     rack: config.rack,
     endpoints: advertisedEndpoints(config, options.listeners),
     directoryIds: sortedIds(directories.filter(({ offline }) => !offline)),

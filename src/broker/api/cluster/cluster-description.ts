@@ -17,6 +17,12 @@ export function describeBrokers(services: Services): ClusterDescription {
     requiredOperation: null,
     controllerId: (listener) => controllerIdFor(services, listener),
     nodes: (listener, includeFenced) => listBrokers(metadataCache, listener, includeFenced),
+    workers: () =>
+      Array.from(metadataCache.image.cluster.brokers.values(), ({ id, machineId, workerIndex }) => ({
+        brokerId: id,
+        machineId,
+        workerIndex,
+      })),
   };
 }
 

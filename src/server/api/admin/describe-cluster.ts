@@ -5,9 +5,9 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../../protocol/messages/describe-cluster.ts';
+  ClusterWorkersRequest,
+  ClusterWorkersResponse,
+} from '../../../protocol/extensions/cluster-workers.ts';
 import {
   AclOperation,
   type Authorizer,
@@ -42,6 +42,8 @@ export interface ClusterDescription {
   /** The node that clients should send controller requests to, or -1 if there is none. */
   controllerId(listener: string): number;
   nodes(listener: string, includeFenced: boolean): readonly ClusterNode[];
+  /** The machine of every registered broker. */
+  workers?(): { brokerId: number; machineId: number; workerIndex: number }[];
 }
 
 export function describeClusterApi(description: ClusterDescription): ApiHandler {
@@ -50,8 +52,8 @@ export function describeClusterApi(description: ClusterDescription): ApiHandler 
     apiKey: ApiKey.DESCRIBE_CLUSTER,
     minVersion: 0,
     maxVersion: 2,
-    request: DescribeClusterRequest,
-    response: DescribeClusterResponse,
+    request: ClusterWorkersRequest,
+    response: ClusterWorkersResponse,
     handle(context, request) {
       const reject = (errorCode: ErrorCode, errorMessage: string | null): void =>
         context.respond({ throttleTimeMs: 0, errorCode, errorMessage, clusterId: '', brokers: [] });
@@ -70,6 +72,7 @@ export function describeClusterApi(description: ClusterDescription): ApiHandler 
         clusterId,
         controllerId: brokers.some(({ brokerId }) => brokerId === controllerId) ? controllerId : -1,
         brokers,
+        workers: request.includeWorkers ? description.workers?.() : undefined,
         clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
           ? authorizedClusterOperations(authorizer, context)
           : undefined,
