@@ -7,7 +7,7 @@ import { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/m
 import { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/messages/create-topics.ts';
 import { DeleteRecordsRequest, DeleteRecordsResponse } from '../protocol/messages/delete-records.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../protocol/messages/delete-topics.ts';
-import { DescribeClusterRequest, DescribeClusterResponse } from '../protocol/messages/describe-cluster.ts';
+import { ClusterWorkersRequest, ClusterWorkersResponse } from '../protocol/extensions/cluster-workers.ts';
 import { DescribeConfigsRequest, DescribeConfigsResponse } from '../protocol/messages/describe-configs.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { InitProducerIdRequest, InitProducerIdResponse } from '../protocol/messages/init-producer-id.ts';
@@ -69,6 +69,6 @@ export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreateParti
 export const CREATE_TOPICS = defineCall(CreateTopicsRequest, CreateTopicsResponse);
 export const DELETE_RECORDS = defineCall(DeleteRecordsRequest, DeleteRecordsResponse);
 export const DELETE_TOPICS = defineCall(DeleteTopicsRequest, DeleteTopicsResponse);
-export const DESCRIBE_CLUSTER = defineCall(DescribeClusterRequest, DescribeClusterResponse);
+export const DESCRIBE_CLUSTER = defineCall(ClusterWorkersRequest, ClusterWorkersResponse);
 export const DESCRIBE_CONFIGS = defineCall(DescribeConfigsRequest, DescribeConfigsResponse);
 export const INIT_PRODUCER_ID = defineCall(InitProducerIdRequest, InitProducerIdResponse);

@@ -111,7 +111,7 @@ export function BrokersCard({ query }: { readonly query: Query<ClusterSummary> }
           <Table
             label="Brokers"
             rows={brokers}
-            columns={BROKER_COLUMNS}
+            columns={withMachineColumn(BROKER_COLUMNS, brokers)}
             rowKey={(b) => b.nodeId}
             paramPrefix="brokers."
           />
@@ -153,7 +153,7 @@ export function DisksCard({ query }: { readonly query: Query<LogDirList> }): VNo
             <Table
               label="Log directories"
               rows={logDirs}
-              columns={DISK_COLUMNS}
+              columns={withMachineColumn(DISK_COLUMNS, logDirs)}
               rowKey={(d) => `${d.nodeId} ${d.path}`}
               paramPrefix="disks."
             />
@@ -169,9 +169,21 @@ export function DisksCard({ query }: { readonly query: Query<LogDirList> }): VNo
   );
 }
 
+/** Adds the column only if the cluster has workers. */
+function withMachineColumn<Row extends BrokerSummary | LogDir>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+): readonly Column<Row>[] {
+  if (rows.every(({ machineId }) => machineId === undefined)) return columns;
+  const machineOf = (row: Row): number => row.machineId ?? row.nodeId;
+  return [{ id: 'machine', header: 'Machine', cell: machineOf, sort: machineOf }, ...columns];
+}
+
 function Usage({ logDir }: { readonly logDir: LogDir }): VNode {
   const fraction = usedFraction(logDir);
   if (fraction === null) return <>{MISSING}</>;
+  const { nodeId, machineId = nodeId } = logDir;
+  if (machineId !== nodeId) return <span class="muted">Shared with broker {machineId}</span>;
   const tone = fraction > 0.95 ? 'danger' : fraction > 0.85 ? 'warning' : 'info';
   return (
     <span class="overview-usage">

@@ -63,6 +63,7 @@ function Summary({ cluster, health, disks }: SummaryProps): VNode {
   const status = health.error ? STATUSES.unknown : health.data && STATUSES[health.data.status];
   const problems = !health.error && health.data && formatCount(health.data.findings.length, 'problem');
   const active = cluster?.brokers.filter(({ isFenced }) => !isFenced).length;
+  const machines = new Set(cluster?.brokers.flatMap(({ machineId }) => machineId ?? [])).size;
   const replicas = cluster?.brokers.reduce((total, broker) => total + broker.replicas, 0);
   const storedBytes = disks?.logDirs.reduce((total, { sizeBytes }) => total + BigInt(sizeBytes), 0n);
   return (
@@ -76,7 +77,7 @@ function Summary({ cluster, health, disks }: SummaryProps): VNode {
       <Stat
         label="Brokers"
         value={cluster ? `${active} of ${cluster.brokers.length}` : MISSING}
-        hint="active"
+        hint={machines > 0 ? `active, on ${formatCount(machines, 'machine')}` : 'active'}
       />
       <Stat
         label="Topics"

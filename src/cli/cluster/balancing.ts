@@ -25,6 +25,9 @@ import { revertLeftoverThrottle } from '../reassignment/throttle.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { PreconditionError } from './precondition-error.ts';
 import { isFetching } from './unregister.ts';
+import { countMachines, formatMachineCount, machineNoun, machineOf } from '../../client/machines.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
 
 export interface BalancingFlags extends ConnectionFlags, ConfirmationFlags {
   readonly throttle?: string;
@@ -81,7 +84,7 @@ async function balance(
   const targets = checkTargets(registered, leaving, current);
   const usage = await fetchUsageForPlan(session);
   if (leaving.length > 0) await checkDrainable(session, leaving, usage);
-  const plan = planForBrokers(current, targets, usage, null);
+  const plan = planForBrokers(current, { registered, targets }, usage, null);
   const report = new PlanReport(current, plan, usage);
   if (session.json) session.out(formatReassignmentFile(plan));
   else if (plan.length > 0) {
@@ -127,16 +130,16 @@ function checkTargets(
   if (down !== undefined)
     throw new PreconditionError(
       `broker ${down.nodeId} hosts replicas but is not running; start it, or remove it with "odradek cluster ` +
-        `decommission ${[...leaving, down.nodeId].join(' ')}"`,
+        `decommission ${[...leaving, ...downWorkers(staying, down)].join(' ')}"`,
     );
   const targets = staying.filter(({ isFenced }) => !isFenced);
   const factor = maxReplicationFactor(partitions);
-  if (factor <= targets.length) return targets;
+  if (factor <= countMachines(targets)) return targets;
   const topic = partitions.find(({ replicas }) => replicas.length === factor)?.topic;
   throw new PreconditionError(
     `topic ${topic} has ${pluralize(factor, 'replica')} per partition, but only ` +
-      `${pluralize(targets.length, 'broker')} would remain; add a broker, or lower the replication factor ` +
-      'with "odradek topics reassign"',
+      `${formatMachineCount(targets)} would remain; add a ${machineNoun(targets)}, or lower the ` +
+      'replication factor with "odradek topics reassign"',
   );
 }
 
@@ -184,15 +187,32 @@ async function electRemainingLeaders(session: Session, moved: readonly Partition
 async function finishDecommission(session: Session, id: number): Promise<void> {
   const { admin } = session;
   const { replicas } = await describeQuorum(admin);
-  const isActive = (await describeBrokers(admin)).some(({ nodeId, isFenced }) => nodeId === id && !isFenced);
-  if (isActive || (await isFetching(session, id)))
-    session.note(`Broker ${id} has no replicas. Stop it, then run this command again to unregister it.`);
+  const broker = (await describeBrokers(admin)).find(({ nodeId }) => nodeId === id);
+  if (broker?.isFenced === false || (await isFetching(session, id)))
+    session.note(`Broker ${id} has no replicas. ${adviceForRunning(broker)}`);
   else {
-    await unregisterBroker(admin, id);
+    await unregisterBroker(admin, id).catch((error: unknown) => {
+      // The controller itself unregisters a removed worker as soon as it is empty.
+      if (!(error instanceof ClientError && error.errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED))
+        throw error;
+    });
     session.note(`Unregistered broker ${id}.`);
   }
   if (replicas.some(({ nodeId, role }) => nodeId === id && role !== 'observer'))
     session.note(
       `Node ${id} is also a voter. If the node is leaving, run "odradek cluster remove-controller ${id}".`,
     );
+}
+
+function adviceForRunning(broker: BrokerDescription | undefined): string {
+  const { machineId, workerIndex = 0 } = broker ?? {};
+  if (workerIndex === 0) return 'Stop it, then run this command again to unregister it.';
+  return `To remove it, restart node ${machineId} with at most ${pluralize(workerIndex, 'worker')}.`;
+}
+
+/** Returns the IDs of the fenced brokers on the machine of `broker`. */
+function downWorkers(brokers: readonly BrokerDescription[], broker: BrokerDescription): number[] {
+  return brokers
+    .filter((other) => other.isFenced && machineOf(other) === machineOf(broker))
+    .map(({ nodeId }) => nodeId);
 }

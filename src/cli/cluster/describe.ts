@@ -19,6 +19,7 @@ import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
 import { type ControllerEndpointMap, tryFindControllers } from './controllers.ts';
 import { type NodeDescription, mergeNodeDescriptions } from './nodes.ts';
+import { hasWorkers, sortByMachine } from '../../client/machines.ts';
 
 /** Implements `odradek cluster` without a subcommand. */
 export async function describeCluster(flags: ConnectionFlags): Promise<void> {
@@ -106,14 +107,18 @@ async function nullIfUnsupported<T>(response: Promise<T>): Promise<T | null> {
 }
 
 function printNodes(session: Session, nodes: readonly NodeDescription[]): void {
-  const rows = nodes.map(({ nodeId, roles, host, port, rack, state }) => [
-    nodeId,
-    roles.join(', '),
-    host === null ? '' : `${host.includes(':') ? `[${host}]` : host}:${port}`,
-    rack ?? '',
-    state ?? '',
-  ]);
-  printTable(session, ['NODE', 'ROLES', 'ADDRESS', 'RACK', 'STATE'], rows);
+  const workerHeader = hasWorkers(nodes) ? ['MACHINE', 'WORKER'] : [];
+  const rows = sortByMachine(nodes).map(
+    ({ nodeId, machineId, workerIndex, roles, host, port, rack, state }) => [
+      nodeId,
+      ...(workerHeader.length > 0 ? [machineId ?? nodeId, workerIndex ?? 0] : []),
+      roles.join(', '),
+      host === null ? '' : `${host.includes(':') ? `[${host}]` : host}:${port}`,
+      rack ?? '',
+      state ?? '',
+    ],
+  );
+  printTable(session, ['NODE', ...workerHeader, 'ROLES', 'ADDRESS', 'RACK', 'STATE'], rows);
 }
 
 function printFeatures(session: Session, features: readonly FeatureDescription[]): void {

@@ -1,4 +1,5 @@
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import type { BrokerLocation } from '../../client/machines.ts';
 import type { BrokerAddress } from '../../client/metadata-cache.ts';
 import {
   isSilent,
@@ -9,8 +10,7 @@ import {
 } from '../../client/admin/quorum-admin.ts';
 import type { ControllerEndpointMap } from './controllers.ts';
 
-export interface NodeDescription {
-  readonly nodeId: number;
+export interface NodeDescription extends BrokerLocation {
   /** Empty for a node that replicates metadata but is not registered as a broker or controller. */
   readonly roles: readonly ('broker' | 'controller')[];
   /**
@@ -52,6 +52,8 @@ export function mergeNodeDescriptions({ brokers, controllers, quorum }: NodeSour
         host: address.host ?? null,
         port: address.port ?? null,
         rack: broker?.rack ?? null,
+        machineId: broker?.machineId,
+        workerIndex: broker?.workerIndex,
         state: nodeState(broker, replica, quorum),
       };
     });

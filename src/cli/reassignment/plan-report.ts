@@ -5,6 +5,7 @@ import type { PartitionPlacement, PartitionState } from '../../client/placement/
 import { formatTable } from '../output/table.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
+import { hasWorkers, sortByMachine } from '../../client/machines.ts';
 
 const FIRST_PROGRESS_MS = 2_000;
 const PROGRESS_INTERVAL_MS = 10_000;
@@ -51,18 +52,24 @@ export class PlanReport {
   formatBrokers(brokers: readonly BrokerDescription[]): string[] {
     const change = (isCounted: (partition: PartitionPlacement) => boolean): string =>
       `${this.#before.filter(isCounted).length} -> ${this.#after.filter(isCounted).length}`;
-    const rows = brokers.map(({ nodeId, rack }) => {
+    // Workers share their disks, so a machine's free space is listed once.
+    const listedMachines = new Set<number>();
+    const rows = sortByMachine(brokers).map(({ nodeId, machineId = nodeId, rack }) => {
       const freeBytes = this.#usage.freeBytes(nodeId);
+      const isShared = listedMachines.has(machineId);
+      if (freeBytes !== null) listedMachines.add(machineId);
       return [
         nodeId,
+        ...(hasWorkers(brokers) ? [machineId] : []),
         rack,
         change(({ replicas }) => replicas.includes(nodeId)),
         change(({ replicas }) => replicas[0] === nodeId),
         formatBytes(totalBytes(this.#copies.filter(({ broker }) => broker === nodeId))),
-        freeBytes === null ? null : formatBytes(freeBytes),
+        freeBytes === null ? null : isShared ? '(shared)' : formatBytes(freeBytes),
       ];
     });
-    return formatTable(['BROKER', 'RACK', 'REPLICAS', 'LEADERS', 'INCOMING', 'FREE'], rows);
+    const machine = hasWorkers(brokers) ? ['MACHINE'] : [];
+    return formatTable(['BROKER', ...machine, 'RACK', 'REPLICAS', 'LEADERS', 'INCOMING', 'FREE'], rows);
   }
 
   /** Such as `3 replicas (1.5 GiB)`. */

@@ -6,6 +6,7 @@ import type { PartitionPlacement, PartitionState } from '../../client/placement/
 import { parseInteger, UsageError } from '../command-options.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
+import { countMachines, formatMachineCount, machineNoun, machinesById } from '../../client/machines.ts';
 
 /**
  * Parses a comma-separated list of broker IDs.
@@ -35,23 +36,29 @@ export function maxReplicationFactor(partitions: readonly PartitionPlacement[]):
   return partitions.reduce((count, { replicas }) => Math.max(count, replicas.length), 0);
 }
 
+export interface BrokerSelection {
+  readonly registered: readonly BrokerDescription[];
+  /** The brokers that may host replicas after the reassignment. */
+  readonly targets: readonly BrokerDescription[];
+}
+
 /**
  * @param replicationFactor null to keep each partition's current one
- * @throws BrokerError if there are too few brokers, or they lack the disk space
+ * @throws BrokerError if there are too few machines, or they lack the disk space
  */
 export function planForBrokers(
   current: readonly PartitionState[],
-  targets: readonly BrokerDescription[],
+  { registered, targets }: BrokerSelection,
   usage: DiskUsage,
   replicationFactor: number | null,
 ): PartitionPlacement[] {
   const maxReplicas = replicationFactor ?? maxReplicationFactor(current);
-  if (maxReplicas > targets.length)
+  if (maxReplicas > countMachines(targets))
     throw new UsageError(
-      `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${pluralize(targets.length, 'broker')}; ` +
-        'add target brokers or lower --replication-factor',
+      `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${formatMachineCount(targets)}; ` +
+        `add target ${machineNoun(targets)}s or lower --replication-factor`,
     );
   const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
   const partitions = current.map((entry) => ({ ...entry, sizeBytes: usage.sizeBytes(entry) }));
-  return planPlacement(partitions, { brokers, replicationFactor });
+  return planPlacement(partitions, { brokers, machines: machinesById(registered), replicationFactor });
 }

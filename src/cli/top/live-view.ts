@@ -11,6 +11,7 @@ import type { Clock } from '../../io/clock.ts';
 import { INTERRUPT_KEY, openFullScreen, type ScreenSize } from '../../io/process/full-screen.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { formatTotal, formatTrafficTable, formatWarning, ORDERS } from './traffic-table.ts';
+import { formatMachineCount, hasWorkers } from '../../client/machines.ts';
 
 const GROUPINGS: readonly (readonly TrafficDimension[])[] = [
   ['principal', 'clientId'],
@@ -94,8 +95,9 @@ function render(sample: TrafficSample, query: TrafficQuery, size: ScreenSize): s
   const limit = Math.max(1, Math.min(query.limit, size.rows - FIXED_LINES - warnings.length));
   const { rows, omittedRows, total, brokers } = summarizeTraffic(sample, { ...query, limit });
   const sort = Object.keys(ORDERS).find((name) => ORDERS[name] === query.sort);
+  const machines = hasWorkers(sample.registered) ? ` on ${formatMachineCount(sample.registered)}` : '';
   return [
-    `${sample.reports.size} of ${pluralize(brokers.length, 'broker')}: ${formatTotal(total.perSecond)}`,
+    `${sample.reports.size} of ${pluralize(brokers.length, 'broker')}${machines}: ${formatTotal(total.perSecond)}`,
     `[s] sort: ${sort}  [g] group  [r] ${query.includeReplication ? 'hide' : 'show'} replication  [q] quit`,
     ...warnings,
     '',

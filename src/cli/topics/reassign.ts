@@ -1,4 +1,4 @@
-import { describeBrokers, type BrokerDescription } from '../../client/admin/cluster-description.ts';
+import { describeBrokers } from '../../client/admin/cluster-description.ts';
 import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { isInternalTopic } from '../../metadata/topics/internal-topics.ts';
@@ -10,7 +10,12 @@ import { pluralize } from '../../base/units.ts';
 import { fetchAssignments, type Selection, selectedReassignments } from '../reassignment/assignments.ts';
 import { executePlan, submitReassignments } from '../reassignment/execution.ts';
 import { moveToLogDirs } from '../reassignment/log-dir-moves.ts';
-import { fetchUsageForPlan, parseBrokerIds, planForBrokers } from '../reassignment/planning.ts';
+import {
+  type BrokerSelection,
+  fetchUsageForPlan,
+  parseBrokerIds,
+  planForBrokers,
+} from '../reassignment/planning.ts';
 import { readReassignmentFile, type ReassignmentFile } from '../reassignment/reassignment-file.ts';
 import { revertThrottleIfIdle, removeThrottle } from '../reassignment/throttle.ts';
 import { withSession, type Session } from '../session.ts';
@@ -180,16 +185,16 @@ async function buildPlan(
   return planForBrokers(await fetchAssignments(session, selected), brokers, usage, factor);
 }
 
-/** Returns the brokers that may host replicas after the reassignment. */
 async function targetBrokers(
   session: Session,
   { brokers, awayFrom }: ReassignFlags,
-): Promise<BrokerDescription[]> {
+): Promise<BrokerSelection> {
   const registered = await describeBrokers(session.admin);
   const included = brokers === undefined ? null : parseBrokerIds('--brokers', brokers, registered);
   const excluded = awayFrom === undefined ? [] : parseBrokerIds('--away-from', awayFrom, registered);
   // A fenced broker cannot replicate, so exclude it unless --brokers lists it explicitly.
-  return registered.filter(
+  const targets = registered.filter(
     ({ nodeId, isFenced }) => !excluded.includes(nodeId) && (included?.includes(nodeId) ?? !isFenced),
   );
+  return { registered, targets };
 }

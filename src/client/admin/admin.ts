@@ -300,7 +300,7 @@ export class Admin {
   async apiVersions(nodeId: number, connectTimeoutMs: number): Promise<readonly ApiVersionRange[]> {
     const request = { clientSoftwareName: 'odradek', clientSoftwareVersion: CLIENT_VERSION };
     return (
-      await this.#contact(nodeId, API_VERSIONS, request, {
+      await this.contact(nodeId, API_VERSIONS, request, {
         retryForMs: connectTimeoutMs,
         readyWithinMs: connectTimeoutMs,
       })
@@ -313,10 +313,14 @@ export class Admin {
    */
   async clusterIdAt(nodeId: number, retryForMs: number): Promise<string | null> {
     const request = { topics: [], allowAutoTopicCreation: false };
-    return (await this.#contact(nodeId, METADATA, request, { retryForMs })).clusterId;
+    return (await this.contact(nodeId, METADATA, request, { retryForMs })).clusterId;
   }
 
-  #contact<Request, Response>(
+  /**
+   * Sends a request to a known broker, with a retry period of its own.
+   * @throws ClientError
+   */
+  contact<Request, Response>(
     nodeId: number,
     call: Call<Request, Response>,
     request: NoInfer<Request>,

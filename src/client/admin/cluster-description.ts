@@ -3,14 +3,21 @@ import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../protocol/messages/describe-log-dirs.ts';
+import type { ClusterWorkersResponse } from '../../protocol/extensions/cluster-workers.ts';
+import type { MessageOf } from '../../protocol/schema.ts';
+import type { BrokerLocation } from '../machines.ts';
 import type { Admin } from './admin.ts';
 import { API_VERSIONS, defineCall, DESCRIBE_CLUSTER } from '../apis.ts';
-import { responseError, type ClientError } from '../client-error.ts';
+import { responseError, ClientError } from '../client-error.ts';
 import type { BrokerAddress } from '../metadata-cache.ts';
 
 const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
+/** Short, because the brokers must be listed even if their advertised addresses are wrong. */
+const WORKER_QUERY_TIMEOUT_MS = 2_000;
 
-export interface BrokerDescription extends BrokerAddress {
+type Workers = MessageOf<typeof ClusterWorkersResponse>['workers'];
+
+export interface BrokerDescription extends BrokerAddress, BrokerLocation {
   /**
    * A fenced broker is starting, has shut down or has stopped sending heartbeats. It cannot lead partitions.
    */
@@ -34,13 +41,58 @@ export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]
     includeClusterAuthorizedOperations: false,
     // Older versions cannot list fenced brokers (KIP-1073).
     includeFencedBrokers: version >= 2,
+    includeWorkers: true,
   });
   const response = await admin.request(DESCRIBE_CLUSTER, buildRequest);
   const { errorCode, errorMessage, brokers } = response;
   if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode, errorMessage);
-  return brokers
+  const described = brokers
     .map(({ brokerId, host, port, rack, isFenced }) => ({ nodeId: brokerId, host, port, rack, isFenced }))
     .sort((a, b) => a.nodeId - b.nodeId);
+  return withMachines(
+    described,
+    response.workers.length > 0 ? response.workers : await queryWorkers(admin, described),
+  );
+}
+
+/** Adds each broker's machine if the cluster has workers. */
+export function withMachines<T extends BrokerLocation>(
+  brokers: T[],
+  workers: Workers,
+): (T & BrokerLocation)[] {
+  if (workers.every(({ workerIndex }) => workerIndex === 0)) return brokers;
+  const byId = new Map(workers.map((worker) => [worker.brokerId, worker]));
+  return brokers.map((broker) => {
+    const { machineId = broker.nodeId, workerIndex = 0 } = byId.get(broker.nodeId) ?? {};
+    return { ...broker, machineId, workerIndex };
+  });
+}
+
+/**
+ * Kafka and earlier releases do not report machines, but any worker does. The workers of a node advertise the
+ * same host, so this queries one live broker of each shared host.
+ */
+async function queryWorkers(admin: Admin, brokers: readonly BrokerDescription[]): Promise<Workers> {
+  const candidates = [...Map.groupBy(brokers, ({ host }) => host).values()]
+    .filter((sharing) => sharing.length > 1)
+    .flatMap((sharing) => sharing.findLast(({ isFenced }) => !isFenced) ?? []);
+  if (candidates.length === 0) return [];
+  await admin.describeCluster();
+  const request = { includeClusterAuthorizedOperations: false, includeWorkers: true };
+  const options = {
+    retryForMs: 0,
+    readyWithinMs: WORKER_QUERY_TIMEOUT_MS,
+    timeoutMs: WORKER_QUERY_TIMEOUT_MS,
+  };
+  const query = async ({ nodeId }: BrokerDescription): Promise<Workers> => {
+    try {
+      return (await admin.contact(nodeId, DESCRIBE_CLUSTER, request, options)).workers;
+    } catch (error) {
+      if (error instanceof ClientError) return [];
+      throw error;
+    }
+  };
+  return (await Promise.all(candidates.map(query))).flat();
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The health checks behind `odradek cluster health` and the console's overview. */
-import { topicsOf } from '../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../base/partition-key.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import {
@@ -23,6 +23,8 @@ import { describeConfigs, type ResourceConfigs, ResourceType } from './configs.t
 import { findUndersizedInternalTopics } from './internal-replicas.ts';
 import { filterPartitions } from './partition-filter.ts';
 import { describeQuorum, isSilent, type QuorumDescription, type QuorumReplica } from './quorum-admin.ts';
+import { hasWorkers, machinesById } from '../machines.ts';
+import { tryListReassignments } from './replica-states.ts';
 
 const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
@@ -96,7 +98,10 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
     ),
     brokerFindings,
     topics
-      .then((all) => checkPartitions(source, all))
+      .then(async (all) => [
+        ...(await checkPartitions(source, all)),
+        ...(await checkSharedMachines(source.admin, brokers, all)),
+      ])
       .catch(asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.')),
     brokerFindings
       .then(async (found) =>
@@ -157,10 +162,11 @@ function explainSilentVoter(
 
 async function checkBroker(
   source: HealthSource,
-  { nodeId, host, port, isFenced }: BrokerDescription,
+  { nodeId, host, port, isFenced, machineId, workerIndex = 0 }: BrokerDescription,
   clusterId: string | null,
 ): Promise<Finding[]> {
-  const name = `Broker ${nodeId} at ${host}:${port}`;
+  const worker = workerIndex === 0 ? '' : ` (worker ${workerIndex} of node ${machineId})`;
+  const name = `Broker ${nodeId}${worker} at ${host}:${port}`;
   if (isFenced) {
     const action = `Start it. If it is permanently lost, add a replacement and run "odradek cluster decommission ${nodeId}".`;
     return [{ severity: 'error', code: 'broker_fenced', message: `${name} is fenced.`, action }];
@@ -179,7 +185,9 @@ async function checkBroker(
     if ((await source.admin.clusterIdAt(nodeId, CONNECT_RETRY_MS)) !== clusterId) return [wrongCluster];
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
-    findings.push(...(await checkLogDirs(source, nodeId)));
+    const diskFindings = await checkLogDirs(source, nodeId);
+    // Worker 0 reports the space that all workers share.
+    findings.push(...diskFindings.filter(({ code }) => workerIndex === 0 || code !== 'low_disk_space'));
   } catch (error) {
     if (error instanceof WrongClusterError) return [wrongCluster];
     findings.push(...onError(error));
@@ -235,6 +243,43 @@ async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[
     findings.push({ severity: 'error', code, message, action, topics: topicsOf(matches).sort(), brokers });
   }
   return [...findings, ...(await checkAwaitedReplicas(source.admin, topics))];
+}
+
+/** Finds placements by a controller that ignores machines. A move between two workers is not a problem. */
+async function checkSharedMachines(
+  admin: Admin,
+  brokers: readonly BrokerDescription[],
+  topics: readonly TopicInfo[],
+): Promise<Finding[]> {
+  if (!hasWorkers(brokers)) return [];
+  const machines = machinesById(brokers);
+  const sharesMachine = (ids: readonly number[]): boolean =>
+    new Set(ids.map((id) => machines.get(id) ?? id)).size < ids.length;
+  const suspects = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.filter(({ replicas }) => sharesMachine(replicas)).map((info) => ({ ...info, topic })),
+  );
+  if (suspects.length === 0) return [];
+  const reassignments = await tryListReassignments(admin);
+  // A move may have completed since the topics were described.
+  const latest = new Map(
+    (await admin.describeTopics(topicsOf(suspects))).map(({ name, partitions }) => [name, partitions]),
+  );
+  const matches = suspects.filter(({ topic, partition }) => {
+    const { replicas = [], isr = [] } = latest.get(topic)?.[partition] ?? {};
+    const removing = reassignments?.get(partitionKey(topic, partition))?.removing ?? [];
+    return sharesMachine(isr) || sharesMachine(replicas.filter((id) => !removing.includes(id)));
+  });
+  if (matches.length === 0) return [];
+  return [
+    {
+      severity: 'error',
+      code: 'replicas_share_machine',
+      message: `${pluralize(matches.length, 'partition')} with several replicas on one machine: ${formatSomePartitions(matches)}.`,
+      action:
+        'Run "odradek cluster rebalance". The replication factor must not exceed the number of machines.',
+      topics: topicsOf(matches).sort(),
+    },
+  ];
 }
 
 /** `min.insync.replicas` matters only for topics with a replica outside the ISR, which are usually none. */

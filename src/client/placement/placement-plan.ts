@@ -1,11 +1,12 @@
 /**
  * Plans the placement of replicas and preferred leaders. The goals, in order of priority:
  *
- * 1. Replicas are only on eligible brokers that have the disk space for them.
+ * 1. Replicas are only on eligible brokers that have the disk space for them, and on separate machines.
  * 2. The replicas of a partition are spread evenly across racks.
  * 3. Each topic's replica and leader counts differ by at most one between brokers.
  * 4. So do the replica totals over all topics. The leader totals are close, but can differ by more.
- * 5. Few replicas are copied, and the smallest ones first. This is greedy, so it is not always optimal.
+ * 5. Replicas stay on their machine.
+ * 6. Few replicas are copied, and the smallest ones first. This is greedy, so it is not always optimal.
  */
 import { Balancer } from './balancer.ts';
 import { Distribution } from './distribution.ts';
@@ -33,7 +34,7 @@ export function planPlacement(
   const cheapestFirst = drafts.toSorted(
     (a, b) => isReassigning(a) - isReassigning(b) || a.sizeBytes - b.sizeBytes,
   );
-  new ReplicaPlacer(cheapestFirst, goal.brokers).place(goal.replicationFactor);
+  new ReplicaPlacer(cheapestFirst, goal).place(goal.replicationFactor);
   balanceLeaders(
     drafts,
     goal.brokers.map(({ id }) => id),

@@ -5,7 +5,7 @@ import type { TopicPartition } from '../consumer-protocol.ts';
 export interface EligibleBroker {
   readonly id: number;
   readonly rack: string | null;
-  /** Free disk space. Unlimited if unknown. */
+  /** Free disk space, which the workers of a machine share. Unlimited if unknown. */
   readonly freeBytes?: number;
 }
 
@@ -23,8 +23,10 @@ export interface PartitionState extends PartitionPlacement {
 }
 
 export interface PlacementGoal {
-  /** The eligible brokers. There must be at least as many as the replication factor. */
+  /** The eligible brokers. They must be on at least as many machines as the replication factor. */
   readonly brokers: readonly EligibleBroker[];
+  /** The machine of each broker, eligible or not. A broker that is not listed is its own machine. */
+  readonly machines?: ReadonlyMap<number, number>;
   /** The target replication factor, or null to keep each partition's current one. */
   readonly replicationFactor: number | null;
 }

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { Balancer, type Move, type MoveRules } from './balancer.ts';
 import { Distribution } from './distribution.ts';
-import type { Draft, EligibleBroker } from './placement.ts';
+import type { Draft, PlacementGoal } from './placement.ts';
 
 /** The share of a broker's free disk space that a plan may fill. The rest is left for new records. */
 const MAX_FREE_SPACE_SHARE = 0.9;
@@ -12,22 +12,25 @@ export class ReplicaPlacer implements MoveRules<Draft> {
   /** Most free disk space first. */
   readonly #brokers: readonly number[];
   readonly #racks: ReadonlyMap<number, string | null>;
-  /** Bytes that each broker can still receive. Departing replicas do not count: they are deleted last. */
-  readonly #availableBytes: Map<number, number>;
+  readonly #machines: PlacementGoal['machines'];
+  /** Bytes that each machine can still receive. Departing replicas do not count: they are deleted last. */
+  readonly #availableBytes = new Map<number, number>();
   readonly #distribution = new Distribution<Draft>();
 
   /** @param drafts in the order in which their replicas should be moved */
-  constructor(drafts: readonly Draft[], brokers: readonly EligibleBroker[]) {
+  constructor(drafts: readonly Draft[], { brokers, machines }: PlacementGoal) {
+    this.#machines = machines;
     this.#drafts = drafts;
     this.#racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
-    this.#availableBytes = new Map(
-      brokers.map(({ id, freeBytes = Number.MAX_SAFE_INTEGER }) => [
-        id,
-        Math.floor(freeBytes * MAX_FREE_SPACE_SHARE),
-      ]),
-    );
+    for (const { id, freeBytes = Number.MAX_SAFE_INTEGER } of brokers) {
+      const machine = this.#machineOf(id);
+      const bytes = Math.floor(freeBytes * MAX_FREE_SPACE_SHARE);
+      this.#availableBytes.set(machine, Math.min(bytes, this.#availableBytes.get(machine) ?? bytes));
+    }
     for (const draft of drafts) {
-      draft.replicas = draft.replicas.filter((id) => this.#racks.has(id));
+      draft.replicas = draft.replicas
+        .filter((id) => this.#racks.has(id))
+        .filter((id, _, eligible) => this.#replicaOnMachine(eligible, id) === id);
       for (const id of draft.replicas) this.#distribution.add(draft, id, false);
       for (const id of draft.before.adding ?? []) this.#reserve(id, draft.sizeBytes);
     }
@@ -48,11 +51,16 @@ export class ReplicaPlacer implements MoveRules<Draft> {
       while (draft.replicas.length < factor) this.#addReplica(draft);
       this.#spreadAcrossRacks(draft);
     }
+    // Balancing each machine first leaves only the moves that have to cross the network.
+    for (const workers of Map.groupBy(this.#brokers, (id) => this.#machineOf(id)).values())
+      if (workers.length > 1) new Balancer(this.#distribution, workers, this).run();
     new Balancer(this.#distribution, this.#brokers, this).run();
   }
 
   isAllowed(draft: Draft, from: number, to: number): boolean {
-    return this.#canHost(draft, to) && this.#rackPeers(draft, to, from) <= this.#rackPeers(draft, from, from);
+    return (
+      this.#canHost(draft, to, from) && this.#rackPeers(draft, to, from) <= this.#rackPeers(draft, from, from)
+    );
   }
 
   isFree(draft: Draft, from: number, to: number): boolean {
@@ -75,7 +83,9 @@ export class ReplicaPlacer implements MoveRules<Draft> {
         `no broker has enough free disk space for another replica of ${draft.topic}:${draft.before.partition} ` +
           `(${draft.sizeBytes} bytes); free some space or add a broker`,
       );
-    draft.replicas.push(id);
+    // A move within a machine keeps the replica's position, and thus the preferred leader's machine.
+    const position = draft.before.replicas.indexOf(this.#replicaOnMachine(draft.before.replicas, id) ?? -1);
+    draft.replicas.splice(position < 0 ? draft.replicas.length : position, 0, id);
     this.#track(draft, id);
   }
 
@@ -103,16 +113,17 @@ export class ReplicaPlacer implements MoveRules<Draft> {
   #chooseBroker(draft: Draft, leaving: number | null): number | null {
     let best: number | null = null;
     for (const id of this.#brokers)
-      if (this.#canHost(draft, id) && (best === null || this.#compare(draft, id, best, leaving) < 0))
+      if (this.#canHost(draft, id, leaving) && (best === null || this.#compare(draft, id, best, leaving) < 0))
         best = id;
     return best;
   }
 
-  /** Negative if `a` is the better place for a replica: by rack, then by topic count, then by total. */
+  /** Negative if `a` is the better place for a replica: by rack, locality, topic count and total. */
   #compare(draft: Draft, a: number, b: number, leaving: number | null): number {
     const distribution = this.#distribution;
     return (
       this.#rackPeers(draft, a, leaving) - this.#rackPeers(draft, b, leaving) ||
+      Number(this.#isLocal(draft, b)) - Number(this.#isLocal(draft, a)) ||
       distribution.count(draft.topic, a) - distribution.count(draft.topic, b) ||
       distribution.count(null, a) - distribution.count(null, b)
     );
@@ -126,8 +137,23 @@ export class ReplicaPlacer implements MoveRules<Draft> {
       .length;
   }
 
-  #canHost(draft: Draft, id: number): boolean {
-    if (draft.replicas.includes(id)) return false;
+  #machineOf(id: number): number {
+    return this.#machines?.get(id) ?? id;
+  }
+
+  /** Returns the first of `replicas` that is on this broker's machine. */
+  #replicaOnMachine(replicas: readonly number[], id: number): number | undefined {
+    const machine = this.#machineOf(id);
+    return replicas.find((other) => this.#machineOf(other) === machine);
+  }
+
+  /** Whether another worker of this broker's machine has the partition before the plan. */
+  #isLocal({ before }: Draft, id: number): boolean {
+    return (this.#replicaOnMachine(before.replicas, id) ?? id) !== id;
+  }
+
+  #canHost(draft: Draft, id: number, leaving: number | null): boolean {
+    if (id === leaving || (this.#replicaOnMachine(draft.replicas, id) ?? leaving) !== leaving) return false;
     return !isNewReplica(draft, id) || draft.sizeBytes <= Math.max(0, this.#available(id));
   }
 
@@ -138,11 +164,11 @@ export class ReplicaPlacer implements MoveRules<Draft> {
   }
 
   #available(id: number): number {
-    return this.#availableBytes.get(id) ?? 0;
+    return this.#availableBytes.get(this.#machineOf(id)) ?? 0;
   }
 
   #reserve(id: number, sizeBytes: number): void {
-    this.#availableBytes.set(id, this.#available(id) - sizeBytes);
+    this.#availableBytes.set(this.#machineOf(id), this.#available(id) - sizeBytes);
   }
 }
 

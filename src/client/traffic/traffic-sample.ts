@@ -7,6 +7,8 @@ import {
   type TrafficReport,
 } from '../../protocol/extensions/client-traffic.ts';
 import type { BestEffortAdmin } from '../admin/best-effort-admin.ts';
+import { withMachines } from '../admin/cluster-description.ts';
+import type { BrokerLocation } from '../machines.ts';
 import { defineCall, DESCRIBE_CLUSTER } from '../apis.ts';
 import { ClientError, responseError } from '../client-error.ts';
 
@@ -26,6 +28,8 @@ export interface TrafficWarning {
 }
 
 export interface TrafficSample {
+  /** Empty if the brokers could not be listed. */
+  readonly registered: readonly BrokerLocation[];
   /** By broker ID. Never empty. */
   readonly reports: ReadonlyMap<number, TrafficReport>;
   /** Brokers whose traffic is unknown. Each has a warning. */
@@ -47,7 +51,8 @@ type Outcome = TrafficReport | ClientError | 'fenced' | 'unsupported' | 'disable
  */
 export async function sampleTraffic(admin: BestEffortAdmin, windowMs: number): Promise<TrafficSample> {
   const live = (await admin.metadata([])).brokers.map(({ nodeId }) => nodeId);
-  const nodeIds = [...new Set([...live, ...(await registeredBrokers(admin))])].sort((a, b) => a - b);
+  const registered = await registeredBrokers(admin);
+  const nodeIds = [...new Set([...live, ...registered.map(({ nodeId }) => nodeId)])].sort((a, b) => a - b);
   const outcomes = await Promise.all(
     nodeIds.map(async (nodeId) => (live.includes(nodeId) ? fetchReport(admin, nodeId, windowMs) : 'fenced')),
   );
@@ -63,17 +68,22 @@ export async function sampleTraffic(admin: BestEffortAdmin, windowMs: number): P
     }
   }
   if (reports.size === 0) throw noReportsError(outcomes);
-  return { reports, missingBrokers: nodeIds.filter((nodeId) => !reports.has(nodeId)), warnings };
+  return { registered, reports, missingBrokers: nodeIds.filter((nodeId) => !reports.has(nodeId)), warnings };
 }
 
 /** Includes the fenced brokers, which Metadata omits, if the cluster can list them (KIP-1073). */
-async function registeredBrokers(admin: BestEffortAdmin): Promise<number[]> {
+async function registeredBrokers(admin: BestEffortAdmin): Promise<BrokerLocation[]> {
   const response = await admin.send('any', DESCRIBE_CLUSTER, (version) => ({
     includeClusterAuthorizedOperations: false,
     includeFencedBrokers: version >= 2,
+    includeWorkers: true,
   }));
   // A broker that fails here also fails to report its traffic, which marks the sample as incomplete.
-  return response instanceof ClientError ? [] : response.brokers.map(({ brokerId }) => brokerId);
+  if (response instanceof ClientError) return [];
+  return withMachines(
+    response.brokers.map(({ brokerId }) => ({ nodeId: brokerId })),
+    response.workers,
+  );
 }
 
 async function fetchReport(admin: BestEffortAdmin, nodeId: number, windowMs: number): Promise<Outcome> {

@@ -12,6 +12,8 @@ import {
   type Risk,
   type TopicChange,
 } from './topic-change.ts';
+import { describeBrokers } from '../cluster-description.ts';
+import { countMachines } from '../../machines.ts';
 
 const MIN_ISR = 'min.insync.replicas';
 const MAX_NAMED_TOPICS = 5;
@@ -93,8 +95,8 @@ async function afterCreation(
       `describe configs of topic ${name}`,
       result.topicConfigErrorCode || ErrorCode.UNSUPPORTED_VERSION,
     );
-  const { brokers } = await admin.describeCluster();
-  return [{ topic: name, minIsr: Number(minIsr), replicas, inSync: Math.min(replicas, brokers.length) }];
+  const live = (await describeBrokers(admin)).filter(({ isFenced }) => !isFenced);
+  return [{ topic: name, minIsr: Number(minIsr), replicas, inSync: Math.min(replicas, countMachines(live)) }];
 }
 
 async function afterConfigChange(admin: Admin, { resource, changes }: ConfigsChange): Promise<Replication[]> {

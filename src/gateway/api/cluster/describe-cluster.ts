@@ -8,6 +8,7 @@ import { ConfigSource } from '../../../config/dynamic/config-synonyms.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { type ClusterView, orClientError } from './cluster-view.ts';
 import type { BrokerConfig, ClusterHealth, ClusterSummary, LogDirList, Quorum } from './model.ts';
+import { sortByMachine } from '../../../client/machines.ts';
 
 const CONFIG_SOURCES: Readonly<Record<number, BrokerConfig['source']>> = {
   [ConfigSource.DYNAMIC_BROKER]: 'dynamic-broker',
@@ -33,7 +34,7 @@ export async function summarizeCluster(view: ClusterView): Promise<ClusterSummar
   const internalTopics = topics.filter(({ isInternal }) => isInternal).length;
   return {
     clusterId,
-    brokers: [...brokers.values()],
+    brokers: sortByMachine([...brokers.values()]),
     topics: topics.length - internalTopics,
     internalTopics,
     partitions: partitions.length,
@@ -53,13 +54,14 @@ export async function checkClusterHealth(view: ClusterView): Promise<ClusterHeal
 
 export async function listLogDirs(view: ClusterView): Promise<LogDirList> {
   const results = await Promise.all(
-    (await view.brokers()).map(async ({ nodeId, isFenced }) => ({
+    sortByMachine(await view.brokers()).map(async ({ nodeId, machineId, isFenced }) => ({
       nodeId,
+      machineId,
       logDirs: isFenced ? null : await orClientError(view.logDirs(nodeId)),
     })),
   );
   const list: LogDirList = { logDirs: [], unavailableBrokers: [] };
-  for (const { nodeId, logDirs } of results) {
+  for (const { nodeId, machineId, logDirs } of results) {
     if (logDirs === null || logDirs instanceof ClientError) {
       if (logDirs?.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) throw logDirs;
       list.unavailableBrokers.push({ nodeId, message: logDirs?.message ?? 'the broker is fenced' });
@@ -68,6 +70,7 @@ export async function listLogDirs(view: ClusterView): Promise<LogDirList> {
     for (const { path, error, isCordoned, replicas, totalBytes, usableBytes } of logDirs) {
       list.logDirs.push({
         nodeId,
+        machineId,
         path,
         state: error !== null ? 'offline' : isCordoned ? 'cordoned' : 'online',
         replicas: replicas.length,

@@ -6,6 +6,8 @@ export const BrokerSummary = z.object({
   host: z.string(),
   port: z.int(),
   rack: z.string().nullable(),
+  machineId: z.int().optional().describe("The node ID of the machine's worker 0, if the cluster has workers"),
+  workerIndex: z.int().optional(),
   isFenced: z.boolean(),
   leaders: z.int().describe('The number of partitions that the broker leads'),
   replicas: z.int(),
@@ -43,6 +45,10 @@ export type ClusterHealth = z.infer<typeof ClusterHealth>;
 
 export const LogDir = z.object({
   nodeId: z.int(),
+  machineId: z
+    .int()
+    .optional()
+    .describe('If the cluster has workers. Those of one machine share its volumes.'),
   path: z.string(),
   state: z.enum(['online', 'cordoned', 'offline']),
   replicas: z.int(),

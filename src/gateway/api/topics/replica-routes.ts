@@ -21,6 +21,8 @@ import {
 import { checkAnySucceeded, createBestEffortAdmin, toProblem } from './partial-results.ts';
 import { waitForTopic } from '../propagation.ts';
 import { describeTopic, requireTopic, selectPartitions } from './topic-state.ts';
+import { describeBrokers } from '../../../client/admin/cluster-description.ts';
+import { countMachines, machineNoun, machinesById } from '../../../client/machines.ts';
 
 /** The controller commits the elections of one request as one batch of limited size. */
 const MAX_ELECTIONS_PER_REQUEST = 1_000;
@@ -174,12 +176,14 @@ async function planReassignment(
   const unknown = goal.brokers.find((id) => !detail.brokers.some((broker) => broker.id === id));
   if (unknown !== undefined)
     throw kafkaError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `Broker ${unknown} is not a live broker`);
-  const targets = detail.brokers.filter(({ id }) => goal.brokers.includes(id));
+  const registered = await describeBrokers(caller.admin);
+  const targets = registered.filter(({ nodeId }) => goal.brokers.includes(nodeId));
   const factor = goal.replicationFactor ?? detail.replicationFactor;
-  if (factor > targets.length)
+  if (factor > countMachines(targets))
     throw kafkaError(
       ErrorCode.INVALID_REPLICATION_FACTOR,
-      `A replication factor of ${factor} requires ${factor} brokers, but the selection has ${targets.length}`,
+      `A replication factor of ${factor} requires ${factor} ${machineNoun(targets)}s, ` +
+        `but the selection has ${countMachines(targets)}`,
     );
   const usage = await DiskUsage.fetch(caller.admin, caller.ports.clock);
   const current = detail.partitions.map(({ partition, replicas, reassignment, sizeBytes }) => ({
@@ -189,9 +193,13 @@ async function planReassignment(
     adding: reassignment?.adding.filter(({ isInSync }) => !isInSync).map(({ broker }) => broker) ?? [],
     sizeBytes: Number(sizeBytes ?? 0),
   }));
-  const brokers = targets.map(({ id, rack }) => usage.eligibleBroker(id, rack));
+  const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
   try {
-    const plan = planPlacement(current, { brokers, replicationFactor: goal.replicationFactor ?? null });
+    const plan = planPlacement(current, {
+      brokers,
+      machines: machinesById(registered),
+      replicationFactor: goal.replicationFactor ?? null,
+    });
     return {
       partitions: plan.map(({ partition, replicas }) => ({
         partition,

@@ -15,6 +15,7 @@ import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { registryError } from '../errors.ts';
 import type { RegistryOptions } from '../service.ts';
+import { countMachines, machineNoun } from '../../../client/machines.ts';
 
 const REPLICATION_FACTOR = 3;
 /** How long to wait for brokers that may still be starting before settling for fewer replicas. */
@@ -176,11 +177,12 @@ export class SchemasTopic {
   async #chooseReplicationFactor(): Promise<number> {
     const brokers = await describeBrokers(this.#admin);
     const active = brokers.filter(({ isFenced }) => !isFenced);
-    if (active.length >= REPLICATION_FACTOR) return REPLICATION_FACTOR;
+    const [activeCount, machineCount] = [countMachines(active), countMachines(brokers)];
+    if (activeCount >= REPLICATION_FACTOR) return REPLICATION_FACTOR;
     if (active[0] === undefined) throw this.#waitingForBrokers();
     const required = Math.min(REPLICATION_FACTOR, await this.#offsetsReplicationFactor(active[0].nodeId));
-    if (brokers.length < required) {
-      const reason = `${OFFSETS_REPLICATION} requires ${required} brokers, but the cluster has ${brokers.length}`;
+    if (machineCount < required) {
+      const reason = `${OFFSETS_REPLICATION} requires ${required} ${machineNoun(brokers)}s, but the cluster has ${machineCount}`;
       if (!this.#hasLoggedWait)
         this.#logger.info('Waiting for brokers before creating the schemas topic', {
           event: 'registry.waiting_for_brokers',
@@ -193,9 +195,9 @@ export class SchemasTopic {
     this.#brokerDeadlineMs ??= this.#clock.monotonicMs() + BROKER_WAIT_MS;
     const isWaitOver = this.#clock.monotonicMs() >= this.#brokerDeadlineMs;
     // A broker that has not registered yet is visible only if it is also a voter.
-    if (!isWaitOver && active.length < Math.max(brokers.length, await this.#countVoters()))
+    if (!isWaitOver && activeCount < Math.max(machineCount, await this.#countVoters()))
       throw this.#waitingForBrokers();
-    return Math.min(REPLICATION_FACTOR, brokers.length);
+    return Math.min(REPLICATION_FACTOR, machineCount);
   }
 
   /** Returns 0 if the broker does not describe its configs to this client. */
