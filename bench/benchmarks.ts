@@ -9,6 +9,7 @@ import { compactionRows } from './rows/compaction.ts';
 import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows, fieldFilterRows } from './rows/console-search.ts';
 import { SCHEMA_LOOKUP_OPTIONS, schemaLookupRows } from './rows/schema-lookup.ts';
 import { fetchRows } from './rows/fetch.ts';
+import { FOOTPRINT_OPTIONS, footprintRows } from './rows/footprint.ts';
 import { IDLE_PARTITION_OPTIONS, idlePartitionRows } from './rows/idle-partitions.ts';
 import { ingestRows } from './rows/ingest.ts';
 import { kafkaRows } from './rows/kafka.ts';
@@ -162,6 +163,13 @@ export const BENCHES: readonly Bench[] = [
     title: 'Longest write outage of three nodes, compared with Apache Kafka',
     measuresWallClock: true,
     run: outageRows,
+  },
+  {
+    name: 'footprint',
+    title: 'Heap per idle replica and sealed segment',
+    comparesCommits: true,
+    options: FOOTPRINT_OPTIONS,
+    run: footprintRows,
   },
   {
     name: 'idle-partitions',

@@ -17,6 +17,7 @@ import { type NodeProgram, odradekProgram } from '../../test/harness/cluster/nod
 import { eventually } from '../../test/harness/wait.ts';
 import { buildCommit } from '../../tools/build-commit.ts';
 import { logFiles, ROOT, type Row } from '../harness.ts';
+import { LOG_SUFFIX, offsetFileName } from '../../src/log/directory/file-names.ts';
 
 export const FOOTPRINT_OPTIONS = { '--count=10000': /^--count=[1-9]\d*000$/ };
 
@@ -73,8 +74,7 @@ async function idleReplicas(pair: NodePair, count: number): Promise<void> {
     await pair.createTopic(`idle-${created}`, PARTITIONS_PER_TOPIC, {});
   await pair.sample('empty replica');
   await pair.write([Date.now()]);
-  await pair.read(1);
-  await pair.sample('replica that was written and read');
+  await pair.sample('replica that was written');
   await pair.restart();
   await pair.sample('replica after a restart');
 }
@@ -121,8 +121,12 @@ class NodePair {
         { id: 1, roles: 'broker,controller', program },
         { id: 2, roles: 'broker', program },
       ] as const;
-      // The first retention check puts every log on its schedule.
-      const settings = { 'log.initial.task.delay.ms': '0', 'log.retention.check.interval.ms': '2000' };
+      // Short intervals bring the logs to the state that they would reach after a few idle minutes.
+      const settings = {
+        'log.initial.task.delay.ms': '0',
+        'log.retention.check.interval.ms': '2000',
+        'log.flush.offset.checkpoint.interval.ms': '1000',
+      };
       const cluster = await NodeCluster.start(
         { after: (cleanup) => void cleanups.push(cleanup) },
         { voters: 'configured', nodes, settings },
@@ -149,7 +153,9 @@ class NodePair {
     const producer = new Producer(this.#ports, options);
     try {
       for (const timestampMs of timestampsMs)
-        await Promise.all(this.#partitions.map((target) => producer.send({ ...target, value: 'v', timestampMs })));
+        await Promise.all(
+          this.#partitions.map((target) => producer.send({ ...target, value: 'v', timestampMs })),
+        );
     } finally {
       producer.close();
     }
@@ -186,12 +192,13 @@ class NodePair {
     await this.#withAdmin((admin) => eventually('every replica is in sync', () => isInSync(admin), WAIT));
     for (const { dataDirectory } of this.nodes) {
       for (const { topic, partition } of this.#partitions) {
-        const path = join(dataDirectory, `${topic}-${partition}`, 'partition.metadata');
+        const path = join(dataDirectory, `${topic}-${partition}`, offsetFileName(0, LOG_SUFFIX));
         await eventually(`${path} exists`, () => existsSync(path), WAIT);
       }
     }
     await sleep(SETTLE_MS);
-    for (const [i, node] of this.nodes.entries()) this.#samples.set(`${state}, ${ROLES[i]}`, await heapBytes(node));
+    for (const [i, node] of this.nodes.entries())
+      this.#samples.set(`${state}, ${ROLES[i]}`, await heapBytes(node));
   }
 
   async #withAdmin<T>(use: (admin: Admin) => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 import { assert } from '../../src/base/assert.ts';
-import { ColdRead, type DiskCallback, type DiskFile } from '../../src/io/disk.ts';
+import { ColdRead, type DiskCallback, type FileRange, type DiskFile } from '../../src/io/disk.ts';
 import { FileWriter, type WriteTarget } from '../../src/io/file-writer.ts';
 import { Lease, type LeasedFile, type LeaseTable } from '../../src/io/lease.ts';
 import type { DiskOperation } from './disk-faults.ts';
@@ -139,6 +139,10 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     this.#leases.add(lease);
     this.#leasedEnd = Math.max(this.#leasedEnd, position + lengthBytes);
     return lease;
+  }
+
+  isSourceOf(range: FileRange): boolean {
+    return range instanceof Lease && range.file === this;
   }
 
   revokeLeases(position = 0): void {

@@ -171,6 +171,8 @@ export interface DiskFile {
   flush(done: DiskCallback): void;
   /** Takes a lease on a range, which must be within `sizeBytes`. */
   lease(position: number, lengthBytes: number): FileRange;
+  /** Whether `range` was leased through this handle. */
+  isSourceOf(range: FileRange): boolean;
   /** Revokes every lease taken through this handle that extends past `position`, by default all of them. */
   revokeLeases(position?: number): void;
   /**
@@ -178,6 +180,8 @@ export interface DiskFile {
    * changes to them. The kernel keeps pages that are dirty or queued in a socket, and all pages on tmpfs.
    */
   evict(position: number): boolean;
+  /** Hints that no write is expected soon, so that the handle can free memory. Has no visible effect. */
+  markIdle?(): void;
   /**
    * Renames the file within the same directory tree. This handle and its leases stay valid.
    * @throws DiskError

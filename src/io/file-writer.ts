@@ -79,6 +79,11 @@ export class FileWriter {
     return this.appending || this.#syncing || this.#flushesAwaitingAppends !== null;
   }
 
+  /** Whether a new writer would behave the same: nothing is in flight, and no failure has to persist. */
+  get isReplaceable(): boolean {
+    return !this.busy && !this.#pumping && this.#fatalError === null && this.#syncErrorCode === null;
+  }
+
   /** Records a size change made outside the writer, such as a truncation. No append may be in flight. */
   resetSize(sizeBytes: number): void {
     assert(!this.appending, 'cannot resize a file with appends in flight');

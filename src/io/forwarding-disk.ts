@@ -209,6 +209,14 @@ export abstract class ForwardingFile implements DiskFile {
     return this.file.lease(position, lengthBytes);
   }
 
+  isSourceOf(range: FileRange): boolean {
+    return this.file.isSourceOf(range);
+  }
+
+  markIdle(): void {
+    this.file.markIdle?.();
+  }
+
   evict(position: number): boolean {
     return this.file.evict(position);
   }

@@ -22,7 +22,6 @@ export interface LeasedFile {
  *       └──────────────────────── last release ─────────────────────┘
  */
 export class Lease implements FileRange {
-  readonly path: string;
   readonly position: number;
   readonly lengthBytes: number;
   readonly file: LeasedFile;
@@ -38,12 +37,15 @@ export class Lease implements FileRange {
 
   constructor(table: LeaseTable, file: LeasedFile, position: number, lengthBytes: number) {
     assert(position >= 0 && lengthBytes > 0, 'a lease must cover at least one byte');
-    this.path = file.path;
     this.position = position;
     this.lengthBytes = lengthBytes;
     this.file = file;
     this.#table = table;
     table.add(this);
+  }
+
+  get path(): string {
+    return this.file.path;
   }
 
   get revoked(): boolean {

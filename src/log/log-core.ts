@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { ProduceRules } from '../records/validate.ts';
 import { BackgroundWork } from './flush/background-work.ts';
-import type { IndexOwner } from './index/entry-table.ts';
+import type { SegmentOwner } from './index/segment-indexes.ts';
 import type { GapEvidence } from './segment/gap-evidence.ts';
 import type { HeaderEvidence } from './segment/header-evidence.ts';
 import { METADATA_TOPIC } from './directory/file-names.ts';
@@ -27,6 +27,7 @@ import type { Segment } from './segment/segment.ts';
 import { SegmentDeleter } from './segment/segment-deleter.ts';
 import { runSteps } from '../base/steps.ts';
 import { TailPositions } from './read/tail-positions.ts';
+import { intern } from '../base/intern.ts';
 
 /** The initial state of a log, built by `loadLog` or `LogFactory`. */
 export interface LogParts {
@@ -59,17 +60,37 @@ export interface LogParts {
   readonly missingOffset: number | null;
 }
 
+/** The owner of a log, usually its replica. */
+export interface LogListener {
+  /** Called after each group of appends is published, before their callbacks. */
+  onAppended?(): void;
+  /** Called when `flushedEndOffset` advances. */
+  onFlushed?(): void;
+  /**
+   * Called when the log start offset advances, the log is truncated, or it is taken offline. Must not modify
+   * the log.
+   */
+  onReadableRangeChanged?(): void;
+}
+
+/** The part of `LogLifecycle` that the other components reach through the core. */
+interface WriteControl {
+  readonly flusher: { saveGaps(done: DiskCallback): void };
+  /** Whether appends are paused, as during a truncation, or the log is being closed. */
+  readonly isSuspended: boolean;
+  onOffline(): void;
+}
+
 /**
  * The mutable state of one log. It is owned by `PartitionLog` and shared by the components that implement it.
  */
-export class LogCore implements IndexOwner {
+export class LogCore implements SegmentOwner {
   readonly topic: string;
   readonly partition: number;
   topicId: Uuid;
   readonly directory: LogDirectory;
   readonly location: LogLocation;
   readonly resources: LogResources;
-  #logger: Logger | null = null;
   #deleter: SegmentDeleter | null = null;
   readonly segments: SegmentList;
   readonly tail = new TailPositions();
@@ -110,28 +131,25 @@ export class LogCore implements IndexOwner {
   missingOffset: number | null;
   /** Whether any records were found to be lost or corrupt since the log was loaded. */
   hasFoundLoss: boolean;
-  /** Makes `gaps` and the list of segments durable. Set by `LogFlusher`. */
-  saveGaps!: (done: DiskCallback) => void;
   /** Number of segments repaired since the log was loaded. */
   repairCount = 0;
   /** Segments that have had a read error. Created lazily. */
   unreadableSegments: WeakSet<Segment> | null = null;
-  /** See `PartitionLog.onReadableRangeChanged`. */
-  onReadableRangeChanged: (() => void) | null = null;
-  /** Set by `LogLifecycle`, which stops the writes. */
-  onTakenOffline: (() => void) | null = null;
+  listener: LogListener | null = null;
+  /** Set by `LogLifecycle`. */
+  writes!: WriteControl;
 
   constructor(resources: LogResources, parts: LogParts) {
     this.resources = resources;
-    this.topic = parts.topic;
+    this.topic = intern(parts.topic);
     this.partition = parts.partition;
-    this.topicId = parts.topicId;
+    this.topicId = intern(parts.topicId);
     this.directory = parts.directory;
     this.location = parts.location;
     this.segments = parts.segments;
     this.epochs = parts.epochs;
     this.irregularities = parts.irregularities;
-    this.epochs.onDecrease = () => this.irregularities.add('epoch-decrease');
+    this.epochs.irregularities = this.irregularities;
     this.producers = parts.producers;
     this.snapshots = parts.snapshots;
     this.snapshots.owner = this;
@@ -144,7 +162,10 @@ export class LogCore implements IndexOwner {
     this.hasFoundLoss = parts.missingOffset !== null;
     this.maybeRequireDirectorySync();
     this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
-    for (const segment of this.segments.all()) segment.indexes.attach(resources.indexMemory, this);
+    for (const { indexes } of this.segments.all()) {
+      indexes.attach(this);
+      indexes.unload();
+    }
     if (!this.headers.exists) this.headers.trustBelow(this.offsets.end);
     this.resetHeaderEvidence();
   }
@@ -192,11 +213,26 @@ export class LogCore implements IndexOwner {
   /** Prepares a segment that has become part of the log. */
   attachSegment(segment: Segment): void {
     this.offsets.markChanged();
-    segment.indexes.attach(this.resources.indexMemory, this);
+    segment.indexes.attach(this);
     if (segment !== this.segments.active || segment.sizeBytes === 0) return;
     // A repair may have copied gaps from the leader.
     this.trustGapsBelow(this.offsets.end);
     this.saveHeaderEvidence();
+  }
+
+  /** Makes `gaps` and the list of segments durable. */
+  saveGaps(done: DiskCallback): void {
+    this.writes.flusher.saveGaps(done);
+  }
+
+  get isModifyingSegments(): boolean {
+    return this.isRepairing || this.isSwappingSegments || this.background.hasTasks || this.writes.isSuspended;
+  }
+
+  /** Frees the caches of the append path. */
+  onAppendsIdle(): void {
+    this.#rules = null;
+    this.tail.clear();
   }
 
   onSpillStarted(): void {
@@ -237,10 +273,8 @@ export class LogCore implements IndexOwner {
     this.#deleter?.close();
   }
 
-  /** Created lazily. */
   get logger(): Logger {
-    const { logger } = this.resources.environment;
-    return (this.#logger ??= logger.child({ topic: this.topic, partition: this.partition }));
+    return this.resources.environment.logger.child({ topic: this.topic, partition: this.partition });
   }
 
   /**
@@ -289,9 +323,9 @@ export class LogCore implements IndexOwner {
       path: this.location.path,
       error: cause,
     });
-    this.onReadableRangeChanged?.();
+    this.listener?.onReadableRangeChanged?.();
     this.reportFailure(cause);
-    this.onTakenOffline?.();
+    this.writes.onOffline();
   }
 
   // Callbacks for the read path.

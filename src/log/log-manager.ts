@@ -149,9 +149,17 @@ export class LogManager {
     return log !== undefined && log.isQuarantined !== true;
   }
 
-  /** Whether `load` has been called and has not finished. A tiered log stays lazy without ever loading. */
+  /** Whether a load is queued, running or waiting for a retry. False for a lazy log until `load` is called. */
   isLoading(topic: string, partition: number): boolean {
     return this.#registry.lazyLogs.isLoading(partitionDirectoryName(topic, partition));
+  }
+
+  /**
+   * Calls `done`, possibly synchronously, once `isLoading` is false. Never starts a load: only the partition
+   * worker may, because loading subjects a tiered or stray log to retention.
+   */
+  afterLoad(topic: string, partition: number, done: () => void): void {
+    this.#registry.lazyLogs.afterLoad(partitionDirectoryName(topic, partition), done);
   }
 
   /** Whether the partition has a log, even one that is not loaded yet or has failed to load. */

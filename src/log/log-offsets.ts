@@ -19,8 +19,8 @@ export interface PendingTruncation {
 
 /** The current offsets of a log, and their checkpointed values. */
 export class LogOffsets {
-  /** Called once, at the next `markChanged`. Set by `LogChanges`. */
-  onNextChange: (() => void) | null = null;
+  #onNextChange: ((subject: never) => void) | null = null;
+  #subject: unknown = null;
   #start: number;
   #end: number;
   #flushedEnd: number;
@@ -119,10 +119,16 @@ export class LogOffsets {
    * implicitly; any other change that affects those tasks must call this.
    */
   markChanged(): void {
-    const listener = this.onNextChange;
+    const listener = this.#onNextChange;
     if (listener === null) return;
-    this.onNextChange = null;
-    listener();
+    this.#onNextChange = null;
+    listener(this.#subject as never);
+  }
+
+  /** Calls `listener` once, at the next `markChanged`. Passing `subject` lets all logs share one function. */
+  onNextChange<T>(listener: ((subject: T) => void) | null, subject: T): void {
+    this.#onNextChange = listener;
+    this.#subject = subject;
   }
 
   /** The offsets that are safe to checkpoint now. */

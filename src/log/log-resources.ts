@@ -15,6 +15,7 @@ import { TaskQuarantine } from './log-tasks.ts';
 import type { ProducerExpiration } from './producer/producer-state-manager.ts';
 import { VerificationQueue } from './repair/verification-queue.ts';
 import { ProducerMemory } from './producer/producer-memory.ts';
+import { IdleSweeper } from './idle-sweeper.ts';
 
 /** The ports, buffers, caches and timers that all logs of a `LogManager` share. */
 export interface LogResources {
@@ -22,6 +23,7 @@ export interface LogResources {
   readonly gate: AppendGate;
   readonly flushTimer: FlushTimer;
   readonly indexMemory: IndexMemory;
+  readonly sweeper: IdleSweeper;
   readonly validation: ValidatorPool;
   /** A shared scanner, to be used only for lookups that complete without yielding. */
   readonly scanner: BatchScanner;
@@ -70,6 +72,7 @@ export function createLogResources(
     gate: new AppendGate(),
     flushTimer: new FlushTimer(environment.clock),
     indexMemory,
+    sweeper: new IdleSweeper(),
     validation: new ValidatorPool({
       compute: environment.compute,
       budget: blockBudget,

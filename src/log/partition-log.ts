@@ -1,12 +1,11 @@
 import { assert } from '../base/assert.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { type DiskCallback, DiskError } from '../io/disk.ts';
-import { AppendPipeline } from './append/append-pipeline.ts';
 import type { AppendCallback, AppendRequest } from './append/append-request.ts';
 import { CleaningPass, type CleaningContext } from './cleaner/cleaning-pass.ts';
 import { type CleaningRange, cleaningRange } from './cleaner/cleaning-range.ts';
 import type { LogConfig } from './log-config.ts';
-import { LogCore, type LogParts } from './log-core.ts';
+import { LogCore, type LogListener, type LogParts } from './log-core.ts';
 import { LogFlusher } from './flush/log-flusher.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
@@ -38,9 +37,6 @@ export interface LogCheckpoints {
  */
 export class PartitionLog extends ReadableLog {
   readonly #core: LogCore;
-  readonly #flusher: LogFlusher;
-  readonly #writer: LogWriter;
-  readonly #pipeline: AppendPipeline;
   readonly #topicIdBarrier: TopicIdBarrier;
   readonly #lifecycle: LogLifecycle;
   /** Created lazily. */
@@ -56,16 +52,19 @@ export class PartitionLog extends ReadableLog {
     super(core);
     this.#core = core;
     core.producers.attach(resources.producerMemory);
-    this.#flusher = new LogFlusher(core, {
+    const flusher = new LogFlusher(core, {
       epochs: parts.epochsDirty,
       txnChecksums: parts.txnChecksumsDirty,
       metadata: parts.needsMetadataWrite,
     });
-    this.#writer = new LogWriter(core, this.#flusher);
-    this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
-    this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
-    this.#writer.setRollJitter(core.segments.active);
-    this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline);
+    this.#lifecycle = new LogLifecycle(core, flusher);
+    this.#topicIdBarrier = new TopicIdBarrier(core, this.#lifecycle, parts.needsMetadataWrite);
+    this.#newWriter().setRollJitter(core.segments.active);
+  }
+
+  /** For rolls outside the append pipeline. A writer keeps no state between appends. */
+  #newWriter(): LogWriter {
+    return new LogWriter(this.#core, this.#lifecycle.flusher);
   }
 
   /**
@@ -123,7 +122,7 @@ export class PartitionLog extends ReadableLog {
    */
   append(request: AppendRequest, done: AppendCallback): void {
     this.#topicIdBarrier.beforeAppend();
-    this.#pipeline.append(request, done);
+    this.#lifecycle.pipeline.append(request, done);
   }
 
   /**
@@ -161,28 +160,11 @@ export class PartitionLog extends ReadableLog {
 
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */
   flush(done: DiskCallback): void {
-    this.#flusher.flush(done);
+    this.#lifecycle.flusher.flush(done);
   }
 
-  /**
-   * Sets or clears the listener that is called after each group of appends is published, before their
-   * callbacks.
-   */
-  onAppended(listener: (() => void) | null): void {
-    this.#writer.onAppended = listener;
-  }
-
-  /** Sets or clears the listener that is called when `flushedEndOffset` advances. */
-  onFlushed(listener: (() => void) | null): void {
-    this.#flusher.onFlushed = listener;
-  }
-
-  /**
-   * Sets or clears the listener that is called when the log start offset advances, the log is truncated, or
-   * it is taken offline. The listener must not modify the log.
-   */
-  onReadableRangeChanged(listener: (() => void) | null): void {
-    this.#core.onReadableRangeChanged = listener;
+  setListener(listener: LogListener | null): void {
+    this.#core.listener = listener;
   }
 
   /** Whether the cleaner or a repair is replacing segments. `whenIdle` waits for any retries. */
@@ -197,7 +179,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Calls `done`, possibly synchronously, once no append is queued or in flight. */
   whenAppendsDrained(done: () => void): void {
-    this.#pipeline.whenIdle(done);
+    this.#lifecycle.whenAppendsDrained(done);
   }
 
   /**
@@ -206,7 +188,7 @@ export class PartitionLog extends ReadableLog {
    */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
-    this.#flusher.onConfigChanged();
+    this.#lifecycle.flusher.onConfigChanged();
   }
 
   /**
@@ -242,7 +224,7 @@ export class PartitionLog extends ReadableLog {
 
   #getTruncation(): LogTruncation {
     this.#truncation ??= new LogTruncation(this.#core, {
-      pipeline: this.#pipeline,
+      pipeline: () => this.#lifecycle.pipeline,
       deleter: this.#core.deleter,
       whenIdle: (done) => this.whenIdle(done),
       resetCheckpoints: (done) =>
@@ -254,7 +236,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Preallocates the empty active segment if the topic enables `preallocate`. */
   preallocate(): void {
-    this.#writer.preallocate(this.#core.segments.active);
+    this.#newWriter().preallocate(this.#core.segments.active);
   }
 
   /**
@@ -272,7 +254,7 @@ export class PartitionLog extends ReadableLog {
       this.#prepareSegmentDeletion(done),
     );
     this.#logStartDeletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
-    this.#core.onReadableRangeChanged?.();
+    this.#core.listener?.onReadableRangeChanged?.();
   }
 
   /** Deleted segments would look lost after a crash if the gap evidence still listed them. */
@@ -308,8 +290,8 @@ export class PartitionLog extends ReadableLog {
       return;
     }
     // Pending appends go to the active segment, so it cannot be deleted yet.
-    if (!this.#pipeline.isIdle) return this.advanceLogStart(segments.active.baseOffset);
-    this.#writer.roll(this.logEndOffset, nowMs);
+    if (this.#lifecycle.hasPendingAppends) return this.advanceLogStart(segments.active.baseOffset);
+    this.#newWriter().roll(this.logEndOffset, nowMs);
     this.advanceLogStart(this.logEndOffset);
   }
 
@@ -344,7 +326,7 @@ export class PartitionLog extends ReadableLog {
   *sealExpiredProducers(): Steps<void> {
     const core = this.#core;
     if (!core.producers.needsSnapshot || core.closed) return;
-    yield (resume) => this.#pipeline.whenIdle(resume);
+    yield (resume) => this.#lifecycle.whenAppendsDrained(resume);
     if (!core.closed && core.background.isIdle) yield* this.sealActive();
   }
 
@@ -362,13 +344,13 @@ export class PartitionLog extends ReadableLog {
    * @throws DiskError
    */
   *sealActive(): Steps<void> {
-    yield (resume) => this.#pipeline.whenIdle(resume);
+    yield (resume) => this.#lifecycle.whenAppendsDrained(resume);
     // A roll snapshots the producer state.
     while (this.#truncation?.isRebuilding === true && !this.offline)
       yield (resume) => this.#lifecycle.whenIdle(resume);
     const isEmpty = this.#core.segments.active.baseOffset === this.logEndOffset;
     if (!this.offline && !isEmpty)
-      this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
+      this.#newWriter().roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
   }
 
   /** @throws DiskError */
@@ -382,7 +364,7 @@ export class PartitionLog extends ReadableLog {
    */
   *clean(range: CleaningRange, context: CleaningContext): Steps<number> {
     const endOffset = yield* new CleaningPass(this.#core, this.#core.deleter, range, context).run();
-    this.#flusher.saveTxnChecksums();
+    this.#lifecycle.flusher.saveTxnChecksums();
     return endOffset;
   }
 
@@ -428,7 +410,7 @@ export class PartitionLog extends ReadableLog {
     segments.checkInvariants();
     epochs.checkInvariants();
     offsets.checkInvariants();
-    this.#pipeline.checkInvariants();
+    this.#lifecycle.checkInvariants();
     // During a rebuild, the producer state may still reflect truncated batches.
     if (this.#truncation?.isRebuilding !== true) producers.checkInvariants(offsets.end);
     assert(

@@ -16,6 +16,7 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset, unlessInSnapshot } from './commit-checkpoint.ts';
 import { FLUSH_CHECKPOINT_FILE, readVotersEndOffset } from './flush-checkpoint.ts';
 import { findCorruptLastEpoch } from './last-epoch.ts';
+import { LogLocation } from '../log/directory/log-location.ts';
 
 /**
  * Opens or creates `__cluster_metadata-0` in a directory. The log manager does not manage this log.
@@ -48,7 +49,7 @@ export function openMetadataLog(
     topic: METADATA_TOPIC,
     partition: 0,
     directory,
-    location: { path },
+    location: new LogLocation(path),
     config,
     trusted: false,
     beforeTruncation: (endOffset: number, file: string, reason: string): void => {

@@ -30,9 +30,9 @@ export class Follower {
   /** Whether the replica was in the ISR when the epoch began. */
   readonly beganInSync: boolean;
   /** Set by the fetcher. Called when the epoch ends. */
-  onEnded: () => void = () => undefined;
+  onEnded: ((follower: Follower) => void) | null = null;
   readonly #log: PartitionLog;
-  readonly #onProgress: () => void;
+  readonly #replica: { notifyWatchers(): void } | null;
   #ended = false;
   #busy = false;
   #gapRefetches = 0;
@@ -41,18 +41,18 @@ export class Follower {
    * leader.
    */
   #durableLogStartOffset: number;
-  #idleCallbacks: (() => void)[] = [];
+  #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
 
-  /** @param onProgress called when the range of readable offsets may have changed */
+  /** @param replica notified when the range of readable offsets may have changed */
   constructor(
     log: PartitionLog,
     leader: { readonly leaderId: number; readonly leaderEpoch: number; readonly beganInSync: boolean },
-    onProgress: () => void = () => undefined,
+    replica: { notifyWatchers(): void } | null = null,
   ) {
     this.#log = log;
-    this.#onProgress = onProgress;
+    this.#replica = replica;
     this.#durableLogStartOffset = log.logStartOffset;
     this.topic = log.topic;
     this.topicId = log.topicId;
@@ -115,14 +115,14 @@ export class Follower {
     if (!this.#ended) {
       this.#ended = true;
       this.#repair?.stop();
-      this.onEnded();
+      this.onEnded?.(this);
     }
     const finish = (): void => {
       this.#repair?.release();
       this.#repair = null;
       done();
     };
-    if (this.#busy) this.#idleCallbacks.push(finish);
+    if (this.#busy) (this.#idleCallbacks ??= []).push(finish);
     else finish();
   }
 
@@ -135,7 +135,7 @@ export class Follower {
     if (this.isRepairing || this.#ended || log.offline || log.refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#adoptHighWatermark(highWatermark);
-    this.#onProgress();
+    this.#replica?.notifyWatchers();
     return true;
   }
 
@@ -251,7 +251,7 @@ export class Follower {
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
   #afterTruncation(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
-      this.#onProgress();
+      this.#replica?.notifyWatchers();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
       else if (this.isRepairing && !this.#ended) this.#repair?.restart(done);
       else done(ErrorCode.NONE, null);
@@ -264,7 +264,7 @@ export class Follower {
       this.#busy = false;
       done(errorCode, errorMessage);
       // `done` may have started another operation.
-      if (this.#busy || this.#idleCallbacks.length === 0) return;
+      if (this.#busy || this.#idleCallbacks === null) return;
       for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
   }
@@ -349,7 +349,7 @@ export class Follower {
     if (this.#ended || log.offline) return done();
     this.#adoptHighWatermark(highWatermark);
     log.advanceLogStart(Math.min(logStartOffset, log.highWatermark));
-    this.#onProgress();
+    this.#replica?.notifyWatchers();
     // Checkpoint a new log start offset before reporting it, so that deleted records do not reappear after a
     // crash.
     const startOffset = log.logStartOffset;

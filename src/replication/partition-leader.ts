@@ -6,7 +6,8 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
 import { type LeaderAppend, rejectedAppend } from './leader-append.ts';
 import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
-import type { IsrCheck, IsrProposalResult, ReplicaHost } from './replica-host.ts';
+import type { IsrCheck, ReplicaHost } from './replica-host.ts';
+import type { LogListener } from '../log/log-core.ts';
 
 /** The state of the partition that the leader role reads. */
 export interface PartitionContext {
@@ -20,15 +21,10 @@ export interface PartitionContext {
   readonly stopped: boolean;
   /** Returns `NONE` if this broker is the leader. Pass -1 to skip the leader epoch check. */
   checkLeader(currentLeaderEpoch: number): ErrorCode;
-}
-
-export interface PartitionLeaderOptions {
-  readonly host: ReplicaHost;
-  readonly minInsyncReplicas: number;
   /** Called when fetches should check the partition again; see `ProgressWatcher`. */
-  readonly onProgress: () => void;
+  notifyWatchers(): void;
   /** Called when the controller accepts an ISR proposal. */
-  readonly onIsrCommitted: (result: Extract<IsrProposalResult, { kind: 'changed' }>) => void;
+  onIsrCommitted(isr: readonly number[], partitionEpoch: number): void;
 }
 
 /**
@@ -36,29 +32,25 @@ export interface PartitionLeaderOptions {
  * watermark and the ISR, and completes the operations that wait for followers. One instance serves all leader
  * epochs.
  */
-export class PartitionLeader implements IsrCheck {
+export class PartitionLeader implements IsrCheck, LogListener {
   readonly #partition: PartitionContext;
   readonly #host: ReplicaHost;
-  readonly #onProgress: () => void;
-  readonly #onIsrCommitted: PartitionLeaderOptions['onIsrCommitted'];
   #minInsyncReplicas: number;
   #state: LeaderState | null = null;
   #isIsrCheckScheduled = false;
   /** The appends and deletions to retry after a pause. Null unless appends are paused. */
   #pausedWrites: (() => void)[] | null = null;
-  /** Operations waiting for the high watermark. */
-  readonly #delayedProduces = new WaiterQueue();
-  /** Appends with acks=1 that are waiting for a local flush. Created lazily. */
+  /** Operations waiting for the high watermark. All three queues are created lazily. */
+  #delayedProduces: WaiterQueue | null = null;
+  /** Appends with acks=1 that are waiting for a local flush. */
   #delayedFlushes: WaiterQueue | null = null;
   /** Operations waiting for the low watermark. */
-  readonly #delayedDeletions = new WaiterQueue();
+  #delayedDeletions: WaiterQueue | null = null;
 
-  constructor(partition: PartitionContext, options: PartitionLeaderOptions) {
+  constructor(partition: PartitionContext, host: ReplicaHost, minInsyncReplicas: number) {
     this.#partition = partition;
-    this.#host = options.host;
-    this.#onProgress = options.onProgress;
-    this.#onIsrCommitted = options.onIsrCommitted;
-    this.#minInsyncReplicas = options.minInsyncReplicas;
+    this.#host = host;
+    this.#minInsyncReplicas = minInsyncReplicas;
   }
 
   /** The state of the current epoch, or null if this broker is not the leader. */
@@ -87,10 +79,10 @@ export class PartitionLeader implements IsrCheck {
   /** Gives up leadership, if held, and fails all delayed operations with `errorCode`. */
   resign(errorCode: ErrorCode): void {
     this.#state = null;
-    this.#delayedProduces.complete(Number.POSITIVE_INFINITY, errorCode);
+    this.#delayedProduces?.complete(Number.POSITIVE_INFINITY, errorCode);
     this.#delayedFlushes?.complete(Number.POSITIVE_INFINITY, errorCode);
-    this.#delayedDeletions.complete(Number.POSITIVE_INFINITY, errorCode);
-    this.#onProgress();
+    this.#delayedDeletions?.complete(Number.POSITIVE_INFINITY, errorCode);
+    this.#partition.notifyWatchers();
   }
 
   /** Applies a change of the replicas or the ISR within the current leader epoch. */
@@ -99,7 +91,7 @@ export class PartitionLeader implements IsrCheck {
     this.#scheduleIsrCheck();
     if (hasAdvanced) this.#publishHighWatermark();
     // A follower that has left the ISR rejoins only if its session reads the partition again.
-    else this.#onProgress();
+    else this.#partition.notifyWatchers();
   }
 
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
@@ -179,7 +171,7 @@ export class PartitionLeader implements IsrCheck {
       return null;
     }
     if (state.highWatermark >= waiter.endOffset) return acknowledgementCode(state);
-    this.#delayedProduces.add(waiter);
+    (this.#delayedProduces ??= new WaiterQueue()).add(waiter);
     return null;
   }
 
@@ -212,7 +204,7 @@ export class PartitionLeader implements IsrCheck {
       const waiter = new CallbackWaiter(startOffset, (code) =>
         done(code, code === ErrorCode.NONE ? this.#lowWatermark : -1),
       );
-      this.#delayedDeletions.add(waiter);
+      (this.#delayedDeletions ??= new WaiterQueue()).add(waiter);
       return this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
     });
   }
@@ -222,15 +214,26 @@ export class PartitionLeader implements IsrCheck {
     return Math.min(this.#partition.log?.logStartOffset ?? -1, this.#state?.lowWatermark ?? -1);
   }
 
-  /** Call after each append to the local log and after each flush. */
-  onLocalProgress(): void {
+  onAppended(): void {
+    this.#onLocalProgress();
+  }
+
+  onFlushed(): void {
+    this.#onLocalProgress();
+  }
+
+  onReadableRangeChanged(): void {
+    this.#partition.notifyWatchers();
+  }
+
+  #onLocalProgress(): void {
     const { log } = this.#partition;
     if (log === null || this.#state === null) return;
     this.#scheduleIsrCheck();
     if (this.#state.onLocalEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
     // Followers read up to the log end offset, so wake delayed fetches even if the high watermark is
     // unchanged.
-    else this.#onProgress();
+    else this.#partition.notifyWatchers();
     this.#delayedFlushes?.complete(log.acknowledgedEndOffset, ErrorCode.NONE);
   }
 
@@ -238,10 +241,11 @@ export class PartitionLeader implements IsrCheck {
   onFollowerFetch(follower: FollowerFetch, logEndOffset: number): void {
     const state = this.#state as LeaderState;
     // Another session of this follower considers the partition idle, and must report its position again.
-    if (state.isIdle(follower.replicaId)) this.#onProgress();
+    if (state.isIdle(follower.replicaId)) this.#partition.notifyWatchers();
     this.#scheduleIsrCheck();
     if (state.onFollowerFetch(follower, logEndOffset)) this.#publishHighWatermark();
-    if (!this.#delayedDeletions.isEmpty) this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+    if (this.#delayedDeletions?.isEmpty === false)
+      this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
     this.#proposeIsr(state.expandedIsr(follower.replicaId));
   }
 
@@ -272,7 +276,7 @@ export class PartitionLeader implements IsrCheck {
     if (state.hasLaggingFollower) this.#scheduleIsrCheck();
     this.#proposeIsr(state.shrunkIsr());
     if (state.reevaluate()) this.#publishHighWatermark();
-    this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+    this.#delayedDeletions?.complete(this.#lowWatermark, ErrorCode.NONE);
   }
 
   #proposeIsr(isr: readonly IsrMember[] | null): void {
@@ -289,10 +293,10 @@ export class PartitionLeader implements IsrCheck {
       onResult: (result) => {
         // Ignore the response if the leader epoch has ended or a metadata update has superseded the proposal.
         if (this.#state !== state || !state.isProposed(proposed)) return;
-        if (result.kind === 'changed') this.#onIsrCommitted(result);
+        if (result.kind === 'changed') this.#partition.onIsrCommitted(result.isr, result.partitionEpoch);
         else if (state.onProposalRejected()) this.#publishHighWatermark();
         // A follower that became idle while the proposal was pending must report its position again.
-        else this.#onProgress();
+        else this.#partition.notifyWatchers();
       },
     });
   }
@@ -300,15 +304,15 @@ export class PartitionLeader implements IsrCheck {
   #publishHighWatermark(): void {
     const state = this.#state as LeaderState;
     (this.#partition.log as PartitionLog).highWatermark = state.highWatermark;
-    this.#delayedProduces.complete(state.highWatermark, acknowledgementCode(state));
-    this.#onProgress();
+    this.#delayedProduces?.complete(state.highWatermark, acknowledgementCode(state));
+    this.#partition.notifyWatchers();
   }
 
   checkInvariants(): void {
     const state = this.#state;
     const { log } = this.#partition;
     state?.checkInvariants();
-    this.#delayedProduces.checkInvariants(state?.highWatermark ?? null);
+    this.#delayedProduces?.checkInvariants(state?.highWatermark ?? null);
     this.#delayedFlushes?.checkInvariants(state?.localEndOffset ?? null);
     if (state === null || log === null) return;
     assert(

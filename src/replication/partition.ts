@@ -61,7 +61,6 @@ export class Partition {
   #offline = false;
   /** Created lazily, because most partitions on a large broker have no watchers. */
   #watchers: ProgressList | null = null;
-  readonly #notifyWatchers = (): void => this.#watchers?.notify();
 
   constructor(init: {
     topic: string;
@@ -78,12 +77,7 @@ export class Partition {
     this.localId = init.localId;
     this.topicTraffic = init.topicTraffic ?? new TopicTraffic();
     this.#host = init.host;
-    this.#leader = new PartitionLeader(this, {
-      host: init.host,
-      minInsyncReplicas: init.minInsyncReplicas,
-      onProgress: this.#notifyWatchers,
-      onIsrCommitted: (result) => this.assign({ ...(this.#assignment as Assignment), ...result }),
-    });
+    this.#leader = new PartitionLeader(this, init.host, init.minInsyncReplicas);
     this.#reader = new FetchReader(this, this.#leader);
   }
 
@@ -185,14 +179,16 @@ export class Partition {
     assert(this.#log === null && !this.#stopped, 'the partition must not be stopped or already have a log');
     this.#log = log;
     this.#offline = false;
-    this.#listenTo(log);
+    log.setListener(this.#leader);
   }
 
-  #listenTo(log: PartitionLog): void {
-    const onProgress = (): void => this.#leader.onLocalProgress();
-    log.onAppended(onProgress);
-    log.onFlushed(onProgress);
-    log.onReadableRangeChanged(this.#notifyWatchers);
+  /** Called when fetches should check the partition again; see `ProgressWatcher`. */
+  notifyWatchers(): void {
+    this.#watchers?.notify();
+  }
+
+  onIsrCommitted(isr: readonly number[], partitionEpoch: number): void {
+    this.assign({ ...(this.#assignment as Assignment), isr, partitionEpoch });
   }
 
   /**
@@ -220,12 +216,10 @@ export class Partition {
 
   #switchLog(previous: PartitionLog, futureLog: PartitionLog): void {
     assert(futureLog.logEndOffset === previous.logEndOffset, 'the future log must be caught up');
-    previous.onAppended(null);
-    previous.onFlushed(null);
-    previous.onReadableRangeChanged(null);
+    previous.setListener(null);
     futureLog.highWatermark = previous.highWatermark;
     this.#log = futureLog;
-    this.#listenTo(futureLog);
+    futureLog.setListener(this.#leader);
     this.#watchers?.notify();
   }
 
@@ -280,7 +274,7 @@ export class Partition {
     // There is no other broker to fetch from.
     if (leaderId < 0 || leaderId === this.localId) return;
     const beganInSync = this.isInSync(this.localId);
-    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, this.#notifyWatchers);
+    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, this);
     this.#follower.setRepairTask(this.#repair);
     this.#host.startFetching(this.#follower);
   }
@@ -340,9 +334,7 @@ export class Partition {
   stop(done: () => void = () => undefined): void {
     if (this.#stopped) return done();
     this.#stopped = true;
-    this.#log?.onAppended(null);
-    this.#log?.onFlushed(null);
-    this.#log?.onReadableRangeChanged(null);
+    this.#log?.setListener(null);
     this.#leader.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     this.#log = null;
     return this.#endFollower(done);

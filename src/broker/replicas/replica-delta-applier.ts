@@ -195,9 +195,7 @@ export class ReplicaDeltaApplier {
           new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
         );
     };
-    if (logs.isLoading(topic.name, partition.partition))
-      logs.load(topic.name, partition.partition, takeOffline);
-    else takeOffline();
+    logs.afterLoad(topic.name, partition.partition, takeOffline);
     // Report the replica as failed so that another replica can become the leader.
     if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
   }

@@ -76,8 +76,7 @@ export class ReplicaMoves {
       const restart = (): void => {
         if (!this.#closed) this.#move(topic, partition, directory.path);
       };
-      if (logs.isLoading(topic, partition)) logs.load(topic, partition, restart);
-      else restart();
+      logs.afterLoad(topic, partition, restart);
     }
   }
 

@@ -60,7 +60,7 @@ suite('append pipeline', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     const events: string[] = [];
-    log.onAppended(() => events.push(`appended ${log.logEndOffset}`));
+    log.setListener({ onAppended: () => events.push(`appended ${log.logEndOffset}`) });
     harness.manager?.cork();
     for (let i = 0; i < 3; i++)
       log.append(harness.request(harness.batch(1)), (outcome) =>

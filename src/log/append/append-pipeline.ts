@@ -150,6 +150,10 @@ export class AppendPipeline implements GatedPipeline {
     for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
   }
 
+  get isPaused(): boolean {
+    return this.#pauseCount > 0;
+  }
+
   /** Stops admitting and writing until the matching `resume`. Calls may nest. */
   pause(): void {
     this.#pauseCount++;

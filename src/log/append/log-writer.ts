@@ -27,8 +27,6 @@ export class LogWriter implements AppendHost {
   readonly #flusher: LogFlusher;
   readonly #headroom: DiskHeadroom | undefined;
   #hasNewGap = false;
-  /** Called after each group of appends is published. */
-  onAppended: (() => void) | null = null;
 
   constructor(core: LogCore, flusher: LogFlusher) {
     this.#core = core;
@@ -145,13 +143,13 @@ export class LogWriter implements AppendHost {
 
   /** Extends an empty segment's file to its maximum size if the topic enables `preallocate`. */
   preallocate(segment: Segment): void {
-    const { config, logger } = this.#core;
+    const { config } = this.#core;
     if (!config.preallocate) return;
     try {
       segment.preallocate(Math.min(config.segmentBytes, MAX_INDEX_VALUE));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('Failed to preallocate segment; it will grow on demand', {
+      this.#core.logger.warn('Failed to preallocate segment; it will grow on demand', {
         event: 'log.preallocation_failed',
         error,
       });
@@ -258,7 +256,7 @@ export class LogWriter implements AppendHost {
     const core = this.#core;
     const isFirstEvidence = !core.headers.exists;
     core.saveHeaderEvidence();
-    this.onAppended?.();
+    core.listener?.onAppended?.();
     if (isFirstEvidence) core.syncHeaderEvidence();
     if (this.#hasNewGap && !core.offline) core.resources.flushTimer.schedule(this.#flusher, GAP_FLUSH_MS);
     this.#flusher.onPublished();

@@ -3,11 +3,10 @@ import type { Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { DiskError } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
-import type { AppendPipeline } from './append-pipeline.ts';
 import { isCorruptTopicId } from '../directory/partition-metadata.ts';
 import type { LogCore } from '../log-core.ts';
-import type { LogFlusher } from '../flush/log-flusher.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+import type { LogLifecycle } from '../log-lifecycle.ts';
 
 /**
  * Lowers stale checkpoint entries. Calls `onError` after each failed attempt and retries, and calls `done` on
@@ -22,8 +21,7 @@ export type CheckpointReset = (done: () => void, onError: (error: DiskError) => 
  */
 export class TopicIdBarrier {
   readonly #core: LogCore;
-  readonly #flusher: LogFlusher;
-  readonly #pipeline: AppendPipeline;
+  readonly #lifecycle: LogLifecycle;
   /**
    * Whether `partition.metadata` still has to be written. The write is deferred to the first append or to
    * `saveInBackground`, so that creating many partitions does not wait for an fsync for each.
@@ -31,10 +29,9 @@ export class TopicIdBarrier {
   #needsMetadataWrite: boolean;
   #isResettingCheckpoints = false;
 
-  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline, needsMetadataWrite: boolean) {
+  constructor(core: LogCore, lifecycle: LogLifecycle, needsMetadataWrite: boolean) {
     this.#core = core;
-    this.#flusher = flusher;
-    this.#pipeline = pipeline;
+    this.#lifecycle = lifecycle;
     this.#needsMetadataWrite = needsMetadataWrite;
   }
 
@@ -44,7 +41,7 @@ export class TopicIdBarrier {
       'the topic ID of a log never changes',
     );
     this.#core.topicId = topicId;
-    this.#flusher.markMetadataDirty();
+    this.#lifecycle.flusher.markMetadataDirty();
     this.#needsMetadataWrite = true;
     this.#core.offsets.markChanged();
   }
@@ -61,7 +58,7 @@ export class TopicIdBarrier {
     const { background, offline } = this.#core;
     if (!this.#needsMetadataWrite || this.#isResettingCheckpoints || offline) return;
     background.begin();
-    const error = yield* awaitDisk((done) => this.#flusher.whenMetadataSaved(done));
+    const error = yield* awaitDisk((done) => this.#lifecycle.flusher.whenMetadataSaved(done));
     if (error === null) this.#needsMetadataWrite = false;
     background.end();
   }
@@ -69,18 +66,18 @@ export class TopicIdBarrier {
   /** Blocks appends and `partition.metadata` until `reset` succeeds. Each failure rejects waiting appends. */
   awaitCheckpointReset(reset: CheckpointReset): void {
     this.#isResettingCheckpoints = true;
-    this.#flusher.pauseMetadataWrites();
-    this.#pipeline.pause();
+    this.#lifecycle.flusher.pauseMetadataWrites();
+    this.#lifecycle.pipeline.pause();
     const onReset = (): void => {
       this.#isResettingCheckpoints = false;
-      this.#flusher.resumeMetadataWrites();
+      this.#lifecycle.flusher.resumeMetadataWrites();
       if (this.#needsMetadataWrite) this.#writeMetadata();
-      this.#pipeline.resume();
+      this.#lifecycle.pipeline.resume();
     };
     reset(onReset, (error) => {
       // The failure affects the replica only if appends are waiting.
-      if (!this.#pipeline.isIdle) this.#core.reportFailure(error);
-      this.#pipeline.rejectIfPaused('Failed to write the checkpoint files of the log directory');
+      if (!this.#lifecycle.pipeline.isIdle) this.#core.reportFailure(error);
+      this.#lifecycle.pipeline.rejectIfPaused('Failed to write the checkpoint files of the log directory');
     });
   }
 
@@ -94,10 +91,10 @@ export class TopicIdBarrier {
 
   #writeMetadata(): void {
     this.#needsMetadataWrite = false;
-    this.#pipeline.pause();
-    this.#flusher.whenMetadataSaved((error) => {
+    this.#lifecycle.pipeline.pause();
+    this.#lifecycle.flusher.whenMetadataSaved((error) => {
       if (error !== null) this.#onWriteFailed(error);
-      this.#pipeline.resume();
+      this.#lifecycle.pipeline.resume();
     });
   }
 
@@ -112,7 +109,7 @@ export class TopicIdBarrier {
     });
     if (this.#core.offline) return;
     this.#needsMetadataWrite = true;
-    this.#pipeline.rejectIfPaused('Failed to write the topic ID to partition.metadata');
+    this.#lifecycle.pipeline.rejectIfPaused('Failed to write the topic ID to partition.metadata');
     if (isResourceExhausted(error)) this.#core.reportFailure(error);
     else this.#core.directory.fail(error);
   }

@@ -13,6 +13,10 @@ export interface DirectoryProperties {
   readonly mayHaveLostWrites: boolean | null;
 }
 
+export interface OfflineListener {
+  onOffline(cause: Error): void;
+}
+
 /**
  * A locked log directory. Its state is shared by all logs in it: if the directory fails, they all go offline.
  */
@@ -38,7 +42,7 @@ export class LogDirectory {
   cordoned = false;
   readonly #lock: DiskLock;
   #offlineCause: Error | null = null;
-  readonly #listeners = new Set<(cause: Error) => void>();
+  readonly #listeners = new Set<OfflineListener>();
 
   constructor(properties: DirectoryProperties, lock: DiskLock) {
     this.path = properties.path;
@@ -63,13 +67,23 @@ export class LogDirectory {
   fail(cause: Error): void {
     if (this.#offlineCause !== null) return;
     this.#offlineCause = cause;
-    for (const listener of this.#listeners) listener(cause);
+    for (const listener of this.#listeners) listener.onOffline(cause);
   }
 
   /** Registers a listener for the directory going offline, and returns a function that removes it. */
-  onOffline(listener: (cause: Error) => void): () => void {
+  onOffline(onOffline: (cause: Error) => void): () => void {
+    const listener = { onOffline };
+    this.addListener(listener);
+    return () => this.removeListener(listener);
+  }
+
+  /** Like `onOffline`, without a closure for each of the many logs. */
+  addListener(listener: OfflineListener): void {
     this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+  }
+
+  removeListener(listener: OfflineListener): void {
+    this.#listeners.delete(listener);
   }
 
   /** Releases the lock. Call last during shutdown, after all logs are closed. */

@@ -8,6 +8,8 @@ interface WaitingSection {
   readonly enter: () => void;
 }
 
+const NONE: readonly never[] = [];
+
 /**
  * Tracks a log's in-flight background I/O. Files must not be truncated or closed while any is running.
  *
@@ -18,11 +20,16 @@ export class BackgroundWork {
   #taskCount = 0;
   #writeCount = 0;
   #nextTicket = 0;
-  readonly #sections: WaitingSection[] = [];
-  readonly #idleCallbacks: (() => void)[] = [];
+  /** Both are short and copied on write, so that an idle log has no arrays of its own. */
+  #sections: readonly WaitingSection[] = NONE;
+  #idleCallbacks: readonly (() => void)[] = NONE;
 
   get isIdle(): boolean {
     return this.#taskCount === 0 && this.#writeCount === 0;
+  }
+
+  get hasTasks(): boolean {
+    return this.#taskCount > 0;
   }
 
   /** Whether a `whenIdle` callback is waiting. */
@@ -63,13 +70,14 @@ export class BackgroundWork {
    * so the task must wait for `Segment.whenFlushed` before it closes a segment.
    */
   beginExclusive(enter: () => void): void {
-    this.#sections.push({ firstLaterTicket: this.#nextTicket, earlierWriteCount: this.#writeCount, enter });
+    const section = { firstLaterTicket: this.#nextTicket, earlierWriteCount: this.#writeCount, enter };
+    this.#sections = [...this.#sections, section];
     this.#wakeWaiters();
   }
 
   /** Ends a task whose operation continues in `next` once the log is idle, ahead of `whenIdle` callbacks. */
   endAndContinue(next: () => void): void {
-    this.#idleCallbacks.unshift(next);
+    this.#idleCallbacks = [next, ...this.#idleCallbacks];
     this.end();
   }
 
@@ -86,15 +94,21 @@ export class BackgroundWork {
    */
   whenIdle(callback: () => void): void {
     if (this.isIdle) callback();
-    else this.#idleCallbacks.push(callback);
+    else this.#idleCallbacks = [...this.#idleCallbacks, callback];
   }
 
   #wakeWaiters(): void {
-    if (this.#taskCount === 0 && this.#sections[0]?.earlierWriteCount === 0) {
+    const section = this.#sections[0];
+    if (this.#taskCount === 0 && section?.earlierWriteCount === 0) {
       this.#taskCount++;
-      this.#sections.shift()?.enter();
+      this.#sections = this.#sections.slice(1);
+      section.enter();
     }
     // A callback may start new work, in which case the remaining callbacks keep waiting.
-    while (this.isIdle && this.hasWaiters) this.#idleCallbacks.shift()?.();
+    while (this.isIdle && this.hasWaiters) {
+      const [callback, ...others] = this.#idleCallbacks;
+      this.#idleCallbacks = others;
+      callback?.();
+    }
   }
 }

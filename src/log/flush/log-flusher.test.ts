@@ -22,7 +22,7 @@ test('with flush.messages=1, only flushed records are acknowledged and appends s
     flush(done);
   };
   const ends: number[] = [];
-  log.onFlushed(() => ends.push(log.flushedEndOffset));
+  log.setListener({ onFlushed: () => ends.push(log.flushedEndOffset) });
   for (let i = 0; i < 10; i++) harness.produce(log, harness.batch(1));
   assert.deepEqual([log.logEndOffset, log.acknowledgedEndOffset], [11, 1]);
   harness.waitUntilIdle(log);

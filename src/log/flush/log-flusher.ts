@@ -11,29 +11,32 @@ import type { LogCore } from '../log-core.ts';
 import { formatPartitionMetadata } from '../directory/partition-metadata.ts';
 import type { Segment } from '../segment/segment.ts';
 import { SmallFileWriter } from './small-file-writer.ts';
+import { intern } from '../../base/intern.ts';
+import type { Sweepable } from '../idle-sweeper.ts';
 
 /** Delay before retrying a flush that failed for lack of resources. */
 const FLUSH_RETRY_MS = 1000;
 
+/** What a log needs only while it is being flushed. Each writer is created on first use. */
+interface Writers {
+  readonly group: GroupFlusher;
+  readonly files: Record<
+    'epoch' | 'metadata' | 'txnChecksum' | 'irregularities' | 'gap',
+    SmallFileWriter | null
+  >;
+}
+
 /** Makes a log durable: its segments, its small metadata files, and their directory entries. */
-export class LogFlusher implements FlushHost {
+export class LogFlusher implements FlushHost, Sweepable {
   readonly #core: LogCore;
-  readonly #groupFlusher: GroupFlusher;
-  /** Each writer is created on first use, because most logs on a large broker never need it. */
-  #epochFile: SmallFileWriter | null = null;
-  #metadataFile: SmallFileWriter | null = null;
+  #writers: Writers | null = null;
   /** Whether `partition.metadata` needs a write that has not been requested yet. */
   #metadataDirty: boolean;
   /** The contents last passed to the leader epoch checkpoint, or null if the file's contents are unknown. */
   #epochText: string | null;
-  #txnChecksumFile: SmallFileWriter | null = null;
   /** Like `#epochText`, for the transaction index checksums. */
   #txnChecksumText: string | null;
-  #irregularitiesFile: SmallFileWriter | null = null;
-  #gapFile: SmallFileWriter | null = null;
   #isClosing = false;
-  /** Called when the flushed end offset advances. */
-  onFlushed: (() => void) | null = null;
 
   /** @param dirty the small files that need to be rewritten */
   constructor(
@@ -41,15 +44,32 @@ export class LogFlusher implements FlushHost {
     dirty: { readonly epochs: boolean; readonly txnChecksums: boolean; readonly metadata: boolean },
   ) {
     this.#core = core;
-    this.#groupFlusher = new GroupFlusher(this, core.background);
     this.#txnChecksumText = dirty.txnChecksums ? null : formatTxnChecksums(core.segments.all());
-    this.#epochText = dirty.epochs ? null : this.#epochContent();
+    this.#epochText = dirty.epochs ? null : intern(this.#epochContent());
     this.#metadataDirty = dirty.metadata;
-    // Save a new irregularity immediately: the operating system may write back the batches that it describes
-    // long before the next flush.
-    core.irregularities.onChange = () => this.#saveIrregularities();
-    if (core.irregularities.hasChanged) this.#saveIrregularities();
-    core.saveGaps = (done) => this.#saveGaps(done);
+    core.irregularities.store = this;
+    if (core.irregularities.hasChanged) this.saveIrregularities();
+  }
+
+  #getWriters(): Writers {
+    if (this.#writers !== null) return this.#writers;
+    const { background, resources, closed } = this.#core;
+    if (!closed) resources.sweeper.add(this);
+    const files = { epoch: null, metadata: null, txnChecksum: null, irregularities: null, gap: null };
+    return (this.#writers = { group: new GroupFlusher(this, background), files });
+  }
+
+  get #files(): Writers['files'] {
+    return this.#getWriters().files;
+  }
+
+  sweep(): boolean {
+    // The writers of an offline log keep its failure.
+    if (this.#writers === null || this.#core.offline) return true;
+    const isWriting = Object.values(this.#writers.files).some((file) => file?.isIdle === false);
+    if (isWriting || !this.#core.background.isIdle) return false;
+    this.#writers = null;
+    return true;
   }
 
   #createWriter(fileName: string, content: () => string): SmallFileWriter {
@@ -64,50 +84,51 @@ export class LogFlusher implements FlushHost {
   }
 
   #metadataWriter(): SmallFileWriter {
-    this.#metadataFile ??= this.#createWriter(PARTITION_METADATA_FILE, () =>
+    this.#files.metadata ??= this.#createWriter(PARTITION_METADATA_FILE, () =>
       formatPartitionMetadata(this.#core.topicId),
     );
-    return this.#metadataFile;
+    return this.#files.metadata;
   }
 
-  #saveIrregularities(): void {
-    this.#irregularitiesFile ??= this.#createWriter(
+  /** Does not wait for a flush: the operating system may write back the irregular batches long before it. */
+  saveIrregularities(): void {
+    this.#files.irregularities ??= this.#createWriter(
       IRREGULARITIES_FILE,
       () => this.#core.irregularities.text,
     );
-    this.#irregularitiesFile.save();
+    this.#files.irregularities.save();
   }
 
   /** The metadata log has no legal gaps, so it needs no evidence. */
-  #saveGaps(done: DiskCallback): void {
+  saveGaps(done: DiskCallback): void {
     const { gaps, segments, compute, topic, closed } = this.#core;
     if (gaps.isDirty && topic !== METADATA_TOPIC && !closed) {
       gaps.isDirty = false;
-      this.#gapFile ??= this.#createWriter(GAP_EVIDENCE_FILE, () =>
+      this.#files.gap ??= this.#createWriter(GAP_EVIDENCE_FILE, () =>
         gaps.format(
           segments.all().map(({ baseOffset }) => baseOffset),
           compute,
         ),
       );
-      this.#gapFile.save();
-      this.#gapFile.whenSaved((error) => {
+      this.#files.gap.save();
+      this.#files.gap.whenSaved((error) => {
         const { offline, resources, location, headers } = this.#core;
         if (error !== null || offline) return;
         createGapMarker(resources.environment.disk, location.path, headers);
         this.#core.saveHeaderEvidence();
       });
     }
-    whenSaved(this.#gapFile, done);
+    whenSaved(this.#files.gap, done);
   }
 
   /** Makes everything published before the call durable. */
   flush(done: DiskCallback): void {
-    this.#groupFlusher.flush(done);
+    this.#getWriters().group.flush(done);
   }
 
   /** Starts a flush without waiting for it. Failures are reported through the log or its directory. */
   flushNow(): void {
-    if (!this.#core.offline) this.#groupFlusher.flush(() => {});
+    if (!this.#core.offline) this.#getWriters().group.flush(() => {});
   }
 
   /** Flushes now or schedules a flush, according to `flush.messages` and `flush.ms`. */
@@ -154,17 +175,14 @@ export class LogFlusher implements FlushHost {
    */
   whenMetadataSaved(done: DiskCallback): void {
     this.#saveMetadata();
-    whenSaved(this.#metadataFile, done);
+    whenSaved(this.#files.metadata, done);
   }
 
   /** Cancels the flush timer and stops writing the small files. */
   close(): void {
     this.cancelTimer();
-    this.#epochFile?.close();
-    this.#txnChecksumFile?.close();
-    this.#irregularitiesFile?.close();
-    this.#gapFile?.close();
-    this.#metadataFile?.close();
+    for (const file of Object.values(this.#writers?.files ?? {})) file?.close();
+    this.#core.resources.sweeper.delete(this);
   }
 
   /**
@@ -173,6 +191,10 @@ export class LogFlusher implements FlushHost {
    */
   markClosing(): void {
     this.#isClosing = true;
+  }
+
+  get isClosing(): boolean {
+    return this.#isClosing;
   }
 
   cancelTimer(): void {
@@ -221,12 +243,12 @@ export class LogFlusher implements FlushHost {
     // Apache Kafka treats a log without a topic ID as a stray.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
-    whenSaved(this.#epochFile, onPartDone);
+    whenSaved(this.#files.epoch, onPartDone);
     this.saveTxnChecksums();
-    whenSaved(this.#txnChecksumFile, onPartDone);
-    whenSaved(this.#irregularitiesFile, onPartDone);
-    this.#saveGaps(onPartDone);
-    whenSaved(this.#metadataFile, onPartDone);
+    whenSaved(this.#files.txnChecksum, onPartDone);
+    whenSaved(this.#files.irregularities, onPartDone);
+    this.saveGaps(onPartDone);
+    whenSaved(this.#files.metadata, onPartDone);
   }
 
   /**
@@ -237,14 +259,14 @@ export class LogFlusher implements FlushHost {
   #saveEpochs(): void {
     const text = this.#epochContent();
     if (text === this.#epochText) return;
-    this.#epochText = text;
-    this.#epochFile ??= this.#createWriter(LEADER_EPOCH_FILE, () => {
+    this.#epochText = intern(text);
+    this.#files.epoch ??= this.#createWriter(LEADER_EPOCH_FILE, () => {
       const content = this.#epochContent();
       this.#core.headers.expectCheckpoint(content, this.#core.compute);
       this.#core.saveHeaderEvidence();
       return content;
     });
-    this.#epochFile.save();
+    this.#files.epoch.save();
   }
 
   /** Writes the transaction index checksums if they have changed. */
@@ -252,8 +274,8 @@ export class LogFlusher implements FlushHost {
     const text = this.#txnChecksumContent();
     if (text === this.#txnChecksumText) return;
     this.#txnChecksumText = text;
-    this.#txnChecksumFile ??= this.#createWriter(TXN_CHECKSUM_FILE, () => this.#txnChecksumContent());
-    this.#txnChecksumFile.save();
+    this.#files.txnChecksum ??= this.#createWriter(TXN_CHECKSUM_FILE, () => this.#txnChecksumContent());
+    this.#files.txnChecksum.save();
   }
 
   /**
@@ -277,7 +299,7 @@ export class LogFlusher implements FlushHost {
     this.#core.saveHeaderEvidence();
     if (endOffset <= offsets.flushedEnd) return;
     offsets.flushedEnd = endOffset;
-    this.onFlushed?.();
+    this.#core.listener?.onFlushed?.();
   }
 
   onFlushPostponed(error: DiskError): void {

@@ -22,6 +22,11 @@ export class SmallFileWriter {
     this.#content = content;
   }
 
+  /** Whether the file is up to date and writes are not paused. */
+  get isIdle(): boolean {
+    return !this.#writing && !this.#dirty && !this.#paused;
+  }
+
   /** Starts writing the current content. After a failure, the next `save` or `whenSaved` retries. */
   save(): void {
     this.#dirty = true;

@@ -25,6 +25,19 @@ interface Page {
 /** Shared placeholder for an empty array. Never modified. */
 const NO_PAGES: Page[] = [];
 
+/** What remains of a table after `unload`. Usually the entry count is enough. */
+export type UnloadedTable =
+  | number
+  | {
+      readonly count: number;
+      /** The bytes of the last entry as Latin-1, which is far smaller than a buffer. Empty if not loaded. */
+      readonly lastEntry: string;
+      /** Whether the file may be missing or have extra entries. */
+      readonly wasTruncated: boolean;
+    };
+
+const EMPTY_REBUILT_TABLE: UnloadedTable = { count: 0, lastEntry: '', wasTruncated: true };
+
 /** The log that owns a table. It must not truncate or close its files during a spill. */
 export interface IndexOwner {
   /** Called when the table starts writing entries to free memory. */
@@ -115,6 +128,34 @@ export class EntryTable implements SpillableTable {
     table.#persistedCount = table.count;
     table.#tailFirst = table.count;
     return table;
+  }
+
+  /** Reverses `unload` without accessing the disk. */
+  static reload(disk: Disk, path: string, entryBytes: number, unloaded: UnloadedTable): EntryTable {
+    const count = typeof unloaded === 'number' ? unloaded : unloaded.count;
+    const table = EntryTable.existing(disk, path, entryBytes, count * entryBytes);
+    if (count === 0) table.#tail = EMPTY_BUFFER;
+    if (typeof unloaded === 'number') return table;
+    if (unloaded.wasTruncated) table.#truncationCount = 1;
+    if (unloaded.lastEntry !== '') {
+      const tail = Buffer.allocUnsafeSlow(INITIAL_CAPACITY * entryBytes);
+      tail.write(unloaded.lastEntry, 'latin1');
+      table.#setTail(count - 1, tail);
+    }
+    return table;
+  }
+
+  /** Closes a table whose entries are all persisted, and returns what `reload` needs. */
+  unload(): UnloadedTable {
+    assert(this.isPersisted, 'only a persisted index can be unloaded');
+    const { count, entryBytes } = this;
+    const end = (count - this.#tailFirst) * entryBytes;
+    const lastEntry = end === 0 ? '' : (this.#tail as Buffer).toString('latin1', end - entryBytes, end);
+    const wasTruncated = this.#truncationCount > 0;
+    this.release();
+    this.close();
+    if (lastEntry === '' && !wasTruncated) return count;
+    return count === 0 ? EMPTY_REBUILT_TABLE : { count, lastEntry, wasTruncated };
   }
 
   /** Starts charging the table's memory to `memory`, which may make it spill. */

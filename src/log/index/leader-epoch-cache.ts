@@ -1,6 +1,9 @@
 import { assert } from '../../base/assert.ts';
 import type { EpochEntry } from '../directory/checkpoint-file.ts';
 import type { EpochEnd } from '../read/read-types.ts';
+import type { Irregularities } from '../segment/irregularities.ts';
+
+const MAX_EXACT_ENTRIES = 16;
 
 /**
  * Maps each leader epoch to its start offset (KIP-101; formats.md §9). Both epochs and start
@@ -8,17 +11,17 @@ import type { EpochEnd } from '../read/read-types.ts';
  */
 export class LeaderEpochCache {
   /**
-   * Called when a new epoch is lower than that of earlier records, as can happen in a log imported from
+   * Notified when a new epoch is lower than that of earlier records, as can happen in a log imported from
    * another topic.
    */
-  onDecrease: (() => void) | null = null;
-  readonly #entries: EpochEntry[] = [];
+  irregularities: Irregularities | null = null;
+  #entries: EpochEntry[];
   /** The epoch of the last entry, which every append and fetch needs. */
   #latestEpoch: number;
   #listener: (() => void) | null = null;
 
   constructor(entries: readonly EpochEntry[] = []) {
-    for (const entry of entries) this.#entries.push(entry);
+    this.#entries = entries.slice();
     this.#latestEpoch = entries.at(-1)?.epoch ?? -1;
     this.checkInvariants();
   }
@@ -57,10 +60,13 @@ export class LeaderEpochCache {
         return;
       }
       if (last.epoch < epoch && last.startOffset < startOffset) break;
-      if (last.epoch > epoch && last.startOffset < startOffset) this.onDecrease?.();
+      if (last.epoch > epoch && last.startOffset < startOffset) this.irregularities?.add('epoch-decrease');
       this.#entries.pop();
     }
-    this.#entries.push({ epoch, startOffset });
+    const entry = { epoch, startOffset };
+    // `push` reserves room for 16 more entries, and most logs have only a few.
+    if (this.#entries.length < MAX_EXACT_ENTRIES) this.#entries = this.#entries.concat(entry);
+    else this.#entries.push(entry);
     this.#onChange();
   }
 

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Disk } from '../../io/disk.ts';
-import { EntryTable } from './entry-table.ts';
+import { EntryTable, type UnloadedTable } from './entry-table.ts';
 
 /** An entry is an int32 offset relative to the base offset, and the int32 file position of the batch. */
 export const OFFSET_ENTRY_BYTES = 8;
@@ -51,6 +51,11 @@ export class OffsetIndex {
       if (!isValid) index.table.close();
     }
     return isValid ? index : null;
+  }
+
+  /** See `EntryTable.reload`. */
+  static reload(disk: Disk, path: string, baseOffset: number, unloaded: UnloadedTable): OffsetIndex {
+    return new OffsetIndex(EntryTable.reload(disk, path, OFFSET_ENTRY_BYTES, unloaded), baseOffset);
   }
 
   get count(): number {

@@ -1,10 +1,18 @@
-import type { DiskCallback, DiskError } from '../../io/disk.ts';
+import type { Disk, DiskCallback, DiskError, DiskFile } from '../../io/disk.ts';
 import { mostSevereError } from '../disk-errors.ts';
-import type { IndexOwner } from './entry-table.ts';
+import type { EntryTable, IndexOwner, UnloadedTable } from './entry-table.ts';
 import type { IndexMemory } from './index-memory.ts';
-import type { OffsetIndex } from './offset-index.ts';
-import type { TimeIndex } from './time-index.ts';
-import type { TransactionIndex } from './transaction-index.ts';
+import { OffsetIndex } from './offset-index.ts';
+import { TimeIndex } from './time-index.ts';
+import { TransactionIndex } from './transaction-index.ts';
+import type { IdleSweeper, Sweepable } from '../idle-sweeper.ts';
+import type { LogLocation } from '../directory/log-location.ts';
+import {
+  OFFSET_INDEX_SUFFIX,
+  offsetFileName,
+  TIME_INDEX_SUFFIX,
+  TXN_INDEX_SUFFIX,
+} from '../directory/file-names.ts';
 
 /** The file operations common to all indexes. `EntryTable` documents each of them. */
 interface IndexFile {
@@ -19,44 +27,174 @@ interface IndexFile {
   close(): void;
 }
 
+/** The log that a segment belongs to. */
+export interface SegmentOwner extends IndexOwner {
+  readonly location: LogLocation;
+  readonly resources: {
+    readonly environment: { readonly disk: Disk };
+    readonly indexMemory: IndexMemory;
+    readonly sweeper: IdleSweeper;
+  };
+  readonly offline: boolean;
+  /** Whether a task may hold on to an index, or is about to rename or close the files. */
+  readonly isModifyingSegments: boolean;
+}
+
+interface IndexedSegment {
+  readonly baseOffset: number;
+  readonly file: DiskFile;
+  readonly isFlushing: boolean;
+}
+
+/** Sweeps without a use after which the indexes are unloaded, or first written if they have new entries. */
+const IDLE_SWEEPS = 2;
+
 /**
  * Writes, truncates, renames and deletes the index files of a segment as a group. `Segment` maintains their
  * contents and tracks their changes.
+ *
+ * Most segments are not in use, so their indexes are unloaded to little more than an entry count. The getters
+ * reload them without disk access. Do not keep their results across a yield.
  */
-export class SegmentIndexes {
-  readonly #offsets: OffsetIndex;
-  readonly #times: TimeIndex;
-  readonly #transactions: TransactionIndex;
+export class SegmentIndexes implements Sweepable {
+  readonly #segment: IndexedSegment;
+  /** Null unless the segment is part of a log. Without an owner, all indexes stay loaded. */
+  #owner: SegmentOwner | null = null;
+  #offsets: OffsetIndex | UnloadedTable;
+  #times: TimeIndex | UnloadedTable;
+  /** Unloaded only if it has no file. */
+  #transactions: TransactionIndex | null;
+  /** Sweeps since the last use. At 0, all indexes are loaded. */
+  #idleSweeps = 0;
 
-  constructor(offsets: OffsetIndex, times: TimeIndex, transactions: TransactionIndex) {
+  constructor(
+    segment: IndexedSegment,
+    offsets: OffsetIndex,
+    times: TimeIndex,
+    transactions: TransactionIndex,
+  ) {
+    this.#segment = segment;
     this.#offsets = offsets;
     this.#times = times;
     this.#transactions = transactions;
   }
 
+  get offsets(): OffsetIndex {
+    this.markUsed();
+    return this.#offsets as OffsetIndex;
+  }
+
+  get times(): TimeIndex {
+    this.markUsed();
+    return this.#times as TimeIndex;
+  }
+
+  get transactions(): TransactionIndex {
+    // Every flush reads the checksums of all segments, which must not keep their other indexes loaded.
+    if (this.#transactions?.hasFile !== true) this.markUsed();
+    return this.#transactions as TransactionIndex;
+  }
+
+  /** Does not count as a use. */
+  get hasAbortedTransactions(): boolean {
+    return this.#transactions !== null && this.#transactions.count > 0;
+  }
+
+  get isLoaded(): boolean {
+    return this.#offsets instanceof OffsetIndex;
+  }
+
+  markUsed(): void {
+    if (this.#idleSweeps > 0) this.#reload(this.#owner as SegmentOwner);
+  }
+
+  #reload(owner: SegmentOwner): void {
+    this.#idleSweeps = 0;
+    if (!this.isLoaded) {
+      const { disk } = owner.resources.environment;
+      const { baseOffset } = this.#segment;
+      const stem = `${owner.location.path}/${offsetFileName(baseOffset, '')}`;
+      this.#offsets = OffsetIndex.reload(
+        disk,
+        stem + OFFSET_INDEX_SUFFIX,
+        baseOffset,
+        this.#offsets as UnloadedTable,
+      );
+      this.#times = TimeIndex.reload(
+        disk,
+        stem + TIME_INDEX_SUFFIX,
+        baseOffset,
+        this.#times as UnloadedTable,
+      );
+      this.#transactions ??= TransactionIndex.empty(disk, stem + TXN_INDEX_SUFFIX);
+    }
+    this.attach(owner);
+  }
+
+  sweep(): boolean {
+    const owner = this.#owner;
+    if (owner === null || owner.offline) return true;
+    if (owner.isModifyingSegments || this.#segment.isFlushing || this.isWriting) return false;
+    if (++this.#idleSweeps < IDLE_SWEEPS) return false;
+    // After a failed write, the entries stay in memory until the segment is used again.
+    if (this.unload() || this.#idleSweeps > IDLE_SWEEPS) return true;
+    for (const table of this.#loadedTables()) if (!table.isPersisted) table.spill();
+    return false;
+  }
+
+  /** Returns false, and does nothing, unless the segment is part of a log and its entries are persisted. */
+  unload(): boolean {
+    const owner = this.#owner;
+    const [offsets, times] = this.#loadedTables();
+    if (owner === null || offsets?.isPersisted !== true || times?.isPersisted !== true) return false;
+    // A segment that is being swapped in still has temporary file names.
+    if (!offsets.path.endsWith(OFFSET_INDEX_SUFFIX) || !times.path.endsWith(TIME_INDEX_SUFFIX)) return false;
+    this.#offsets = offsets.unload();
+    this.#times = times.unload();
+    if (this.#transactions?.hasFile !== true) this.#transactions = null;
+    this.#idleSweeps = IDLE_SWEEPS;
+    this.#segment.file.markIdle?.();
+    owner.resources.sweeper.delete(this);
+    return true;
+  }
+
+  #loadedTables(): EntryTable[] {
+    return this.isLoaded ? [(this.#offsets as OffsetIndex).table, (this.#times as TimeIndex).table] : [];
+  }
+
   /** Returns the indexes that have a file. The transaction index has none until a transaction is aborted. */
   #files(): IndexFile[] {
-    const files: IndexFile[] = [this.#offsets.table, this.#times.table];
-    if (this.#transactions.hasFile) files.push(this.#transactions);
+    this.markUsed();
+    return this.#loadedFiles();
+  }
+
+  #loadedFiles(): IndexFile[] {
+    const files: IndexFile[] = this.#loadedTables();
+    if (this.#transactions?.hasFile === true) files.push(this.#transactions);
     return files;
   }
 
   get isWriting(): boolean {
-    return this.#files().some(({ isWriting }) => isWriting);
+    return this.#loadedFiles().some(({ isWriting }) => isWriting);
   }
 
-  /** Starts charging the indexes' memory to `memory`, when the segment joins a log. */
-  attach(memory: IndexMemory, owner: IndexOwner): void {
-    this.#offsets.table.attach(memory, owner);
-    this.#times.table.attach(memory, owner);
-    this.#transactions.attach(memory, owner);
+  /** Starts charging the indexes' memory to the shared limit, when the segment joins a log. */
+  attach(owner: SegmentOwner): void {
+    const { indexMemory, sweeper } = owner.resources;
+    this.#owner = owner;
+    this.offsets.table.attach(indexMemory, owner);
+    this.times.table.attach(indexMemory, owner);
+    this.transactions.attach(indexMemory, owner);
+    sweeper.add(this);
   }
 
-  /** Stops memory accounting and spilling, when the segment leaves its log. */
+  /** Stops memory accounting, spilling and unloading, when the segment leaves its log. */
   detach(): void {
-    this.#offsets.table.detach();
-    this.#times.table.detach();
-    this.#transactions.detach();
+    this.offsets.table.detach();
+    this.times.table.detach();
+    this.transactions.detach();
+    this.#owner?.resources.sweeper.delete(this);
+    this.#owner = null;
   }
 
   /**
@@ -64,9 +202,9 @@ export class SegmentIndexes {
    * @throws DiskError
    */
   loadLastEntries(): void {
-    this.#offsets.table.loadLastEntry();
-    this.#times.table.loadLastEntry();
-    this.#transactions.loadLastEntry();
+    this.offsets.table.loadLastEntry();
+    this.times.table.loadLastEntry();
+    this.transactions.loadLastEntry();
   }
 
   /**
@@ -74,9 +212,9 @@ export class SegmentIndexes {
    * @throws DiskError
    */
   truncateTo(offset: number): void {
-    this.#offsets.truncateTo(offset);
-    this.#times.truncateTo(offset);
-    this.#transactions.truncateTo(offset);
+    this.offsets.truncateTo(offset);
+    this.times.truncateTo(offset);
+    this.transactions.truncateTo(offset);
   }
 
   /** Writes the unpersisted entries, and frees their memory if the segment is sealed. */
@@ -113,9 +251,8 @@ export class SegmentIndexes {
 
   /** Updates the paths after the directory has been renamed. */
   moveTo(directory: string): void {
-    this.#offsets.table.moveTo(directory);
-    this.#times.table.moveTo(directory);
-    this.#transactions.moveTo(directory);
+    for (const table of this.#loadedTables()) table.moveTo(directory);
+    this.#transactions?.moveTo(directory);
   }
 
   /**
@@ -126,7 +263,7 @@ export class SegmentIndexes {
     for (const index of this.#files())
       if (index.path.endsWith(from)) index.renameTo(replaceSuffix(index.path, from, to));
     // A transaction index without a file was skipped above, but still needs the new path.
-    this.#transactions.path = replaceSuffix(this.#transactions.path, from, to);
+    this.transactions.path = replaceSuffix(this.transactions.path, from, to);
   }
 
   /**
@@ -134,12 +271,14 @@ export class SegmentIndexes {
    * @throws DiskError
    */
   remove(): void {
+    this.detach();
     for (const index of this.#files()) index.remove();
   }
 
   /** Closes the files. No I/O may be in flight. */
   close(): void {
-    for (const index of this.#files()) index.close();
+    if (this.isLoaded) this.detach();
+    for (const index of this.#loadedFiles()) index.close();
   }
 }
 

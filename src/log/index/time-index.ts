@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Disk } from '../../io/disk.ts';
 import { compareHalves, readInt64 } from '../../records/int64.ts';
-import { EntryTable } from './entry-table.ts';
+import { EntryTable, type UnloadedTable } from './entry-table.ts';
 
 /** An entry is an int64 timestamp and an int32 offset relative to the base offset. */
 export const TIME_ENTRY_BYTES = 12;
@@ -50,6 +50,11 @@ export class TimeIndex {
       if (!isValid) index.table.close();
     }
     return isValid ? index : null;
+  }
+
+  /** See `EntryTable.reload`. */
+  static reload(disk: Disk, path: string, baseOffset: number, unloaded: UnloadedTable): TimeIndex {
+    return new TimeIndex(EntryTable.reload(disk, path, TIME_ENTRY_BYTES, unloaded), baseOffset);
   }
 
   get count(): number {

@@ -12,7 +12,7 @@ export const TXN_CHECKSUM_FILE = 'aborted-transactions-checksum';
 /** Returns the file contents, or an empty string if no segment has aborted transactions. */
 export function formatTxnChecksums(segments: readonly Segment[]): string {
   const lines = segments
-    .filter(({ txnIndex }) => txnIndex.count > 0)
+    .filter(({ indexes }) => indexes.hasAbortedTransactions)
     .map(({ baseOffset, txnIndex }) => [baseOffset, txnIndex.count, txnIndex.checksum]);
   return lines.length === 0 ? '' : formatNumbers(lines);
 }

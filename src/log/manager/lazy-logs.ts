@@ -11,6 +11,7 @@ import { LogTasks } from '../log-tasks.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { runSteps } from '../../base/steps.ts';
+import { Fifo } from '../../base/fifo.ts';
 
 /** Maximum logs loaded concurrently. Each needs a buffer, and only logs that need recovery take long. */
 const MAX_LOADING = 8;
@@ -52,7 +53,7 @@ export class LazyLogs {
   /** Callbacks for the logs being loaded, by partition directory name. */
   readonly #loadWaiters = new Map<string, (() => void)[]>();
   /** Names of the logs waiting for a free load slot. */
-  readonly #queue: string[] = [];
+  readonly #queue = new Fifo<string>();
   #closed = false;
   /** Pool of idle scanners. */
   readonly #scanners: BatchScanner[] = [];
@@ -85,6 +86,13 @@ export class LazyLogs {
 
   isLoading(name: string): boolean {
     return this.#loadWaiters.has(name);
+  }
+
+  /** Calls `done` when the running load of the log ends, or immediately if there is none. Never starts one. */
+  afterLoad(name: string, done: () => void): void {
+    const waiters = this.#loadWaiters.get(name);
+    if (waiters === undefined) done();
+    else waiters.push(done);
   }
 
   countIn(directory: LogDirectory): number {

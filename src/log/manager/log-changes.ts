@@ -21,7 +21,7 @@ export class LogChanges {
 
   /** Starts collecting the changes of `log`, which counts as changed. */
   watch(log: PartitionLog): void {
-    log.offsets.onNextChange = null;
+    log.offsets.onNextChange(null, log);
     this.#add(log);
   }
 
@@ -34,18 +34,14 @@ export class LogChanges {
     for (let count = 1; this.#publishedCount < targetCount; count++) {
       const log = this.#changed.shift() as PartitionLog;
       this.#publishedCount++;
-      this.#arm(log);
+      log.offsets.onNextChange(this.#add, log);
       for (const onChanged of this.#subscribers) onChanged(log);
       if (count % LOGS_PER_STEP === 0) yield;
     }
   }
 
-  #add(log: PartitionLog): void {
+  readonly #add = (log: PartitionLog): void => {
     this.#changed.push(log);
     this.#addedCount++;
-  }
-
-  #arm(log: PartitionLog): void {
-    log.offsets.onNextChange = () => this.#add(log);
-  }
+  };
 }

@@ -9,7 +9,7 @@ import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogDirectory } from '../directory/log-directory.ts';
 import { LogOffsets } from '../log-offsets.ts';
-import type { LogLocation } from '../directory/log-location.ts';
+import { LogLocation } from '../directory/log-location.ts';
 import type { LogResources } from '../log-resources.ts';
 import { PartitionLog } from '../partition-log.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
@@ -100,7 +100,7 @@ export class LogFactory {
     const isPrepared = this.#prepared.get(name) === directory;
     if (isPrepared) this.#prepared.delete(name);
     else this.cancelPrepare(id.topic, id.partition);
-    const location = { path: `${directory.path}/${name}` };
+    const location = new LogLocation(`${directory.path}/${name}`);
     let isCreated = isPrepared;
     try {
       if (!isPrepared) this.#createDirectory(directory, location.path);
@@ -129,7 +129,7 @@ export class LogFactory {
   createFuture(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const { topic, partition, topicId, config } = log;
     const name = futureDirectoryName(topic, partition, this.#resources.environment.random);
-    const location = { path: `${directory.path}/${name}` };
+    const location = new LogLocation(`${directory.path}/${name}`);
     this.#createDirectory(directory, location.path);
     try {
       return this.#createAt({ topic, partition, topicId }, directory, config, { location, baseOffset });

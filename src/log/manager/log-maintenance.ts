@@ -8,11 +8,12 @@ import type { LogRegistry } from './log-registry.ts';
 import { LogSchedule } from './log-schedule.ts';
 import { MaintenanceScheduler } from './maintenance-scheduler.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { IdleSweeper } from '../idle-sweeper.ts';
 
 export interface LogMaintenanceOptions {
   /** `log.initial.task.delay.ms`: applies to retention and to recovery point and log start checkpoints. */
   readonly initialTaskDelayMs?: number;
-  /** `log.flush.offset.checkpoint.interval.ms`. */
+  /** `log.flush.offset.checkpoint.interval.ms`. Also the interval of the `IdleSweeper`. */
   readonly recoveryPointIntervalMs?: number;
   /** `log.flush.start.offset.checkpoint.interval.ms`. */
   readonly logStartIntervalMs?: number;
@@ -32,6 +33,7 @@ export class LogMaintenance {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
   readonly #scheduler: MaintenanceScheduler;
+  readonly #sweeper: IdleSweeper;
   readonly #producerExpiration: ProducerExpiration;
   readonly #directoryChecks: LogSchedule;
   readonly #retention: LogSchedule;
@@ -46,6 +48,7 @@ export class LogMaintenance {
     const { environment } = resources;
     this.#environment = environment;
     this.#registry = registry;
+    this.#sweeper = resources.sweeper;
     this.#producerExpiration = resources.producerExpiration;
     this.#directoryChecks = new LogSchedule(registry, (log) => log.logEndOffset > 0);
     this.#retention = new LogSchedule(registry, (log) => log.logEndOffset > 0 || log.isDeletingSegments);
@@ -71,6 +74,7 @@ export class LogMaintenance {
       expireProducers: () => this.#expireProducers(),
       applyRetention: () =>
         this.#visit('retention', this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
+      sweepIdleState: () => this.#run(this.#sweeper.sweep()),
       saveTopicIds: () => this.#visit('topic-id-write', this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
     });
   }
@@ -146,7 +150,11 @@ export class LogMaintenance {
         yield;
       }
     }
-    runSteps(clock, visit(), (error) => {
+    this.#run(visit());
+  }
+
+  #run(steps: Steps<void>): void {
+    runSteps(this.#environment.clock, steps, (error) => {
       if (error !== null) throw error;
     });
   }

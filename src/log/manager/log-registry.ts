@@ -7,6 +7,7 @@ import type { LogResources } from '../log-resources.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { type LazyLog, LazyLogs } from './lazy-logs.ts';
 import { LogChanges } from './log-changes.ts';
+import { intern } from '../../base/intern.ts';
 
 export interface LogRegistryOptions {
   readonly directories: readonly LogDirectory[];
@@ -69,7 +70,7 @@ export class LogRegistry {
    * partition already has a log; the new log is registered even then.
    */
   add(log: PartitionLog): BrokerError | null {
-    const name = partitionDirectoryName(log.topic, log.partition);
+    const name = intern(partitionDirectoryName(log.topic, log.partition));
     const otherPath = this.#pathOf(name);
     const checkpoints = this.checkpointsOf(log.directory);
     const displaced = this.#open.get(name);
@@ -85,7 +86,7 @@ export class LogRegistry {
   }
 
   addLazy(log: LazyLog): BrokerError | null {
-    const name = partitionDirectoryName(log.topic, log.partition);
+    const name = intern(partitionDirectoryName(log.topic, log.partition));
     const otherPath = this.#pathOf(name);
     if (otherPath !== undefined) return duplicateLogError(otherPath, log.location.path);
     this.lazyLogs.add(log);

@@ -10,6 +10,7 @@ export interface MaintenanceTasks {
   checkDirectoriesExist(): void;
   expireProducers(): void;
   applyRetention(): void;
+  sweepIdleState(): void;
   saveTopicIds(): void;
 }
 
@@ -43,6 +44,7 @@ export class MaintenanceScheduler {
     this.#schedulePeriodic(DIRECTORY_CHECK_INTERVAL_MS, () => tasks.checkDirectoriesExist());
     this.#schedulePeriodic(this.#intervals.expireProducersMs, () => tasks.expireProducers());
     this.#schedulePeriodic(retentionMs, () => tasks.applyRetention(), initialDelayMs);
+    this.#schedulePeriodic(recoveryPointMs, () => tasks.sweepIdleState());
     this.#schedulePeriodic(TOPIC_ID_SAVE_INTERVAL_MS, () => tasks.saveTopicIds());
   }
 

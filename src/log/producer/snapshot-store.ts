@@ -10,6 +10,8 @@ import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
+const NO_OFFSETS: readonly number[] = [];
+
 /** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
   /** Null while the log is being loaded. */
@@ -18,7 +20,7 @@ export class SnapshotStore {
   readonly #compute: Compute;
   readonly #location: LogLocation;
   /** Offsets of the existing snapshots, ascending. */
-  #offsets: number[];
+  #offsets: readonly number[];
   /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
   #writing: Map<number, boolean> | null = null;
 
@@ -26,7 +28,7 @@ export class SnapshotStore {
     this.#disk = disk;
     this.#compute = compute;
     this.#location = location;
-    this.#offsets = offsets.toSorted((a, b) => a - b);
+    this.#offsets = offsets.length === 0 ? NO_OFFSETS : offsets.toSorted((a, b) => a - b);
   }
 
   get offsets(): readonly number[] {
@@ -65,6 +67,7 @@ export class SnapshotStore {
     this.#disk.replaceFile(this.#pathOf(offset), bytes, (error) => {
       const isStillNeeded = writing.get(offset);
       writing.delete(offset);
+      if (writing.size === 0) this.#writing = null;
       if (error === null && isStillNeeded === false) this.#removeFile(offset);
       else if (error === null) this.#insert(offset);
       done(error);

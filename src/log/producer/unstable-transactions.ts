@@ -7,7 +7,8 @@ interface CompletedTransaction {
   readonly lastOffset: number;
 }
 
-/** Shared placeholder for an empty map. Never modified. */
+/** Shared placeholders for empty collections. Never modified. */
+const NO_COMPLETED: CompletedTransaction[] = [];
 const NO_TRANSACTIONS = new Map<number, never>();
 
 /**
@@ -26,7 +27,7 @@ export class UnstableTransactions {
    */
   #open: Map<number, number> = NO_TRANSACTIONS;
   /** Completed transactions whose markers are at or above the high watermark, sorted by marker offset. */
-  #unreplicated: CompletedTransaction[] = [];
+  #unreplicated: CompletedTransaction[] = NO_COMPLETED;
   /** The lowest first offset in `#unreplicated`, or -1 if it is empty. */
   #firstUnreplicatedOffset = NONE;
   #highWatermark = 0;
@@ -65,6 +66,7 @@ export class UnstableTransactions {
   complete(firstOffset: number, lastOffset: number): number {
     assert(this.#open.delete(firstOffset), 'only an open transaction can be completed');
     if (lastOffset >= this.#highWatermark) {
+      if (this.#unreplicated === NO_COMPLETED) this.#unreplicated = [];
       this.#unreplicated.push({ firstOffset, lastOffset });
       if (this.#firstUnreplicatedOffset === NONE || firstOffset < this.#firstUnreplicatedOffset)
         this.#firstUnreplicatedOffset = firstOffset;
@@ -102,7 +104,7 @@ export class UnstableTransactions {
   /** Removes all transactions but keeps the high watermark. */
   clear(): void {
     this.#open = NO_TRANSACTIONS;
-    this.#unreplicated = [];
+    this.#unreplicated = NO_COMPLETED;
     this.#firstUnreplicatedOffset = NONE;
   }
 

@@ -49,19 +49,21 @@ function abortedTransactionsIn(
   const undecidedOffset = core.gaps.firstUndecidedOffset(fetchOffset);
   if (undecidedOffset >= upperBoundOffset && !hasAbortedTransactions(segments, first)) return found;
   // The range is in a later segment if the read skipped a gap at the end of this one.
-  while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
+  while (first < segments.count && segments.at(first)?.file.isSourceOf(range) !== true) first++;
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
   if (undecidedOffset < endOffset) return null;
   for (let i = first; i < segments.count; i++) {
-    if ((segments.at(i) as Segment).txnIndex.collectAbortedTransactions(fetchOffset, endOffset, found)) break;
+    const { indexes } = segments.at(i) as Segment;
+    if (!indexes.hasAbortedTransactions) continue;
+    if (indexes.transactions.collectAbortedTransactions(fetchOffset, endOffset, found)) break;
   }
   return found;
 }
 
 function hasAbortedTransactions(segments: SegmentList, first: number): boolean {
   for (let i = first; i < segments.count; i++) {
-    if ((segments.at(i) as Segment).txnIndex.count > 0) return true;
+    if ((segments.at(i) as Segment).indexes.hasAbortedTransactions) return true;
   }
   return false;
 }

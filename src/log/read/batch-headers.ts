@@ -139,7 +139,7 @@ export function leaseBatches(
 export function segmentOf({ segments }: LogCore, { fetchOffset, range }: FetchedRange): Segment {
   let index = Math.max(segments.floor(fetchOffset), 0);
   // The range is in a later segment if the read skipped a gap at the end of this one.
-  while (index < segments.count && segments.at(index)?.file.path !== range.path) index++;
+  while (index < segments.count && segments.at(index)?.file.isSourceOf(range) !== true) index++;
   assert(index < segments.count, 'the fetched range must belong to a segment');
   return segments.at(index) as Segment;
 }

@@ -51,7 +51,7 @@ function readAndProbe(core: LogCore, offset: number, options: ReadOptions): Read
 
 function probeRange(core: LogCore, result: ReadResult): ReadResult {
   const { range } = result;
-  const segment = core.segments.all().find(({ file }) => file.path === range?.path);
+  const segment = core.segments.all().find(({ file }) => range !== null && file.isSourceOf(range));
   if (range === null || segment === undefined) return result;
   try {
     readAll(segment, range);

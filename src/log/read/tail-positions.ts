@@ -31,8 +31,9 @@ export class TailPositions {
     if (this.#count < SLOTS) this.#count++;
   }
 
-  /** Called after a truncation or roll. */
+  /** Called after a truncation or roll, and when the log has become idle. */
   clear(): void {
+    this.#slots = NO_SLOTS;
     this.#count = 0;
   }
 

@@ -24,6 +24,7 @@ import { type LazyLog, quarantineUnloadable } from '../manager/lazy-logs.ts';
 import type { StepRunner } from '../../base/step-runner.ts';
 import type { Steps } from '../../base/steps.ts';
 import { bytesToRecover } from './unflushed-segments.ts';
+import { LogLocation } from '../directory/log-location.ts';
 
 /** Maximum logs loaded concurrently per directory. Each needs a read buffer. */
 const MAX_CONCURRENCY = 64;
@@ -161,7 +162,7 @@ function* findLogs(
         topic,
         partition,
         directory,
-        location: { path },
+        location: new LogLocation(path),
         trusted: directory.hadCleanShutdown,
         checkpointed,
         entries,

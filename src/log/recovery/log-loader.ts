@@ -77,7 +77,7 @@ export function* loadLog(
 
 function* load(context: LoadContext): Steps<PartitionLog> {
   const { resources, request, epochs, producers, snapshots, path } = context;
-  epochs.onDecrease = () => context.irregularities.add('epoch-decrease');
+  epochs.irregularities = context.irregularities;
   let { segments, logEndOffset } = yield* loadSegments(context);
   const { disk, clock } = resources.environment;
   const { checkpointed } = request;

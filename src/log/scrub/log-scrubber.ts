@@ -109,7 +109,7 @@ export class LogScrubber {
       if (name !== progress.partition) progress.offset = 0;
       progress.partition = name;
       // Starting a load would subject a tiered or stray log to retention.
-      if (lazyLogs.isLoading(name)) yield (resume) => lazyLogs.load(name, resume);
+      yield (resume) => lazyLogs.afterLoad(name, resume);
       const log = this.#registry.get(topic, partition);
       if (log !== null) yield* log.tasks.guard('scrub', this.#scrubLog(log, context));
       yield;

@@ -3,6 +3,7 @@ import { type Disk, DiskError } from '../../io/disk.ts';
 import type { EpochEntry } from '../directory/checkpoint-file.ts';
 import type { LogLocation } from '../directory/log-location.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import { intern } from '../../base/intern.ts';
 
 /** Apache Kafka and earlier releases remove `.deleted` files, so the evidence cannot miss their appends. */
 const FILE_PATTERN =
@@ -11,6 +12,7 @@ const FILE_PATTERN =
 const MAX_EPOCHS = 6;
 /** The CRC of the empty string, which stands for a missing checkpoint. */
 const NO_CHECKPOINT = 0;
+const NO_EPOCHS: readonly EpochEntry[] = [];
 
 export function isHeaderEvidenceFile(name: string): boolean {
   return FILE_PATTERN.test(name);
@@ -29,7 +31,7 @@ export class HeaderEvidence {
   #expectedEpoch = -1;
   #fileName: string | null = null;
   /** Ascending by offset. The epochs of an imported log may decrease. */
-  #epochs: readonly EpochEntry[] = [];
+  #epochs: readonly EpochEntry[] = NO_EPOCHS;
   #hasUnflushedTruncation = false;
   #hasGapEvidence = false;
   #trustedEndOffset = 0;
@@ -57,7 +59,7 @@ export class HeaderEvidence {
       previousCrc,
       epochs = '',
     ] = match;
-    evidence.#fileName = fileName;
+    evidence.#fileName = intern(fileName);
     evidence.#hasUnflushedTruncation = truncated === '1';
     evidence.#hasGapEvidence = hasGapEvidence === '1';
     evidence.unconfirmedOffset = unconfirmed === '' ? null : Number(unconfirmed);
@@ -152,7 +154,8 @@ export class HeaderEvidence {
   reset(endOffset: number, cache: LeaderEpochCache, hasEpochDecrease: boolean): void {
     const entries = hasEpochDecrease ? this.#epochs : cache.entries;
     this.#epochs = entries.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
-    if (this.epochOf(endOffset - 1) !== cache.epochOf(endOffset - 1)) this.#epochs = [];
+    if (this.#epochs.length === 0 || this.epochOf(endOffset - 1) !== cache.epochOf(endOffset - 1))
+      this.#epochs = NO_EPOCHS;
     this.#trustedEndOffset = Math.min(this.#trustedEndOffset, endOffset);
     if (endOffset <= (this.unconfirmedOffset ?? -1)) this.unconfirmedOffset = null;
     this.appendedEpoch = -1;
@@ -179,7 +182,7 @@ export class HeaderEvidence {
    * Outdated evidence would discredit a valid batch, so the file is removed if it cannot be renamed. After a
    * failure the evidence stays dirty.
    */
-  save(disk: Disk, { path }: LogLocation): void {
+  save(disk: Disk, { path }: Pick<LogLocation, 'path'>): void {
     const previous = this.#fileName;
     const name = this.#format();
     const isNeeded = previous !== null || this.#epochs.length > 0;
@@ -188,7 +191,7 @@ export class HeaderEvidence {
     const isSaved = attempt(() => {
       if (previous === null) disk.open(`${path}/${name}`, 'open-or-create').close();
       else disk.rename(`${path}/${previous}`, `${path}/${name}`);
-      this.#fileName = name;
+      this.#fileName = intern(name);
     });
     this.isDirty = !isSaved;
     if (isSaved || previous === null) return;

@@ -17,8 +17,8 @@ const NO_LINES: ReadonlySet<string> = new Set();
  * offsets and leader epochs.
  */
 export class Irregularities {
-  /** Called when `text` has changed. */
-  onChange: (() => void) | null = null;
+  /** Saves `text` when it has changed. Null while the log is being loaded. */
+  store: { saveIrregularities(): void } | null = null;
   /** Copied on write, so that the many logs without irregularities share one set. */
   #lines: ReadonlySet<string>;
   readonly #loadedCount: number;
@@ -45,6 +45,6 @@ export class Irregularities {
   add(irregularity: Irregularity): void {
     if (this.has(irregularity)) return;
     this.#lines = new Set(this.#lines).add(irregularity);
-    this.onChange?.();
+    this.store?.saveIrregularities();
   }
 }

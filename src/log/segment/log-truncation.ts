@@ -19,7 +19,7 @@ import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
 /** The components of the log that a truncation needs. */
 export interface TruncationHost {
   /** Paused during a truncation, so that concurrent appends are applied after it. */
-  readonly pipeline: AppendPipeline;
+  readonly pipeline: () => AppendPipeline;
   readonly deleter: SegmentDeleter;
   /** See `PartitionLog.whenIdle`. */
   readonly whenIdle: (done: () => void) => void;
@@ -103,14 +103,14 @@ export class LogTruncation {
     const core = this.#core;
     const host = this.#host;
     core.offsets.setPendingTruncation(truncation);
-    host.pipeline.pause();
+    host.pipeline().pause();
     this.#runningCount++;
     const finish = (failure: DiskError | null): void => {
       this.#runningCount--;
       // An offline log may be partly truncated, so its checkpoints must stay low.
       if (!core.offline) core.offsets.setPendingTruncation(null);
       if (failure !== null && failure.code !== 'ECANCELED' && !core.offline) core.reportFailure(failure);
-      host.pipeline.resume();
+      host.pipeline().resume();
       done(failure);
     };
     const apply = (prefix: DiskFile | null): void => {
@@ -188,8 +188,8 @@ export class LogTruncation {
     core.headers.unconfirmedOffset = null;
     core.resetHeaderEvidence();
     core.resources.quarantine.release(core);
-    pipeline.reset();
-    core.onReadableRangeChanged?.();
+    pipeline().reset();
+    core.listener?.onReadableRangeChanged?.();
     return null;
   }
 

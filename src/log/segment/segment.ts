@@ -66,12 +66,9 @@ export class Segment {
   readonly baseOffset: number;
   /** Only `truncate` may replace it. */
   file: DiskFile;
-  readonly offsetIndex: OffsetIndex;
-  readonly timeIndex: TimeIndex;
-  readonly txnIndex: TransactionIndex;
-  /** File operations on all three indexes. */
   readonly indexes: SegmentIndexes;
-  readonly trusted: TrustedBytes;
+  /** Until the first read, only the initial size of the file. */
+  #trusted: TrustedBytes | number;
   /** Wall clock time of creation. A cleaned segment inherits it from its last source. */
   createdMs: number;
   /** Size of the published batches. */
@@ -117,13 +114,27 @@ export class Segment {
   constructor(parts: SegmentParts) {
     this.baseOffset = parts.baseOffset;
     this.file = parts.file;
-    this.offsetIndex = parts.offsetIndex;
-    this.timeIndex = parts.timeIndex;
-    this.txnIndex = parts.txnIndex;
-    this.indexes = new SegmentIndexes(parts.offsetIndex, parts.timeIndex, parts.txnIndex);
+    this.indexes = new SegmentIndexes(this, parts.offsetIndex, parts.timeIndex, parts.txnIndex);
     this.createdMs = parts.createdMs;
-    this.trusted = new TrustedBytes(parts.file.sizeBytes, parts.createdMs);
+    this.#trusted = parts.file.sizeBytes;
     this.offsetOfMaxTimestamp = parts.baseOffset;
+  }
+
+  get offsetIndex(): OffsetIndex {
+    return this.indexes.offsets;
+  }
+
+  get timeIndex(): TimeIndex {
+    return this.indexes.times;
+  }
+
+  get txnIndex(): TransactionIndex {
+    return this.indexes.transactions;
+  }
+
+  get trusted(): TrustedBytes {
+    if (typeof this.#trusted === 'number') this.#trusted = new TrustedBytes(this.#trusted, this.createdMs);
+    return this.#trusted;
   }
 
   /** Rounded to the nearest double. -1 if no record has a timestamp. */
@@ -137,6 +148,7 @@ export class Segment {
    */
   add(batch: BatchMetadata, indexIntervalBytes: number): void {
     assert(batch.position === this.sizeBytes, 'a batch must start where the previous one ends');
+    this.indexes.markUsed();
     this.#fileChanges++;
     this.#indexChanges++;
     if (this.sizeBytes === 0) {
@@ -196,6 +208,7 @@ export class Segment {
 
   /** Adds the final time index entry, as Kafka does on roll and close. */
   seal(): void {
+    if (this.sizeBytes === 0) return;
     const { count } = this.timeIndex;
     this.timeIndex.maybeAppend(this.maxTimestampHigh, this.maxTimestampLow, this.offsetOfMaxTimestamp);
     if (this.timeIndex.count !== count) this.#indexChanges++;

@@ -48,10 +48,15 @@ export class ReplicaFetchers {
     const { leaderId, topicId, partition } = follower;
     const index = (hashOf(topicId) + partition) % this.#fetchersPerLeader;
     const key = `${leaderId}:${index}`;
-    const pair = this.#pairs.get(key) ?? new FetcherPair(this.#options, leaderId, index);
-    this.#pairs.set(key, pair);
+    const pair = this.#pairs.get(key) ?? this.#addPair(key, leaderId, index);
     pair.add(follower);
-    follower.onEnded = () => {
+    follower.onEnded = pair.onFollowerEnded;
+  }
+
+  #addPair(key: string, leaderId: number, index: number): FetcherPair {
+    const pair = new FetcherPair(this.#options, leaderId, index);
+    this.#pairs.set(key, pair);
+    pair.onFollowerEnded = (follower) => {
       pair.remove(follower);
       if (pair.size > 0) return;
       // Close the empty pair, whether it is current or retired, unless it has already been closed.
@@ -59,6 +64,7 @@ export class ReplicaFetchers {
       else if (!this.#retired.delete(pair)) return;
       pair.close();
     };
+    return pair;
   }
 
   /** Sets `num.replica.fetchers`, the number of fetchers per leader, and redistributes the followers. */
@@ -103,6 +109,8 @@ export class ReplicaFetchers {
  * change.
  */
 class FetcherPair {
+  /** Shared by the pair's followers. */
+  onFollowerEnded: Follower['onEnded'] = null;
   readonly #main: LeaderFetcher;
   readonly #interim: LeaderFetcher;
   #onHandover: ((followers: readonly Follower[]) => void) | null = null;

@@ -19,6 +19,8 @@ import { systemCode } from '../system-code.ts';
 
 /** Number of bytes of a lease to load into the page cache after a miss. */
 const WARM_WINDOW_BYTES = 1 << 20;
+/** The queue ID of a file that is only known from a directory listing and has not been opened yet. */
+const LISTED_ONLY = -2;
 
 /** State and operations that a `NodeDisk` provides to its files. */
 export interface NodeFileOwner {
@@ -51,8 +53,9 @@ export interface NodeFileOwner {
 
 /** A lease on a `NodeFile`. It pins the file's descriptor, so the network can send directly from it. */
 class NodeRange extends Lease implements DescriptorRange {
-  /** Index in the file's lease array. Only the file may modify it. */
-  index = 0;
+  /** Links of the file's list of leases. Only the file may modify them. */
+  previous: NodeRange | null = null;
+  next: NodeRange | null = null;
 
   acquireDescriptor(): number {
     return (this.file as NodeFile).pinnedDescriptor();
@@ -95,21 +98,18 @@ class AsyncNodeRange extends NodeRange {
  * descriptor. An unlinked file cannot be reopened once its descriptor is closed.
  */
 export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, WriteTarget {
-  /** -1 until the file is first opened. */
+  /** Negative until the file is first opened. */
   #queueId = -1;
   /** Whether the current descriptor has been passed to the network, which disables read-ahead on it. */
   #isUsedForSend = false;
-  /** Whether the file is only known from a directory listing and has not been opened yet. */
-  #isLazy = false;
   readonly #owner: NodeFileOwner;
   readonly #pathNode: PathNode<NodeFile>;
   #mode: OpenMode;
-  readonly #writer: FileWriter;
-  /**
-   * Unordered. A Set that is filled and emptied for every fetch would leave a chain of old hash tables that
-   * survives minor GCs.
-   */
-  readonly #leases: NodeRange[] = [];
+  /** Exists only from the first append or flush until `markIdle`. */
+  #writer: FileWriter | null = null;
+  /** The size while there is no writer. */
+  #idleSizeBytes: number;
+  #lastLease: NodeRange | null = null;
   /** The ID of the file's last append in the `AppendCache`. */
   #cachedAppendId: number = NOT_CACHED;
   /** Number of further appends to cache. Leases renew it, so that a file without readers is not copied. */
@@ -117,7 +117,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   #cacheMisses = 0;
   /** Set during `readWindow`, whose reads are not probed. */
   #isInWindow = false;
-  #path: string;
+  /** Cached while there is a writer, and final once the file is unlinked. */
+  #path: string | null;
   #pathVersion: number;
   #isOpen = true;
   #isLinked = true;
@@ -140,16 +141,17 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
       this.#mode = mode === 'read' ? 'read' : 'read-write';
       const { sizeBytes, queueId } = owner.inspect(descriptor, path);
       this.#queueId = queueId;
-      this.#writer = new FileWriter(this, sizeBytes);
+      this.#idleSizeBytes = sizeBytes;
     } else {
       assert(
         mode === 'read' || mode === 'read-write',
         'a lazily opened file cannot use a mode that creates it',
       );
-      this.#isLazy = true;
-      this.#writer = new FileWriter(this, listed.sizeBytes);
+      this.#queueId = LISTED_ONLY;
+      this.#idleSizeBytes = listed.sizeBytes;
     }
     this.#pathNode = owner.paths.add(path, this);
+    this.#path = null;
   }
 
   get queueId(): number {
@@ -159,20 +161,31 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   get path(): string {
     const { paths } = this.#owner;
-    if (this.#isLinked && this.#pathVersion !== paths.version) {
-      this.#path = paths.pathOf(this.#pathNode);
-      this.#pathVersion = paths.version;
-    }
-    return this.#path;
+    if (this.#path !== null && (this.#pathVersion === paths.version || !this.#isLinked)) return this.#path;
+    const path = paths.pathOf(this.#pathNode);
+    this.#path = this.#writer === null ? null : path;
+    this.#pathVersion = paths.version;
+    return path;
   }
 
   get sizeBytes(): number {
-    return this.#writer.sizeBytes;
+    return this.#writer === null ? this.#idleSizeBytes : this.#writer.sizeBytes;
+  }
+
+  #getWriter(): FileWriter {
+    return (this.#writer ??= new FileWriter(this, this.#idleSizeBytes));
+  }
+
+  markIdle(): void {
+    if (this.#writer?.isReplaceable !== true) return;
+    this.#idleSizeBytes = this.#writer.sizeBytes;
+    this.#writer = null;
+    if (this.#isLinked) this.#path = null;
   }
 
   append(parts: readonly Buffer[], done: DiskCallback): void {
     this.#assertUsable(true);
-    this.#writer.append(parts, done);
+    this.#getWriter().append(parts, done);
   }
 
   write(position: number, data: Buffer): void {
@@ -210,16 +223,16 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   truncate(sizeBytes: number): void {
     this.#assertUsable(true);
-    assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
+    assert(this.#writer?.appending !== true, 'cannot truncate a file with appends in flight');
     this.revokeLeases(sizeBytes);
     this.#cachedAppendId = NOT_CACHED;
     this.#withDescriptor('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
-    this.#writer.resetSize(sizeBytes);
+    this.#getWriter().resetSize(sizeBytes);
   }
 
   preallocate(lengthBytes: number): void {
     this.#assertUsable(true);
-    assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
+    assert(this.#writer?.appending !== true, 'cannot preallocate a file with appends in flight');
     assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
     this.#withDescriptor('preallocate', (descriptor) =>
       this.#owner.operations.truncate(descriptor, lengthBytes),
@@ -228,7 +241,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   flush(done: DiskCallback): void {
     this.#assertUsable(false);
-    this.#writer.flush(done);
+    this.#getWriter().flush(done);
   }
 
   lease(position: number, lengthBytes: number): NodeRange {
@@ -240,14 +253,22 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     if (this.sizeBytes - position <= MAX_CACHED_BYTES) this.#appendsToCache = MAX_APPENDS_PER_READ;
     const Range = this.#owner.operations.readAsync === undefined ? CacheAwareNodeRange : AsyncNodeRange;
     const range = new Range(this.#owner.leases, this, position, lengthBytes);
-    range.index = this.#leases.push(range) - 1;
+    range.previous = this.#lastLease;
+    if (range.previous !== null) range.previous.next = range;
+    this.#lastLease = range;
     return range;
+  }
+
+  isSourceOf(range: FileRange): boolean {
+    return range instanceof Lease && range.file === this;
   }
 
   revokeLeases(position = 0): void {
     this.#assertUsable(false);
-    // A revoked lease may be released, which reorders the array.
-    for (const lease of this.#leases.slice())
+    // A revoked lease may be released, which unlinks it.
+    const leases: NodeRange[] = [];
+    for (let lease = this.#lastLease; lease !== null; lease = lease.previous) leases.push(lease);
+    for (const lease of leases.reverse())
       if (lease.position + lease.lengthBytes + lease.trailingZeroBytes > position) lease.revoke();
   }
 
@@ -274,11 +295,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   close(): void {
     if (!this.#isOpen) return;
-    assert(!this.#writer.appending, 'cannot close a file with appends in flight');
+    assert(this.#writer?.appending !== true, 'cannot close a file with appends in flight');
     this.#isOpen = false;
     this.#hasOutlivedHandle = this.pins > 0;
     if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
-    this.#writer.onIdle(() => {
+    this.onIdle(() => {
       this.#owner.unregister(this);
       this.#closeIfDone();
     });
@@ -296,7 +317,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   /** Calls `callback` once no append or flush is in flight. */
   onIdle(callback: () => void): void {
-    this.#writer.onIdle(callback);
+    if (this.#writer === null) callback();
+    else this.#writer.onIdle(callback);
   }
 
   // --- Lease support ---
@@ -348,12 +370,13 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   leaseEnded(lease: NodeRange): void {
-    assert(this.#leases[lease.index] === lease, 'lease ended more than once');
-    const last = this.#leases.pop() as NodeRange;
-    if (last !== lease) {
-      this.#leases[lease.index] = last;
-      last.index = lease.index;
-    }
+    const { previous, next } = lease;
+    assert(next !== null || this.#lastLease === lease, 'lease ended more than once');
+    if (previous !== null) previous.next = next;
+    if (next === null) this.#lastLease = previous;
+    else next.previous = previous;
+    lease.previous = null;
+    lease.next = null;
     this.#unpin();
   }
 
@@ -419,7 +442,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   openDescriptor(): number {
     if (!this.#isLinked) throw new DiskError('ENOENT', this.path, 'reopen');
     const descriptor = this.#owner.operations.open(this.path, this.#mode);
-    if (this.#isLazy) this.#verifyListedSize(descriptor);
+    if (this.#queueId === LISTED_ONLY) this.#verifyListedSize(descriptor);
     return descriptor;
   }
 
@@ -431,7 +454,6 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     const { sizeBytes, queueId } = this.#owner.inspect(descriptor, this.path);
     if (sizeBytes === this.sizeBytes) {
       this.#queueId = queueId;
-      this.#isLazy = false;
       return;
     }
     this.#owner.operations.close(descriptor);
@@ -508,13 +530,13 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   /** Releases the descriptor of a closed handle once it is unpinned and idle. */
   #closeIfDone(): void {
-    if (!this.#isOpen && this.pins === 0 && !this.#writer.busy) this.#owner.descriptors.drop(this);
+    if (!this.#isOpen && this.pins === 0 && this.#writer?.busy !== true) this.#owner.descriptors.drop(this);
   }
 
   #assertUsable(writing: boolean): void {
     // Not `assert`, whose message would be built on every call.
-    if (!this.#isOpen) throw new AssertionFailure(`${this.#path} is closed`);
-    if (writing && this.#mode === 'read') throw new AssertionFailure(`${this.#path} is open read-only`);
+    if (!this.#isOpen) throw new AssertionFailure(`${this.path} is closed`);
+    if (writing && this.#mode === 'read') throw new AssertionFailure(`${this.path} is open read-only`);
   }
 
   #diskError(error: unknown, operation: string): DiskError {

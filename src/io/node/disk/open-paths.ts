@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.ts';
+import { intern } from '../../../base/intern.ts';
 
 const NO_FILES: readonly never[] = [];
 
@@ -6,14 +7,22 @@ const NO_FILES: readonly never[] = [];
 export class PathNode<F> {
   name: string;
   parent: PathNode<F> | null;
-  /** The open files with exactly this path; rarely more than one. */
-  files: readonly F[] = NO_FILES;
+  /** The open files with exactly this path. There is rarely more than one, and one needs no array. */
+  #files: F | readonly F[] = NO_FILES;
   /** Most partition directories have a single open file, so a map is allocated only for a second child. */
   #children: PathNode<F> | Map<string, PathNode<F>> | null = null;
 
   constructor(name: string, parent: PathNode<F> | null) {
-    this.name = name;
+    this.name = intern(name);
     this.parent = parent;
+  }
+
+  get files(): readonly F[] {
+    return Array.isArray(this.#files) ? (this.#files as readonly F[]) : [this.#files as F];
+  }
+
+  set files(files: readonly F[]) {
+    this.#files = files.length === 1 ? (files[0] as F) : files;
   }
 
   get isEmpty(): boolean {
@@ -41,8 +50,11 @@ export class PathNode<F> {
   /** Does nothing if `child` was detached earlier, even if a new node has taken its name. */
   removeChild(child: PathNode<F>): void {
     if (this.child(child.name) !== child) return;
-    if (this.#children instanceof Map && this.#children.size > 1) this.#children.delete(child.name);
-    else this.#children = null;
+    const children = this.#children;
+    if (children instanceof Map) {
+      children.delete(child.name);
+      if (children.size === 1) this.#children = children.values().next().value as PathNode<F>;
+    } else this.#children = null;
   }
 }
 
@@ -87,7 +99,7 @@ export class OpenPaths<F> {
     assert(oldParent !== null, 'cannot rename the root');
     oldParent.removeChild(node);
     const parent = this.#findOrCreate(to.slice(0, to.lastIndexOf('/')));
-    node.name = splitPath(to).at(-1) ?? '';
+    node.name = intern(splitPath(to).at(-1) ?? '');
     node.parent = parent;
     parent.addChild(node);
     prune(oldParent);
