@@ -9,28 +9,46 @@ export interface ExpectedEvents {
   readonly elections: number;
   /** The broker that the step kills. A broker that shuts down is not reported as fenced. */
   readonly fencedBrokerId?: number;
+  /** Whether the step follows the kill of all brokers. */
+  readonly mayFenceAll?: boolean;
 }
+
+/** Violations printed per step. */
+const MAX_PRINTED = 10;
 
 /** Reads the log files of the nodes incrementally. */
 export class ClusterEvents {
   /** The number of characters already read, by log file. */
   readonly #positions: Map<string, number>;
+  #violationCount = 0;
 
   constructor(nodes: readonly ClusterNode[]) {
     this.#positions = new Map(nodes.map(({ spec }) => [spec.logFile as string, 0]));
   }
 
-  /** Returns the violations among the lines logged since the previous call. */
-  check({ elections, fencedBrokerId }: ExpectedEvents): string[] {
+  /** Prints and counts the violations among the lines logged since the previous call. */
+  report(expected: ExpectedEvents): void {
+    const violations = this.#check(expected);
+    this.#violationCount += violations.length;
+    for (const violation of violations.slice(0, MAX_PRINTED)) console.error(`VIOLATION  ${violation}`);
+  }
+
+  /** Returns the number of violations. Call before the cleanup, which can take longer than the test. */
+  printVerdict(): number {
+    console.log(this.#violationCount === 0 ? 'passed' : `failed with ${this.#violationCount} violations`);
+    return this.#violationCount;
+  }
+
+  #check({ elections, fencedBrokerId, mayFenceAll = false }: ExpectedEvents): string[] {
     const lines = this.#readNewLines();
     const activations = lines.filter(isEvent('controller.activated'));
     const fencings = lines.filter(isEvent('controller.broker_fenced'));
     const shutdowns = lines.filter(isEvent('controller.broker_shut_down'));
-    const isExpected = (line: string): boolean => line.includes(`"brokerId":${fencedBrokerId},`);
-    const spuriousFencings = [
-      ...fencings.filter((line) => !isExpected(line)),
-      ...fencings.filter(isExpected).slice(1),
-    ];
+    const fencedIds = fencings.map((line) => (JSON.parse(line) as { brokerId: number }).brokerId);
+    const isExpected = (id: number): boolean => mayFenceAll || id === fencedBrokerId;
+    const spuriousFencings = fencedIds.flatMap((id, i) =>
+      isExpected(id) && fencedIds.indexOf(id) === i ? [] : [fencings[i]],
+    );
     return [
       // Too few activations would mean that this check cannot see them.
       ...(activations.length === elections

@@ -21,7 +21,7 @@ const WAIT = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 100 };
 /** Timeout of admin calls and deliveries. No step takes this long, so a failure is never a timeout. */
 export const CLIENT_TIMEOUT_MS = 600_000;
 
-interface TopicPlan {
+export interface TopicPlan {
   readonly name: string;
   readonly numPartitions: number;
 }
@@ -39,10 +39,7 @@ export class LargeCluster {
     this.nodes = cluster.nodes;
     this.bootstrap = cluster.bootstrap.split(',');
     this.ports = ports;
-    this.#topics = Array.from({ length: Math.ceil(partitionCount / PARTITIONS_PER_TOPIC) }, (_, i) => ({
-      name: `scale-${i}`,
-      numPartitions: Math.min(PARTITIONS_PER_TOPIC, partitionCount - i * PARTITIONS_PER_TOPIC),
-    }));
+    this.#topics = planTopics(partitionCount);
   }
 
   /** Starts a cluster that has no topics yet, runs `use`, then kills the nodes and deletes their files. */
@@ -166,6 +163,13 @@ export class LargeCluster {
   }
 }
 
-function partitionsOf({ name, numPartitions }: TopicPlan): TopicPartition[] {
+export function planTopics(partitionCount: number): TopicPlan[] {
+ return Array.from({ length: Math.ceil(partitionCount / PARTITIONS_PER_TOPIC) }, (_, i) => ({
+      name: `scale-${i}`,
+      numPartitions: Math.min(PARTITIONS_PER_TOPIC, partitionCount - i * PARTITIONS_PER_TOPIC),
+    }));
+}
+
+export function partitionsOf({ name, numPartitions }: TopicPlan): TopicPartition[] {
   return Array.from({ length: numPartitions }, (_, partition) => ({ topic: name, partition }));
 }

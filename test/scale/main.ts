@@ -5,7 +5,11 @@
 //
 // The load writes to --active partitions. The run fails if an acknowledged record is lost, a node logs an
 // error, or there is a controller election or broker fencing that the restarts and the kill do not require.
-import { readFileSync } from 'node:fs';
+//
+//     npm run scale -- --workers 4 [--partitions 1000000] [--active 10000]
+//
+// With --workers, a single node hosts the partitions with one replica each. A random --active of them are
+// written, and read back after all processes were killed and restarted.
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { ClusterNode } from '../harness/cluster/cluster-node.ts';
@@ -13,14 +17,13 @@ import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { ClusterEvents, type ExpectedEvents } from './cluster-events.ts';
 import { LargeCluster } from './large-cluster.ts';
 import { SpreadLoad } from './spread-load.ts';
+import { peakMegabytes, seconds } from './figures.ts';
+import { runSingleNode } from './single-node.ts';
 
-const USAGE = 'Usage: npm run scale -- [--partitions 100000] [--active 2000]';
-/** Violations printed per step. */
-const MAX_PRINTED = 10;
+const USAGE = 'Usage: npm run scale -- [--partitions COUNT] [--active COUNT] [--workers COUNT]';
 
 /** Runs the steps of the test and counts the violations. */
 class ScaleTest {
-  violationCount = 0;
   readonly #cluster: LargeCluster;
   readonly #events: ClusterEvents;
 
@@ -29,7 +32,7 @@ class ScaleTest {
     this.#events = new ClusterEvents(cluster.nodes);
   }
 
-  async run(activeCount: number): Promise<void> {
+  async run(activeCount: number): Promise<number> {
     const cluster = this.#cluster;
     // The one election is that of the first controller.
     await this.#step('create the topics', { elections: 1 }, () => cluster.createTopics());
@@ -56,6 +59,7 @@ class ScaleTest {
     } finally {
       load.close();
     }
+    return this.#events.printVerdict();
   }
 
   async #rejoin(node: ClusterNode, load: SpreadLoad): Promise<void> {
@@ -68,49 +72,39 @@ class ScaleTest {
     try {
       await action();
       const running = this.#cluster.nodes.filter((node) => node.process.running);
-      const megabytes = Math.max(...running.map(peakMegabytes));
+      const megabytes = Math.max(...running.map((node) => peakMegabytes(node.process.pid)));
       console.log(`${title}: ${seconds(performance.now() - startedMs)}, peak RSS ${megabytes} MB`);
     } finally {
-      const violations = this.#events.check(expected);
-      this.violationCount += violations.length;
-      for (const violation of violations.slice(0, MAX_PRINTED)) console.error(`VIOLATION  ${violation}`);
+      this.#events.report(expected);
     }
   }
 }
 
-function peakMegabytes(node: ClusterNode): number {
-  const status = readFileSync(`/proc/${node.process.pid}/status`, 'utf8');
-  return Math.round((Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) * 1024) / 1e6);
-}
-
-function seconds(durationMs: number): string {
-  return `${(durationMs / 1000).toFixed(1)} s`;
-}
-
-function readOptions(): { readonly partitions: number; readonly active: number } {
+function readOptions(): { readonly partitions: number; readonly active: number; readonly workers: number | null } {
   try {
     const { values } = parseArgs({
       options: {
-        partitions: { type: 'string', default: '100000' },
-        active: { type: 'string', default: '2000' },
+        partitions: { type: 'string' },
+        active: { type: 'string' },
+ workers: { type: 'string' },
       },
     });
     for (const [name, text] of Object.entries(values))
       if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${name} must be a positive integer`);
-    return { partitions: Number(values.partitions), active: Number(values.active) };
+    const workers = values.workers === undefined ? null : Number(values.workers);
+    const partitions = Number(values.partitions ?? (workers === null ? 100_000 : 1_000_000));
+    const active = Number(values.active ?? (workers === null ? 2_000 : 10_000));
+    return { partitions, active: Math.min(active, partitions), workers };
   } catch (error) {
     console.error(`${(error as Error).message}\n${USAGE}`);
     return process.exit(2);
   }
 }
 
-const { partitions, active } = readOptions();
-console.log(`${partitions} partitions on three nodes, ${Math.min(active, partitions)} of them under load`);
-const violationCount = await LargeCluster.run(ODRADEK_NODE, partitions, async (cluster) => {
-  const test = new ScaleTest(cluster);
-  await test.run(active);
-  // Printed before the cleanup, because deleting the files can take longer than the test.
-  console.log(test.violationCount === 0 ? 'passed' : `failed with ${test.violationCount} violations`);
-  return test.violationCount;
-});
+const { partitions, active, workers } = readOptions();
+const topology = workers === null ? 'three nodes' : `one node with ${workers} workers`;
+console.log(`${partitions} partitions on ${topology}, ${active} of them written`);
+const violationCount = await (workers === null
+  ? LargeCluster.run(ODRADEK_NODE, partitions, (cluster) => new ScaleTest(cluster).run(active))
+  : runSingleNode(partitions, active, workers));
 process.exitCode = violationCount === 0 ? 0 : 1;
