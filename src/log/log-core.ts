@@ -17,11 +17,11 @@ import type { LogOffsets } from './log-offsets.ts';
 import type { LogLocation } from './directory/log-location.ts';
 import type { LogResources } from './log-resources.ts';
 import { LogTasks } from './log-tasks.ts';
-import type { ProducerStateManager } from './producer/producer-state-manager.ts';
+import { ProducerStateManager } from './producer/producer-state-manager.ts';
 import { produceRules } from './append/produce-rules.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import { isOutOfDescriptors, isResourceExhausted } from './disk-errors.ts';
-import type { SnapshotStore } from './producer/snapshot-store.ts';
+import { SnapshotStore } from './producer/snapshot-store.ts';
 import { rebuildIndexes } from './index/index-rebuild.ts';
 import type { Segment } from './segment/segment.ts';
 import { SegmentDeleter } from './segment/segment-deleter.ts';
@@ -93,13 +93,14 @@ export class LogCore implements SegmentOwner {
   readonly resources: LogResources;
   #deleter: SegmentDeleter | null = null;
   readonly segments: SegmentList;
-  readonly tail = new TailPositions();
+  #tail: TailPositions | null = null;
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
   readonly gaps: GapEvidence;
   readonly headers: HeaderEvidence;
-  readonly producers: ProducerStateManager<PendingAppend>;
-  readonly snapshots: SnapshotStore;
+  /** Null stands for an empty one, which the getter creates. */
+  #producers: ProducerStateManager<PendingAppend> | null = null;
+  #snapshots: SnapshotStore | null = null;
   readonly offsets: LogOffsets;
   readonly background = new BackgroundWork();
   /** Segments whose indexes are being rebuilt, or whose rebuild failed. */
@@ -117,7 +118,7 @@ export class LogCore implements SegmentOwner {
   /** Lets work that spans event loop iterations detect that the log was truncated. */
   truncationCount = 0;
   /** The lowest truncation offset since the last call to `PartitionLog.takeTruncationOffset`. */
-  minTruncationOffset = Number.POSITIVE_INFINITY;
+  minTruncationOffset: number | null = null;
   /** Whether the log was taken offline because its files may be inconsistent. */
   broken = false;
   closed = false;
@@ -150,9 +151,6 @@ export class LogCore implements SegmentOwner {
     this.epochs = parts.epochs;
     this.irregularities = parts.irregularities;
     this.epochs.irregularities = this.irregularities;
-    this.producers = parts.producers;
-    this.snapshots = parts.snapshots;
-    this.snapshots.owner = this;
     this.offsets = parts.offsets;
     this.#config = parts.config;
     this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
@@ -161,13 +159,44 @@ export class LogCore implements SegmentOwner {
     this.missingOffset = parts.missingOffset;
     this.hasFoundLoss = parts.missingOffset !== null;
     this.maybeRequireDirectorySync();
-    this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
+    const { producers, snapshots } = parts;
+    if (producers.size > 0 || producers.transactions.firstUnstableOffset >= 0) this.#adoptProducers(producers);
+    if (!snapshots.isEmpty) this.#adoptSnapshots(snapshots);
     for (const { indexes } of this.segments.all()) {
       indexes.attach(this);
       indexes.unload();
     }
     if (!this.headers.exists) this.headers.trustBelow(this.offsets.end);
     this.resetHeaderEvidence();
+  }
+
+  get tail(): TailPositions {
+    return (this.#tail ??= new TailPositions());
+  }
+
+  get producers(): ProducerStateManager<PendingAppend> {
+    return this.#producers ?? this.#adoptProducers(new ProducerStateManager(this.resources.producerExpiration));
+  }
+
+  /** For the callers that also visit idle logs. */
+  get producersIfAny(): ProducerStateManager<PendingAppend> | null {
+    return this.#producers;
+  }
+
+  #adoptProducers(producers: ProducerStateManager<PendingAppend>): ProducerStateManager<PendingAppend> {
+    producers.transactions.setHighWatermark(this.offsets.highWatermark);
+    producers.attach(this.resources.producerMemory);
+    return (this.#producers = producers);
+  }
+
+  get snapshots(): SnapshotStore {
+    const { disk, compute } = this.resources.environment;
+    return this.#snapshots ?? this.#adoptSnapshots(new SnapshotStore(disk, compute, this.location, []));
+  }
+
+  #adoptSnapshots(snapshots: SnapshotStore): SnapshotStore {
+    snapshots.owner = this;
+    return (this.#snapshots = snapshots);
   }
 
   /** Called after a load, and after the epochs have changed other than by an append. */
@@ -232,7 +261,7 @@ export class LogCore implements SegmentOwner {
   /** Frees the caches of the append path. */
   onAppendsIdle(): void {
     this.#rules = null;
-    this.tail.clear();
+    this.#tail = null;
   }
 
   onSpillStarted(): void {
@@ -445,7 +474,7 @@ export class LogCore implements SegmentOwner {
   /** Every transaction that starts below this offset has a fully replicated marker. */
   get lastStableOffset(): number {
     const { highWatermark, start } = this.offsets;
-    const firstUnstableOffset = this.producers.transactions.firstUnstableOffset;
+    const firstUnstableOffset = this.#producers?.transactions.firstUnstableOffset ?? -1;
     return firstUnstableOffset >= 0 && firstUnstableOffset < highWatermark
       ? Math.max(firstUnstableOffset, start)
       : highWatermark;

@@ -51,7 +51,6 @@ export class PartitionLog extends ReadableLog {
     const core = new LogCore(resources, parts);
     super(core);
     this.#core = core;
-    core.producers.attach(resources.producerMemory);
     const flusher = new LogFlusher(core, {
       epochs: parts.epochsDirty,
       txnChecksums: parts.txnChecksumsDirty,
@@ -105,7 +104,7 @@ export class PartitionLog extends ReadableLog {
       'the high watermark must be between 0 and the log end offset',
     );
     this.#core.offsets.highWatermark = offset;
-    this.#core.producers.transactions.setHighWatermark(offset);
+    this.#core.producersIfAny?.transactions.setHighWatermark(offset);
   }
 
   /**
@@ -218,8 +217,8 @@ export class PartitionLog extends ReadableLog {
    */
   takeTruncationOffset(): number {
     const { minTruncationOffset } = this.#core;
-    this.#core.minTruncationOffset = Number.POSITIVE_INFINITY;
-    return minTruncationOffset;
+    this.#core.minTruncationOffset = null;
+    return minTruncationOffset ?? Number.POSITIVE_INFINITY;
   }
 
   #getTruncation(): LogTruncation {
@@ -406,13 +405,13 @@ export class PartitionLog extends ReadableLog {
   }
 
   checkInvariants(): void {
-    const { segments, epochs, producers, offsets } = this.#core;
+    const { segments, epochs, producersIfAny, offsets } = this.#core;
     segments.checkInvariants();
     epochs.checkInvariants();
     offsets.checkInvariants();
     this.#lifecycle.checkInvariants();
     // During a rebuild, the producer state may still reflect truncated batches.
-    if (this.#truncation?.isRebuilding !== true) producers.checkInvariants(offsets.end);
+    if (this.#truncation?.isRebuilding !== true) producersIfAny?.checkInvariants(offsets.end);
     assert(
       segments.active.baseOffset <= offsets.end,
       'the active segment must not start above the log end offset',

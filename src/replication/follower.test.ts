@@ -138,8 +138,8 @@ test('a follower does not truncate matching records above its high watermark', (
   assert.equal(pair.followerLog.highWatermark, 0);
   let minLogEndOffset = 20;
   pair.followerLog.setListener({ onAppended: () => {
-    minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset });
-  });
+    minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset);
+  }});
   assert.equal(pair.catchUp(pair.becomeLeader()), 1);
   assert.equal(minLogEndOffset, 20);
   assert.equal(pair.followerLog.highWatermark, 20);

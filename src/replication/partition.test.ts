@@ -9,6 +9,7 @@ import type { PartitionRead } from './partition-read.ts';
 import { Partition } from './partition.ts';
 import { ProgressLink } from './progress-watcher.ts';
 import { FakeReplicaHost } from './testing/fake-replica-host.ts';
+import type { LogListener } from '../log/log-core.ts';
 
 /** A log stub whose appends stay pending until the test calls `publish`. */
 class FakeLog {
@@ -24,8 +25,7 @@ class FakeLog {
   epochs: [number, number][] = [];
   epochEnd: EpochEnd | null = null;
   readonly appends: { request: AppendRequest; done: AppendCallback }[] = [];
-  #appendListener: (() => void) | null = null;
-  #flushListener: (() => void) | null = null;
+  #listener: LogListener | null = null;
 
   append(request: AppendRequest, done: AppendCallback): void {
     this.appends.push({ request, done });
@@ -39,7 +39,7 @@ class FakeLog {
     const append = this.appends.shift();
     const baseOffset = this.logEndOffset++;
     if (flushed) this.acknowledgedEndOffset = this.logEndOffset;
-    this.#appendListener?.();
+    this.#listener?.onAppended?.();
     append?.done({
       errorCode: ErrorCode.NONE,
       errorMessage: null,
@@ -54,7 +54,7 @@ class FakeLog {
 
   flush(): void {
     this.acknowledgedEndOffset = this.logEndOffset;
-    this.#flushListener?.();
+    this.#listener?.onFlushed?.();
   }
 
   read() {
@@ -73,15 +73,9 @@ class FakeLog {
     this.epochs.push([epoch, offset]);
   }
 
-  onAppended(listener: (() => void) | null): void {
-    this.#appendListener = listener;
+  setListener(listener: LogListener | null): void {
+    this.#listener = listener;
   }
-
-  onFlushed(listener: (() => void) | null): void {
-    this.#flushListener = listener;
-  }
-
-  onReadableRangeChanged(): void {}
 }
 
 class Waiter extends AcknowledgementWaiter {

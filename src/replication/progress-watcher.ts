@@ -36,22 +36,22 @@ export class ProgressLink {
 
 const NO_OP_WATCHER: ProgressWatcher = { onProgress() {} };
 
-/** The watchers of one partition, as a circular doubly linked list with a sentinel head. */
-export class ProgressList {
-  readonly #head = new ProgressLink(NO_OP_WATCHER, -1);
+/** The watchers of one partition, as a circular doubly linked list that is its own sentinel. */
+export class ProgressList extends ProgressLink {
+  constructor() {
+    super(NO_OP_WATCHER, -1);
+  }
 
   /** Appends `link`, which must not be in a list. */
   add(link: ProgressLink): void {
-    const head = this.#head;
-    link.previous = head.previous;
-    link.next = head;
-    head.previous.next = link;
-    head.previous = link;
+    link.previous = this.previous;
+    link.next = this;
+    this.previous.next = link;
+    this.previous = link;
   }
 
   notify(): void {
-    const head = this.#head;
-    for (let link = head.next; link !== head; ) {
+    for (let link = this.next; link !== this; ) {
       const { next } = link;
       link.watcher.onProgress(link);
       link = next;

@@ -62,23 +62,21 @@ test('records of an older epoch replace an epoch in which this broker led withou
 
 test('truncating from either end keeps the epochs of the remaining records', () => {
   const cache = cacheOf([2, 0], [4, 10], [7, 25]);
-  let changes = 0;
-  cache.onChange(() => changes++);
   cache.truncateFromEnd(26);
-  assert.equal(changes, 0);
+  assert.equal(cache.latestEpoch, 7);
   cache.truncateFromEnd(25);
   assert.deepEqual(entries(cache), [
     [2, 0],
     [4, 10],
   ]);
   cache.truncateFromStart(0);
-  assert.equal(changes, 1);
+  assert.equal(cache.epochOf(0), 2);
   cache.truncateFromStart(12);
   assert.deepEqual(entries(cache), [[4, 12]]);
   cache.truncateFromStart(3);
   cache.truncateFromEnd(12);
   assert.deepEqual(entries(cache), []);
-  assert.equal(changes, 3);
+  assert.equal(cache.latestEpoch, -1);
 });
 
 test('every offset maps to the epoch it was written in, for any sequence of appends and truncations', () => {

@@ -18,7 +18,6 @@ export class LeaderEpochCache {
   #entries: EpochEntry[];
   /** The epoch of the last entry, which every append and fetch needs. */
   #latestEpoch: number;
-  #listener: (() => void) | null = null;
 
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries = entries.slice();
@@ -26,14 +25,8 @@ export class LeaderEpochCache {
     this.checkInvariants();
   }
 
-  /** Sets the listener that is called after every change. */
-  onChange(listener: () => void): void {
-    this.#listener = listener;
-  }
-
   #onChange(): void {
     this.#latestEpoch = this.#entries.at(-1)?.epoch ?? -1;
-    this.#listener?.();
   }
 
   get entries(): readonly EpochEntry[] {

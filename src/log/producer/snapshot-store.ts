@@ -10,8 +10,6 @@ import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
-const NO_OFFSETS: readonly number[] = [];
-
 /** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
   /** Null while the log is being loaded. */
@@ -28,7 +26,12 @@ export class SnapshotStore {
     this.#disk = disk;
     this.#compute = compute;
     this.#location = location;
-    this.#offsets = offsets.length === 0 ? NO_OFFSETS : offsets.toSorted((a, b) => a - b);
+    this.#offsets = offsets.toSorted((a, b) => a - b);
+  }
+
+  /** Whether no snapshot exists or is being written. */
+  get isEmpty(): boolean {
+    return this.#offsets.length === 0 && this.#writing === null;
   }
 
   get offsets(): readonly number[] {

@@ -198,7 +198,7 @@ export abstract class ReadableLog {
   }
 
   get producerCount(): number {
-    return this.#core.producers.size;
+    return this.#core.producersIfAny?.size ?? 0;
   }
 
   /** Callers must not modify the entries. */
@@ -213,8 +213,8 @@ export abstract class ReadableLog {
 
   /** Timestamp of the last write by the producer of the earliest open transaction, or -1 if none is open. */
   get earliestTransactionMs(): number {
-    const { producers } = this.#core;
-    return producers.get(producers.transactions.earliestProducerId)?.lastTimestampMs ?? -1;
+    const producers = this.#core.producersIfAny;
+    return producers?.get(producers.transactions.earliestProducerId)?.lastTimestampMs ?? -1;
   }
 
   /** Asynchronous lookups call this at each step, because the log can go offline between steps. */

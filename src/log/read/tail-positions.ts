@@ -31,9 +31,8 @@ export class TailPositions {
     if (this.#count < SLOTS) this.#count++;
   }
 
-  /** Called after a truncation or roll, and when the log has become idle. */
+  /** Called after a truncation or roll. */
   clear(): void {
-    this.#slots = NO_SLOTS;
     this.#count = 0;
   }
 

@@ -68,7 +68,7 @@ export class LogTruncation {
       }
       if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
       return this.#truncate({ offset, isFull: false, isCanceled }, done, (prefix) => {
-        this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
+        this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset ?? offset, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
         offsets.truncateTo(offset);
         producers.transactions.setHighWatermark(offsets.highWatermark);

@@ -86,8 +86,8 @@ export class Segment {
   maxTimestampHigh = -1;
   maxTimestampLow = 0xffffffff;
   offsetOfMaxTimestamp: number;
-  /** Max timestamp of the first batch, for time-based rolling. NaN until known. */
-  firstTimestampMs = Number.NaN;
+  /** Max timestamp of the first batch, for time-based rolling. Null until known. */
+  firstTimestampMs: number | null = null;
   #isPreallocated = false;
   /** Set when an index entry is found not to match the file. */
   hasCorruptIndex = false;
@@ -244,7 +244,7 @@ export class Segment {
    */
   firstBatchTimestamp(scanner: BatchScanner): number {
     if (this.sizeBytes === 0) return -1;
-    if (Number.isNaN(this.firstTimestampMs)) {
+    if (this.firstTimestampMs === null) {
       scanner.over(this.file, 0, this.sizeBytes, LOOKUP_READ_BYTES);
       this.firstTimestampMs = scanner.next()
         ? fromHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow)
@@ -351,7 +351,7 @@ export class Segment {
     this.rescanTail(scanner);
     this.#fileChanges++;
     this.#indexChanges++;
-    if (position === 0) this.firstTimestampMs = Number.NaN;
+    if (position === 0) this.firstTimestampMs = null;
   }
 
   #replaceFile(prefix: DiskFile): void {

@@ -99,6 +99,18 @@ function removalSuite(name: string, factory: DiskFactory): void {
       assert.equal(await read(0), 'ENOENT');
     }));
 
+  test(`${name} disk: an idle file keeps its size and its leases, and follows a rename`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const [file, other] = [await createFile(env, 'a', 300), await createFile(env, 'b', 300)];
+      const range = file.lease(0, 10);
+      const renamed = `${file.path}.renamed`;
+      file.markIdle?.();
+      file.renameTo(renamed);
+      assert.deepEqual([file.sizeBytes, file.path, range.path], [300, renamed, renamed]);
+      assert.deepEqual([file.isSourceOf(range), other.isSourceOf(range)], [true, false]);
+      range.release();
+    }));
+
   test(`${name} disk: revokeLeases revokes every lease, even if each is released meanwhile`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = await createFile(env, 'a', 300);
