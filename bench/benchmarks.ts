@@ -2,6 +2,7 @@
 import { fixtureRows } from './fixtures/fixtures.ts';
 import type { Row } from './harness.ts';
 import type { Report } from './report.ts';
+import { ACTIVE_PARTITION_OPTIONS, activePartitionRows } from './rows/active-partitions.ts';
 import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
@@ -170,6 +171,13 @@ export const BENCHES: readonly Bench[] = [
     comparesCommits: true,
     options: FOOTPRINT_OPTIONS,
     run: footprintRows,
+  },
+  {
+    name: 'active-partitions',
+    title: 'Ten thousand partitions that are all active',
+    comparesCommits: true,
+    options: ACTIVE_PARTITION_OPTIONS,
+    run: activePartitionRows,
   },
   {
     name: 'idle-partitions',

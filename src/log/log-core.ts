@@ -160,7 +160,8 @@ export class LogCore implements SegmentOwner {
     this.hasFoundLoss = parts.missingOffset !== null;
     this.maybeRequireDirectorySync();
     const { producers, snapshots } = parts;
-    if (producers.size > 0 || producers.transactions.firstUnstableOffset >= 0) this.#adoptProducers(producers);
+    if (producers.size > 0 || producers.transactions.firstUnstableOffset >= 0)
+      this.#adoptProducers(producers);
     if (!snapshots.isEmpty) this.#adoptSnapshots(snapshots);
     for (const { indexes } of this.segments.all()) {
       indexes.attach(this);
@@ -175,7 +176,9 @@ export class LogCore implements SegmentOwner {
   }
 
   get producers(): ProducerStateManager<PendingAppend> {
-    return this.#producers ?? this.#adoptProducers(new ProducerStateManager(this.resources.producerExpiration));
+    return (
+      this.#producers ?? this.#adoptProducers(new ProducerStateManager(this.resources.producerExpiration))
+    );
   }
 
   /** For the callers that also visit idle logs. */

@@ -137,9 +137,11 @@ test('a follower does not truncate matching records above its high watermark', (
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);
   assert.equal(pair.followerLog.highWatermark, 0);
   let minLogEndOffset = 20;
-  pair.followerLog.setListener({ onAppended: () => {
-    minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset);
-  }});
+  pair.followerLog.setListener({
+    onAppended: () => {
+      minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset);
+    },
+  });
   assert.equal(pair.catchUp(pair.becomeLeader()), 1);
   assert.equal(minLogEndOffset, 20);
   assert.equal(pair.followerLog.highWatermark, 20);

@@ -344,7 +344,8 @@ export class LeaderState {
   expandedIsr(replicaId: number): readonly IsrMember[] | null {
     const follower = this.#follower(replicaId);
     if (follower === undefined || this.hasPendingIsrChange || this.#isr.includes(replicaId)) return null;
-    if (this.#lastRejectionMs !== null && this.#rules.nowMs() - this.#lastRejectionMs < EXPAND_BACKOFF_MS) return null;
+    if (this.#lastRejectionMs !== null && this.#rules.nowMs() - this.#lastRejectionMs < EXPAND_BACKOFF_MS)
+      return null;
     if (follower.endOffset < Math.max(this.#highWatermark, this.epochStartOffset)) return null;
     return this.#isEligible(follower) ? this.#members([...this.#isr, replicaId]) : null;
   }

@@ -164,10 +164,10 @@ export class LargeCluster {
 }
 
 export function planTopics(partitionCount: number): TopicPlan[] {
- return Array.from({ length: Math.ceil(partitionCount / PARTITIONS_PER_TOPIC) }, (_, i) => ({
-      name: `scale-${i}`,
-      numPartitions: Math.min(PARTITIONS_PER_TOPIC, partitionCount - i * PARTITIONS_PER_TOPIC),
-    }));
+  return Array.from({ length: Math.ceil(partitionCount / PARTITIONS_PER_TOPIC) }, (_, i) => ({
+    name: `scale-${i}`,
+    numPartitions: Math.min(PARTITIONS_PER_TOPIC, partitionCount - i * PARTITIONS_PER_TOPIC),
+  }));
 }
 
 export function partitionsOf({ name, numPartitions }: TopicPlan): TopicPartition[] {

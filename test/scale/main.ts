@@ -80,13 +80,17 @@ class ScaleTest {
   }
 }
 
-function readOptions(): { readonly partitions: number; readonly active: number; readonly workers: number | null } {
+function readOptions(): {
+  readonly partitions: number;
+  readonly active: number;
+  readonly workers: number | null;
+} {
   try {
     const { values } = parseArgs({
       options: {
         partitions: { type: 'string' },
         active: { type: 'string' },
- workers: { type: 'string' },
+        workers: { type: 'string' },
       },
     });
     for (const [name, text] of Object.entries(values))

@@ -81,7 +81,9 @@ class SingleNodeTest {
   async #write({ name: topic, values }: Topic): Promise<void> {
     const { bootstrap } = this.#node;
     const producer = new Producer(this.#ports, { bootstrap, deliveryTimeoutMs: CLIENT_TIMEOUT_MS });
-    const records = [...values].flatMap(([partition, list]) => list.map((value) => ({ topic, partition, value })));
+    const records = [...values].flatMap(([partition, list]) =>
+      list.map((value) => ({ topic, partition, value })),
+    );
     try {
       await Promise.all(records.map((record) => producer.send(record)));
     } finally {
@@ -93,7 +95,8 @@ class SingleNodeTest {
     const read = new Map<number, string[]>([...values.keys()].map((partition) => [partition, []]));
     const consumer = new Consumer(this.#ports, { bootstrap: this.#node.bootstrap });
     const deadlineMs = performance.now() + CLIENT_TIMEOUT_MS;
-    const isComplete = (): boolean => [...read.values()].every(({ length }) => length >= RECORDS_PER_PARTITION);
+    const isComplete = (): boolean =>
+      [...read.values()].every(({ length }) => length >= RECORDS_PER_PARTITION);
     try {
       consumer.assign([...values.keys()].map((partition) => ({ topic, partition, offset: 0 })));
       while (!isComplete() && performance.now() < deadlineMs) {

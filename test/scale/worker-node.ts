@@ -40,7 +40,10 @@ export class WorkerNode {
     const plan = { id: 1, roles: 'broker,controller', program: probedProgram(workerCount), logFile } as const;
     let node: WorkerNode | undefined;
     try {
-      const cluster = await NodeCluster.prepare({ after: () => undefined }, { voters: 'configured', nodes: [plan], directory: path });
+      const cluster = await NodeCluster.prepare(
+        { after: () => undefined },
+        { voters: 'configured', nodes: [plan], directory: path },
+      );
       node = new WorkerNode(cluster.node(1), await reservePorts(workerCount));
       await cluster.format();
       return await use(node);
@@ -111,7 +114,9 @@ export class WorkerNode {
   }
 
   #lines(): string[] {
-    return readFileSync(this.node.spec.logFile as string, 'utf8').split('\n').slice(0, -1);
+    return readFileSync(this.node.spec.logFile as string, 'utf8')
+      .split('\n')
+      .slice(0, -1);
   }
 }
 

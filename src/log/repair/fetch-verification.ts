@@ -51,7 +51,7 @@ function* verify(verification: Verification): Steps<boolean> {
   const { core, maxBytes } = verification;
   const { disk, compute } = core.resources.environment;
   const range = yield* retryOnColdRead(disk, () => locate(core, verification.offset, maxBytes));
-  const segment = core.segments.all().find(({ file }) => range !== null && file.isSourceOf(range));
+  const segment = core.segments.all().find(({ file }) => file.path === range?.path);
   if (range === null || segment === undefined) return true;
   const { truncationCount } = core;
   const reader = new ChunkReader(disk, Math.min(range.lengthBytes, CHUNK_BYTES), () =>

@@ -38,6 +38,7 @@ import { Sender, totalUnsentBytes } from './sender.ts';
 import { errorName } from './system-error.ts';
 import type { AddonTlsAcceptor } from './tls/acceptor.ts';
 import { AddonTls, type AddonTlsOptions } from './tls/addon-tls.ts';
+import { ConnectionTable } from '../connection-table.ts';
 
 /** Default length of the kernel's accept queue. */
 const LISTEN_BACKLOG = 511;
@@ -87,7 +88,7 @@ export class AddonNetwork implements Network {
   readonly #sender: Sender;
   readonly #deferred = new DeferredQueue();
   readonly #budgets: BudgetTable;
-  readonly #connections = new Map<ConnectionId, Connection>();
+  readonly #connections = new ConnectionTable<Connection>();
   readonly #slots: (Connection | undefined)[] = [];
   readonly #copies = new FrameCopyPool();
   readonly #window: FrameWindow;

@@ -1,8 +1,11 @@
 import { assert } from '../../../base/assert.ts';
 import { Fifo } from '../../../base/fifo.ts';
+import type { BudgetedCache, DescriptorBudget } from '../descriptor-budget.ts';
 
 /** Writes and flushes that a device may always have in flight, however many hang on another. */
 const MIN_IO_PER_QUEUE = 4;
+/** Directory flushes and file replacements each hold a descriptor outside the cache. */
+const MAX_IO = 512;
 
 /**
  * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
@@ -29,14 +32,15 @@ export abstract class CachedDescriptor {
 }
 
 /**
- * Keeps at most `maxDescriptors` files open. Pinned files are never closed, so the limit can be exceeded
+ * Limits the number of open files. Pinned files are never closed, so the limit can be exceeded
  * until they are unpinned.
  *
  * Eviction approximates LRU with the second-chance algorithm, so that using a file modifies only that file.
  * Moving it within a list would cause cache misses on three others for every write and lease.
  */
-export class DescriptorCache {
-  readonly #maxDescriptors: number;
+export class DescriptorCache implements BudgetedCache {
+  readonly #budget: DescriptorBudget;
+  readonly #fixedSize: number | undefined;
   #openCount = 0;
   /** The eviction queue. It has all open files, except pinned ones that eviction has already passed. */
   #oldest: CachedDescriptor | null = null;
@@ -45,9 +49,15 @@ export class DescriptorCache {
   readonly #total = new InFlight();
   readonly #byQueue: InFlight[] = [];
 
-  constructor(maxDescriptors: number) {
-    assert(maxDescriptors > 0, 'maxDescriptors must be positive');
-    this.#maxDescriptors = maxDescriptors;
+  /** @param fixedSize replaces the cache's share of the budget */
+  constructor(budget: DescriptorBudget, fixedSize?: number) {
+    assert(fixedSize === undefined || fixedSize > 0, 'maxDescriptors must be positive');
+    this.#budget = budget;
+    this.#fixedSize = fixedSize;
+  }
+
+  get maxDescriptors(): number {
+    return this.#fixedSize ?? this.#budget.filesPerCache;
   }
 
   get openDescriptors(): number {
@@ -75,7 +85,11 @@ export class DescriptorCache {
     assert(file.pins > 0 && file.descriptor >= 0, 'file unpinned more often than pinned');
     if (--file.pins > 0) return;
     if (file.older === null && this.#oldest !== file) this.#link(file);
-    this.#evict(this.#maxDescriptors);
+    this.trim();
+  }
+
+  trim(): void {
+    this.#evict(this.maxDescriptors);
   }
 
   /** Closes the file if it is open. It must not be pinned. */
@@ -109,7 +123,7 @@ export class DescriptorCache {
    * not, `retry` is called after other operations of the same I/O queue finish.
    */
   admitIo(queueId: number, retry: () => void): boolean {
-    if (this.#total.count < this.#maxDescriptors / 2) return true;
+    if (this.#total.count < Math.min(this.maxDescriptors / 2, MAX_IO)) return true;
     const queue = this.#inFlightOf(queueId);
     if (queue.count < MIN_IO_PER_QUEUE) return true;
     queue.waiters.push(retry);
@@ -142,9 +156,9 @@ export class DescriptorCache {
   }
 
   #openFile(file: CachedDescriptor): void {
-    this.#evict(this.#maxDescriptors - 1);
+    this.#evict(this.maxDescriptors - 1);
     file.descriptor = this.openWithEviction(() => file.openDescriptor());
-    this.#openCount++;
+    if (++this.#openCount === 1) this.#budget.addCache(this);
     this.#link(file);
   }
 
@@ -166,7 +180,7 @@ export class DescriptorCache {
     const { descriptor } = file;
     file.descriptor = -1;
     file.isReferenced = false;
-    this.#openCount--;
+    if (--this.#openCount === 0) this.#budget.removeCache(this);
     file.closeDescriptor(descriptor);
   }
 

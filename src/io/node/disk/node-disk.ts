@@ -26,22 +26,17 @@ import { poolThreads, SharedJobQueue } from './shared-job-queue.ts';
 import { SpaceReclaimer } from './space-reclaimer.ts';
 import { UncachedReader } from './uncached-reader.ts';
 import { systemCode } from '../system-code.ts';
+import { processDescriptorBudget } from '../descriptor-budget.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
 
-/**
- * By default the disk keeps at most this many files open, or this fraction of the process's descriptor limit
- * if that is lower.
- */
-const DEFAULT_MAX_DESCRIPTORS = 1024;
-const DESCRIPTOR_LIMIT_FRACTION = 1 / 4;
 /** A lease this old is assumed to belong to a stuck reader and is revoked. */
 const DEFAULT_MAX_LEASE_AGE_MS = 10 * 60_000;
 
 export interface NodeDiskOptions {
   readonly clock: Clock;
   readonly operations: FileOperations;
-  /** Maximum open files. Files pinned by leases or in-flight calls may exceed it. */
+  /** Replaces the disk's share of the `DescriptorBudget`. Pinned files may exceed it. */
   readonly maxDescriptors?: number;
   readonly maxLeaseAgeMs?: number;
 }
@@ -75,9 +70,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
     this.reclaimer = new SpaceReclaimer(options.operations, (device, start, done) =>
       this.#pool.run(this.#queueIdOfDevice(device), start, done),
     );
-    const maxDescriptors = options.maxDescriptors ?? defaultMaxDescriptors();
-    this.descriptors = new DescriptorCache(maxDescriptors);
-    this.operations.reserveDescriptors(maxDescriptors);
+    this.descriptors = new DescriptorCache(processDescriptorBudget(), options.maxDescriptors);
+    this.operations.reserveDescriptors(this.descriptors.maxDescriptors);
     this.leases = new LeaseTable(options.clock, options.maxLeaseAgeMs ?? DEFAULT_MAX_LEASE_AGE_MS);
   }
 
@@ -398,15 +392,4 @@ function wrapErrors<T>(path: string, operation: string, action: () => T): T {
   } catch (error) {
     throw new DiskError(systemCode(error), path, operation, { cause: error });
   }
-}
-
-function defaultMaxDescriptors(): number {
-  let limit = Number.POSITIVE_INFINITY;
-  try {
-    const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    if (soft !== undefined) limit = Number(soft);
-  } catch {
-    // Not Linux. Assume that the descriptor limit is high enough for the default.
-  }
-  return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * DESCRIPTOR_LIMIT_FRACTION)));
 }

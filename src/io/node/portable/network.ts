@@ -21,6 +21,7 @@ import { ChunkPool } from './chunk-pool.ts';
 import { MAX_TLS_WRITE_BYTES, type SharedConnectionState, PortableConnection } from './connection.ts';
 import { TlsListener } from './tls-listener.ts';
 import { bind } from './bind.ts';
+import { ConnectionTable } from '../connection-table.ts';
 
 /** In tests, this byte overwrites recycled frames. */
 const POISON = 0xdb;
@@ -48,7 +49,7 @@ export interface PortableNetworkOptions {
  * `receiveBufferBytes` are ignored.
  */
 export class PortableNetwork implements Network {
-  readonly #connections = new Map<ConnectionId, PortableConnection>();
+  readonly #connections = new ConnectionTable<PortableConnection>();
   /** Functions that close the listeners. */
   readonly #listenerClosers = new Set<() => void>();
   readonly #gates = new Map<ReceiveBudget, BudgetGate>();
