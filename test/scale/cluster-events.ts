@@ -9,8 +9,8 @@ export interface ExpectedEvents {
   readonly elections: number;
   /** The broker that the step kills. A broker that shuts down is not reported as fenced. */
   readonly fencedBrokerId?: number;
-  /** Whether the step follows the kill of all brokers. */
-  readonly mayFenceAll?: boolean;
+  /** Whether the step follows the kill of all brokers. The election of a sole replica is then unclean. */
+  readonly followsTotalOutage?: boolean;
 }
 
 /** Violations printed per step. */
@@ -39,13 +39,13 @@ export class ClusterEvents {
     return this.#violationCount;
   }
 
-  #check({ elections, fencedBrokerId, mayFenceAll = false }: ExpectedEvents): string[] {
+  #check({ elections, fencedBrokerId, followsTotalOutage = false }: ExpectedEvents): string[] {
     const lines = this.#readNewLines();
     const activations = lines.filter(isEvent('controller.activated'));
     const fencings = lines.filter(isEvent('controller.broker_fenced'));
     const shutdowns = lines.filter(isEvent('controller.broker_shut_down'));
     const fencedIds = fencings.map((line) => (JSON.parse(line) as { brokerId: number }).brokerId);
-    const isExpected = (id: number): boolean => mayFenceAll || id === fencedBrokerId;
+    const isExpected = (id: number): boolean => followsTotalOutage || id === fencedBrokerId;
     const spuriousFencings = fencedIds.flatMap((id, i) =>
       isExpected(id) && fencedIds.indexOf(id) === i ? [] : [fencings[i]],
     );
@@ -59,7 +59,7 @@ export class ClusterEvents {
         .filter((line) => shutdowns.some((shutdown) => timeOf(line) < timeOf(shutdown)))
         .map((line) => `election during a controlled shutdown: ${line}`),
       ...spuriousFencings.map((line) => `spurious fencing: ${line}`),
-      ...lines
+      ...(followsTotalOutage ? [] : lines)
         .filter(isEvent('controller.unclean_leader_elected'))
         .map((line) => `unclean election: ${line}`),
       ...lines.filter((line) => line.includes('"level":"error"')).map((line) => `error: ${line}`),

@@ -61,10 +61,12 @@ class SingleNodeTest {
     await this.#step('create the topics', quiet, () => this.#forEachTopic((topic) => this.#create(topic)));
     await this.#step('write the records', quiet, () => this.#forEachTopic((topic) => this.#write(topic)));
     await node.kill();
-    await this.#step('restart after kill -9', { elections: 1, mayFenceAll: true }, () => node.start());
-    await this.#step('check every log end offset', quiet, () =>
-      this.#forEachTopic((topic) => this.#withAdmin((admin) => checkEndOffsets(admin, topic, topic.values))),
-    );
+    await this.#step('restart after kill -9', { elections: 1, followsTotalOutage: true }, async () => {
+      const startedMs = performance.now();
+      await node.start();
+      console.log(`  ready after ${seconds(performance.now() - startedMs)}; checking every log end offset`);
+      await this.#forEachTopic((topic) => this.#withAdmin((admin) => checkEndOffsets(admin, topic, topic.values)));
+    });
     await this.#step('read the records back', quiet, () => this.#forEachTopic((topic) => this.#read(topic)));
     return this.#events.printVerdict();
   }

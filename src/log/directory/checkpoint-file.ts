@@ -35,11 +35,18 @@ export function formatOffsetEntry({ topic, partition, offset }: OffsetEntry): st
 
 /** @throws CheckpointFormatError */
 export function parseOffsetCheckpoint(text: string): OffsetEntry[] {
-  return parse(text, 3).map(([topic = '', partition = '', offset = '']) => ({
-    topic,
-    partition: parseInteger(partition),
-    offset: parseInteger(offset),
-  }));
+  return [...offsetEntries(text)];
+}
+
+/**
+ * Parses one entry at a time, for a caller that must yield to the event loop.
+ * @throws CheckpointFormatError, possibly after some entries
+ */
+export function* offsetEntries(text: string): Generator<OffsetEntry> {
+  for (const line of entryLines(text)) {
+    const [topic = '', partition = '', offset = ''] = splitLine(line, 3);
+    yield { topic, partition: parseInteger(partition), offset: parseInteger(offset) };
+  }
 }
 
 export function formatEpochCheckpoint(entries: readonly EpochEntry[]): string {
@@ -81,6 +88,10 @@ function format(lines: readonly string[]): string {
 }
 
 function parse(text: string, fields: number): string[][] {
+  return entryLines(text).map((line) => splitLine(line, fields));
+}
+
+function entryLines(text: string): string[] {
   if (text === '') return [];
   const lines = text.split('\n');
   if (lines.at(-1) === '') lines.pop();
@@ -89,11 +100,13 @@ function parse(text: string, fields: number): string[][] {
   if (parseInteger(count) !== entries.length) {
     throw new CheckpointFormatError(`expected ${count} entries, found ${entries.length}`);
   }
-  return entries.map((line) => {
+  return entries;
+}
+
+function splitLine(line: string, fields: number): string[] {
     const parts = line.split(/[ \t]+/);
     if (parts.length !== fields) throw new CheckpointFormatError(`malformed line ${JSON.stringify(line)}`);
-    return parts;
-  });
+  return parts;
 }
 
 function parseInteger(text: string): number {

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { StepRunner } from '../../base/step-runner.ts';
-import { runSteps } from '../../base/steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DiskError } from '../../io/disk.ts';
 import { writeBootId } from '../directory/boot-id-file.ts';
-import { type LoadedDirectory, loadDirectory } from '../recovery/directory-loader.ts';
+import { type DirectoryLoadOptions, loadDirectory } from '../recovery/directory-loader.ts';
 import { LoadProgress } from '../recovery/load-progress.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogDirectory } from '../directory/log-directory.ts';
@@ -13,6 +13,8 @@ import type { LogResources } from '../log-resources.ts';
 import { isOutOfDescriptors, tooManyFilesError } from '../disk-errors.ts';
 import { renameStaleDuplicates } from '../directory/stale-duplicates.ts';
 import type { DirectoryDeleter } from '../directory/directory-deleter.ts';
+import { LOGS_PER_STEP } from './log-changes.ts';
+import type { PartitionLog } from '../partition-log.ts';
 
 export interface LogStartupOptions {
   /** The data log directories, already opened and locked. */
@@ -89,11 +91,8 @@ export class LogStartup {
         environment.clock.defer(onDirectoryDone);
         continue;
       }
-      runner.run(loadDirectory(this.#resources, directory, loadOptions), (error, loaded) => {
-        if (loaded !== undefined) {
-          this.#register(directory, loaded);
-          return this.#recordBootId(directory, onDirectoryDone);
-        }
+      runner.run(this.#load(directory, loadOptions), (error) => {
+        if (error === null) return this.#recordBootId(directory, onDirectoryDone);
         if (!(error instanceof DiskError)) throw error;
         directory.fail(error);
         return onDirectoryDone();
@@ -101,16 +100,28 @@ export class LogStartup {
     }
   }
 
-  #register(directory: LogDirectory, loaded: LoadedDirectory): void {
+  /** @throws DiskError */
+  *#load(directory: LogDirectory, options: DirectoryLoadOptions): Steps<void> {
+    const loaded = yield* loadDirectory(this.#resources, directory, options);
     for (const path of loaded.deleted)
       this.#directoryDeleter?.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
-    for (const name of loaded.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
+    const checkpoints = this.#registry.checkpointsOf(directory);
+    for (const name of loaded.orphans) checkpoints.addOrphan(name);
     // Registration continues after a duplicate, so that the failed startup closes the remaining logs.
-    const errors = [
-      ...loaded.logs.map((log) => this.#registry.add(log)),
-      ...loaded.lazyLogs.map((log) => this.#registry.addLazy(log)),
-    ];
-    this.#duplicateError ??= errors.find((error) => error !== null) ?? null;
+    const keepFirst = (error: BrokerError | null): void => void (this.#duplicateError ??= error);
+    const inconsistent: PartitionLog[] = [];
+    let count = 0;
+    for (const log of loaded.logs) {
+      if (checkpoints.isConsistentWith(log)) keepFirst(this.#registry.add(log));
+      else inconsistent.push(log);
+      if (++count % LOGS_PER_STEP === 0) yield;
+    }
+    for (const log of loaded.lazyLogs) {
+      keepFirst(this.#registry.addLazy(log));
+      if (++count % LOGS_PER_STEP === 0) yield;
+    }
+    // These go last and in one step: they cause a rewrite of the checkpoints, which must list every log.
+    for (const log of inconsistent) keepFirst(this.#registry.add(log));
   }
 
   /** Writes the boot ID file, which lets the next startup detect a system crash. */

@@ -1,8 +1,7 @@
 import { type DirectoryEntry, DiskError } from '../../io/disk.ts';
 import {
   CheckpointFormatError,
-  type OffsetEntry,
-  parseOffsetCheckpoint,
+  offsetEntries,
 } from '../directory/checkpoint-file.ts';
 import { DirectoryListing } from '../directory/directory-listing.ts';
 import {
@@ -25,6 +24,7 @@ import type { StepRunner } from '../../base/step-runner.ts';
 import type { Steps } from '../../base/steps.ts';
 import { bytesToRecover } from './unflushed-segments.ts';
 import { LogLocation } from '../directory/log-location.ts';
+import { LOGS_PER_STEP } from '../manager/log-changes.ts';
 
 /** Maximum logs loaded concurrently per directory. Each needs a read buffer. */
 const MAX_CONCURRENCY = 64;
@@ -117,14 +117,20 @@ function* findLogs(
   progress: LoadProgress,
 ): Steps<Omit<LoadedDirectory, 'logs'>> {
   const { disk, logger } = resources.environment;
-  const recoveryPoints = readCheckpoint(resources, directory, RECOVERY_POINT_FILE);
-  const logStarts = readCheckpoint(resources, directory, LOG_START_FILE);
-  const highWatermarks = readCheckpoint(resources, directory, HIGH_WATERMARK_FILE);
-  const cleaned = readCheckpoint(resources, directory, CLEANER_FILE);
+  const recoveryPoints = yield* readCheckpoint(resources, directory, RECOVERY_POINT_FILE);
+  const logStarts = yield* readCheckpoint(resources, directory, LOG_START_FILE);
+  const highWatermarks = yield* readCheckpoint(resources, directory, HIGH_WATERMARK_FILE);
+  const cleaned = yield* readCheckpoint(resources, directory, CLEANER_FILE);
   const logs: { readonly log: LazyLog; readonly bytes: number }[] = [];
   const deleted: string[] = [];
-  const checkpoints = [recoveryPoints, logStarts, highWatermarks, cleaned];
-  const orphans = new Set(checkpoints.flatMap((checkpoint) => [...checkpoint.keys()]));
+  const orphans = new Set<string>();
+  for (const checkpoint of [recoveryPoints, logStarts, highWatermarks, cleaned]) {
+    let count = 0;
+    for (const name of checkpoint.keys()) {
+      orphans.add(name);
+      if (++count % LOGS_PER_STEP === 0) yield;
+    }
+  }
   const listing = directory.listing ?? new DirectoryListing(disk, directory.path);
   directory.listing = null;
   yield* listing.ready();
@@ -148,7 +154,6 @@ function* findLogs(
     } else {
       const { topic, partition } = parsed;
       const key = partitionDirectoryName(topic, partition);
-      orphans.delete(key);
       const entries = (): DirectoryEntry[] => listing.entriesOf(entry.name);
       const checkpointed = {
         recoveryPoint: recoveryPoints.get(key) ?? 0,
@@ -156,6 +161,7 @@ function* findLogs(
         highWatermark: highWatermarks.get(key) ?? 0,
         cleaned: cleaned.get(key) ?? 0,
       };
+      orphans.delete(key);
       const bytes = directory.hadCleanShutdown ? 0 : bytesToRecover(entries(), checkpointed.recoveryPoint);
       progress.onLogFound(bytes);
       const log = {
@@ -180,12 +186,17 @@ function* findLogs(
  * Returns the offsets by partition directory name. The map is empty if the file is missing or malformed.
  * @throws DiskError
  */
-function readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Map<string, number> {
+function* readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Steps<Map<string, number>> {
   const { disk, logger } = resources.environment;
   const path = `${directory.path}/${file}`;
-  let entries: OffsetEntry[] = [];
+  const offsets = new Map<string, number>();
   try {
-    if (disk.exists(path)) entries = parseOffsetCheckpoint(disk.readFile(path).toString());
+    const text = disk.exists(path) ? disk.readFile(path).toString() : '';
+    for (const { topic, partition, offset } of offsetEntries(text)) {
+      offsets.set(partitionDirectoryName(topic, partition), Math.max(offset, 0));
+      if (offsets.size % LOGS_PER_STEP === 0) yield;
+    }
+    return offsets;
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
     logger.warn('Failed to parse checkpoint file; treating it as empty', {
@@ -193,11 +204,6 @@ function readCheckpoint(resources: LogResources, directory: LogDirectory, file: 
       path,
       error,
     });
+    return new Map();
   }
-  return new Map(
-    entries.map(({ topic, partition, offset }) => [
-      partitionDirectoryName(topic, partition),
-      Math.max(offset, 0),
-    ]),
-  );
 }
