@@ -147,7 +147,7 @@ class NodePair {
     for (let partition = 0; partition < count; partition++) this.#partitions.push({ topic: name, partition });
   }
 
-  /** Writes one batch per timestamp to every partition. Producer state has its own budget, so there is none. */
+  /** Writes a batch per timestamp to every partition, without producer state, which has its own budget. */
   async write(timestampsMs: readonly number[]): Promise<void> {
     const options = { bootstrap: this.#bootstrap, idempotent: false, deliveryTimeoutMs: TIMEOUT_MS };
     const producer = new Producer(this.#ports, options);

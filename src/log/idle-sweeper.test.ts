@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PartitionLog } from './partition-log.ts';
 import { LogHarness } from './testing/log-harness.ts';
+import { ErrorCode } from '../base/errors.ts';
 
 const SWEEP_MS = 1000;
 
@@ -76,4 +77,18 @@ test('idle periods between appends, truncations and crashes do not change the in
     return names.map(({ name }) => [name, harness.disk.readFile(`/data/t-0/${name}`)]);
   };
   assert.deepEqual(indexFiles(4), indexFiles(0));
+});
+
+test("an idle log keeps its producers' sequences, including that of a rejected first batch", () => {
+  const harness = open();
+  const log = harness.log();
+  const batch = (baseSequence: number): Buffer =>
+    harness.batch(1, { producerId: 7, producerEpoch: 0, baseSequence });
+  append(harness, 1);
+  log.onAppendRejected(batch(0));
+  runSweeps(harness, 4);
+  assert.equal(harness.append(log, batch(1)).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.equal(harness.append(log, batch(0)).baseOffset, 1);
+  runSweeps(harness, 4);
+  assert.equal(harness.append(log, batch(0)).baseOffset, 1);
 });

@@ -160,8 +160,7 @@ export class LogCore implements SegmentOwner {
     this.hasFoundLoss = parts.missingOffset !== null;
     this.maybeRequireDirectorySync();
     const { producers, snapshots } = parts;
-    if (producers.size > 0 || producers.transactions.firstUnstableOffset >= 0)
-      this.#adoptProducers(producers);
+    if (!producers.isBlank) this.#adoptProducers(producers);
     if (!snapshots.isEmpty) this.#adoptSnapshots(snapshots);
     for (const { indexes } of this.segments.all()) {
       indexes.attach(this);
@@ -261,10 +260,13 @@ export class LogCore implements SegmentOwner {
     return this.isRepairing || this.isSwappingSegments || this.background.hasTasks || this.writes.isSuspended;
   }
 
-  /** Frees the caches of the append path. */
+  /** Frees the state of the append path. The log must have no pipeline. */
   onAppendsIdle(): void {
     this.#rules = null;
     this.#tail = null;
+    // A truncation that waits for background work has already taken its reference.
+    const isShared = this.isModifyingSegments || !this.background.isIdle;
+    if (!isShared && this.#producers?.isBlank === true) this.#producers = null;
   }
 
   onSpillStarted(): void {

@@ -149,7 +149,7 @@ export class LogManager {
     return log !== undefined && log.isQuarantined !== true;
   }
 
-  /** Whether a load is queued, running or waiting for a retry. False for a lazy log until `load` is called. */
+  /** Whether a load is queued, running or waiting for a retry. A tiered log is lazy but never loading. */
   isLoading(topic: string, partition: number): boolean {
     return this.#registry.lazyLogs.isLoading(partitionDirectoryName(topic, partition));
   }

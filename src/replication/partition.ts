@@ -45,7 +45,8 @@ export class Partition {
   bytesOut = 0;
   #log: PartitionLog | null = null;
   readonly #leader: PartitionLeader;
-  readonly #reader: FetchReader;
+  /** Created lazily. */
+  #reader: FetchReader | null = null;
   /** The most recent follower role. It may have ended but still have an operation in progress. */
   #follower: Follower | null = null;
   /**
@@ -78,7 +79,10 @@ export class Partition {
     this.topicTraffic = init.topicTraffic ?? new TopicTraffic();
     this.#host = init.host;
     this.#leader = new PartitionLeader(this, init.host, init.minInsyncReplicas);
-    this.#reader = new FetchReader(this, this.#leader);
+  }
+
+  #getReader(): FetchReader {
+    return (this.#reader ??= new FetchReader(this, this.#leader));
   }
 
   /** Null before `attach` and after `stop`. */
@@ -294,7 +298,7 @@ export class Partition {
    * move. Null makes them visible again.
    */
   withhold(offset: number | null): void {
-    this.#reader.withhold(offset);
+    this.#getReader().withhold(offset);
     this.#watchers?.notify();
   }
 
@@ -314,7 +318,7 @@ export class Partition {
    * be corrupt.
    */
   onReadAbandoned(offset: number): void {
-    this.#reader.recordAbandonedRead(offset);
+    this.#getReader().recordAbandonedRead(offset);
   }
 
   /** Called when records are sent to a follower. Verifies them if the follower keeps refetching them. */
@@ -352,7 +356,7 @@ export class Partition {
 
   /** Whether consumers may fetch from this replica while it is a follower. */
   get #canServeFollowerReads(): boolean {
-    return this.#assignment !== null && !this.#reader.isWithholding;
+    return this.#assignment !== null && this.#reader?.isWithholding !== true;
   }
 
   #checkRole(currentLeaderEpoch: number, hasRole: boolean): ErrorCode {
@@ -392,7 +396,7 @@ export class Partition {
     result.divergingEpoch = null;
     const errorCode = this.checkReadable(options.currentLeaderEpoch, options.anyReplica === true);
     if (errorCode !== ErrorCode.NONE) failRead(result, errorCode);
-    else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, result);
+    else this.#getReader().read(this.#log as PartitionLog, fetchOffset, options, result);
   }
 
   /**

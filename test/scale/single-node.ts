@@ -65,7 +65,9 @@ class SingleNodeTest {
       const startedMs = performance.now();
       await node.start();
       console.log(`  ready after ${seconds(performance.now() - startedMs)}; checking every log end offset`);
-      await this.#forEachTopic((topic) => this.#withAdmin((admin) => checkEndOffsets(admin, topic, topic.values)));
+      await this.#forEachTopic((topic) =>
+        this.#withAdmin((admin) => checkEndOffsets(admin, topic, topic.values)),
+      );
     });
     await this.#step('read the records back', quiet, () => this.#forEachTopic((topic) => this.#read(topic)));
     return this.#events.printVerdict();

@@ -104,8 +104,8 @@ function entryLines(text: string): string[] {
 }
 
 function splitLine(line: string, fields: number): string[] {
-    const parts = line.split(/[ \t]+/);
-    if (parts.length !== fields) throw new CheckpointFormatError(`malformed line ${JSON.stringify(line)}`);
+  const parts = line.split(/[ \t]+/);
+  if (parts.length !== fields) throw new CheckpointFormatError(`malformed line ${JSON.stringify(line)}`);
   return parts;
 }
 

@@ -88,7 +88,7 @@ export class LazyLogs {
     return this.#loadWaiters.has(name);
   }
 
-  /** Calls `done` when the running load of the log ends, or immediately if there is none. Never starts one. */
+  /** Calls `done` when the running load ends, or immediately if there is none. Never starts one. */
   afterLoad(name: string, done: () => void): void {
     const waiters = this.#loadWaiters.get(name);
     if (waiters === undefined) done();

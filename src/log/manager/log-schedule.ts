@@ -10,6 +10,8 @@ import type { LogRegistry } from './log-registry.ts';
  */
 export class LogSchedule {
   readonly #registry: LogRegistry;
+  /** Due regardless of the time. A set entry takes a quarter of the memory of a deadline. */
+  readonly #changed = new Set<PartitionLog>();
   readonly #deadlines = new PriorityQueue<PartitionLog>();
 
   /**
@@ -19,15 +21,17 @@ export class LogSchedule {
   constructor(registry: LogRegistry, isRelevant: (log: PartitionLog) => boolean) {
     this.#registry = registry;
     registry.changes.subscribe((log) => {
-      if (isRelevant(log) && registry.has(log)) this.#deadlines.add(log, Number.NEGATIVE_INFINITY);
-      else this.#deadlines.delete(log);
+      this.#deadlines.delete(log);
+      if (isRelevant(log) && registry.has(log)) this.#changed.add(log);
+      else this.#changed.delete(log);
     });
   }
 
   /** Returns the logs to visit. None of them is due again until it changes or is passed to `revisitAt`. */
   *takeDue(nowMs: number): Steps<PartitionLog[]> {
     yield* this.#registry.changes.publish();
-    const due: PartitionLog[] = [];
+    const due = [...this.#changed];
+    this.#changed.clear();
     // Limited to the current size, because logs may become due again between steps.
     for (let remaining = this.#deadlines.size; remaining > 0; remaining -= LOGS_PER_STEP) {
       const logs = this.#deadlines.takeUpTo(nowMs, LOGS_PER_STEP);
@@ -40,7 +44,7 @@ export class LogSchedule {
 
   /** Makes `log` due at `deadlineMs` even if it does not change. Infinity means never. */
   revisitAt(log: PartitionLog, deadlineMs: number): void {
-    if (deadlineMs < Number.POSITIVE_INFINITY && this.#registry.has(log))
+    if (deadlineMs < Number.POSITIVE_INFINITY && !this.#changed.has(log) && this.#registry.has(log))
       this.#deadlines.add(log, deadlineMs);
   }
 }

@@ -45,6 +45,10 @@ export class ProducerAccount {
     this.charge(entryCount);
   }
 
+  get isBlank(): boolean {
+    return this.#entryCount === 0 && this.#expiredCount === 0 && this.#holdDeadlineMs === null;
+  }
+
   get needsSnapshot(): boolean {
     return this.#expiredCount > this.#entryCount / 10 && this.#memory.wouldRecoveryExceedShare;
   }

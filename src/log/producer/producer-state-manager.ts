@@ -111,6 +111,13 @@ export class ProducerStateManager<Ticket> {
     return this.#account?.needsSnapshot === true;
   }
 
+  /** Whether a new instance would behave the same. */
+  get isBlank(): boolean {
+    const hasFailures = this.#expectedSequences.size > 0 || this.#failedWrites !== null;
+    const isInUse = this.#activeFreezes > 0 || !this.#pending.isEmpty || this.#account?.isBlank === false;
+    return this.size === 0 && this.transactions.firstUnstableOffset === NONE && !hasFailures && !isInUse;
+  }
+
   /** Number of producers with published batches. */
   get size(): number {
     return this.#entries.size;

@@ -1,8 +1,5 @@
 import { type DirectoryEntry, DiskError } from '../../io/disk.ts';
-import {
-  CheckpointFormatError,
-  offsetEntries,
-} from '../directory/checkpoint-file.ts';
+import { CheckpointFormatError, offsetEntries } from '../directory/checkpoint-file.ts';
 import { DirectoryListing } from '../directory/directory-listing.ts';
 import {
   CLEANER_FILE,
@@ -186,7 +183,11 @@ function* findLogs(
  * Returns the offsets by partition directory name. The map is empty if the file is missing or malformed.
  * @throws DiskError
  */
-function* readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Steps<Map<string, number>> {
+function* readCheckpoint(
+  resources: LogResources,
+  directory: LogDirectory,
+  file: string,
+): Steps<Map<string, number>> {
   const { disk, logger } = resources.environment;
   const path = `${directory.path}/${file}`;
   const offsets = new Map<string, number>();

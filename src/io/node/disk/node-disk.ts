@@ -52,7 +52,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
   isNonBlocking = false;
   readonly bootId = readBootId();
   #uncachedReader: UncachedReader | null = null;
-  readonly #files = new Set<NodeFile>();
+  /** The handles that are not in `paths`: unlinked ones, and closed ones with calls in flight. */
+  readonly #detachedFiles = new Set<NodeFile>();
   /** I/O queue of each device, assigned in order of first use. */
   readonly #queueIds = new Map<number, number>();
   readonly #prioritized = new Set<string>();
@@ -76,9 +77,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   open(path: string, mode: OpenMode, listed?: DirectoryEntry): NodeFile {
-    const file = new NodeFile(this, path, mode, listed);
-    this.#files.add(file);
-    return file;
+    return new NodeFile(this, path, mode, listed);
   }
 
   setThreads(count: number): void {
@@ -231,7 +230,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   close(done: () => void): void {
-    const files = [...this.#files];
+    const files = this.#allFiles();
     // Wait for every file and for the task queue.
     let waiting = files.length + 1;
     const onIdle = (): void => {
@@ -249,7 +248,11 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   /** Number of handles that are open or have calls in flight. Used by tests to detect leaks. */
   get openFiles(): number {
-    return this.#files.size;
+    return this.#allFiles().length;
+  }
+
+  #allFiles(): NodeFile[] {
+    return [...this.paths.files(), ...this.#detachedFiles];
   }
 
   // --- NodeFileOwner ---
@@ -280,8 +283,12 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return queueId;
   }
 
+  onDetached(file: NodeFile): void {
+    this.#detachedFiles.add(file);
+  }
+
   unregister(file: NodeFile): void {
-    this.#files.delete(file);
+    this.#detachedFiles.delete(file);
   }
 
   #isPrioritized(path: string): boolean {

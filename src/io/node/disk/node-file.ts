@@ -47,6 +47,8 @@ export interface NodeFileOwner {
   readonly isNonBlocking: boolean;
   /** Runs `work` with `isNonBlocking` set, so that a read that misses the page cache throws `ColdRead`. */
   nonBlocking<T>(work: () => T): T;
+  /** Called when the handle leaves `paths`. */
+  onDetached(file: NodeFile): void;
   /** Called once the handle is closed and has nothing in flight. */
   unregister(file: NodeFile): void;
 }
@@ -299,6 +301,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#isOpen = false;
     this.#hasOutlivedHandle = this.pins > 0;
     if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
+    this.#owner.onDetached(this);
     this.onIdle(() => {
       this.#owner.unregister(this);
       this.#closeIfDone();
@@ -313,6 +316,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     // Resolve the path one last time; the getter stops following renames once the file is unlinked.
     this.#path = this.path;
     this.#isLinked = false;
+    this.#owner.onDetached(this);
   }
 
   /** Calls `callback` once no append or flush is in flight. */

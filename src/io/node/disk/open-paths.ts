@@ -82,6 +82,10 @@ export class OpenPaths<F> {
     prune(node);
   }
 
+  files(): Iterable<F> {
+    return filesBelow(this.#root);
+  }
+
   /** Returns the absolute path of a node. */
   pathOf(node: PathNode<F>): string {
     const names: string[] = [];
