@@ -83,6 +83,7 @@ export class FaultSchedule {
       await (isStorm ? this.#runStorm(fault, random) : this.#runCheckedRound(fault, random));
       logs.check((id) => ({
         hasBrokenStorage: this.#hasBrokenStorage(id),
+        hasKilledWorker: this.#injected.get(id)?.some(({ kind }) => kind === 'kill-worker') ?? false,
         mayHaveLostQuorum: isStorm || this.#injected.has(id) || !this.#keepsMajority(this.#injected.keys()),
       }));
     }
@@ -91,12 +92,16 @@ export class FaultSchedule {
   async #runCheckedRound(first: Fault, random: Random): Promise<void> {
     const { testbed, history, probes, timeouts } = this.#context;
     const victims = await this.#chooseVictims(first, random);
+    const isAffected = (_id: number, worker: number): boolean => (first.worker ?? worker) === worker;
+    const faultyBrokers = new Map(
+      [...victims.keys()].flatMap((id) => testbed.workerIdsOf(id).filter(isAffected)).map((id) => [id, first]),
+    );
     // Availability is not guaranteed without a majority of the controllers.
     const isChecked = this.#keepsMajority(victims.keys());
     const startedMs = Date.now();
     const isRecoveryPending = (): boolean =>
       probes.outages.some(({ replicas, currentMs }) => {
-        const allowedMs = allowedOutageMs(replicas, victims, timeouts);
+        const allowedMs = allowedOutageMs(replicas, faultyBrokers, timeouts);
         return Number.isFinite(allowedMs) && currentMs > RECOVERED_MS && currentMs <= allowedMs;
       });
     probes.reset();
@@ -112,11 +117,11 @@ export class FaultSchedule {
     const fenced = fencedSince(testbed.metadataDirectoryOf(healthyController), startedMs);
     const causes = [...victims].map(([id, { title }]) => `${title} on node ${id}`).join(' and ');
     const { outages } = probes;
-    for (const [invariant, detail] of availabilityViolations({ outages, fenced }, victims, timeouts))
+    for (const [invariant, detail] of availabilityViolations({ outages, fenced }, faultyBrokers, timeouts))
       history.report(invariant, `${causes}: ${detail}`);
     this.checkedRounds++;
     const bounded = outages.filter(({ replicas }) =>
-      Number.isFinite(allowedOutageMs(replicas, victims, timeouts)),
+      Number.isFinite(allowedOutageMs(replicas, faultyBrokers, timeouts)),
     );
     this.#print(
       `longest checked write outage ${seconds(Math.max(0, ...bounded.map(({ longestMs }) => longestMs)))}`,

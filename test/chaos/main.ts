@@ -1,7 +1,7 @@
 // Injects faults into a real cluster under load, and checks its availability, its logs and the client
 // history.
 //
-//     npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--replicas 3] [--seed N]
+//     npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--workers 1] [--replicas 3] [--seed N]
 //                      [--faults kill,pause,…] [--sasl] [--default-timeouts] [--target odradek|kafka]
 //
 // --controllers adds dedicated controllers to the --nodes brokers. With --from COMMIT the nodes start on that
@@ -12,6 +12,7 @@ import { Random } from '../../src/base/random.ts';
 import { buildCommit } from '../../tools/build-commit.ts';
 import { ODRADEK_NODE, odradekProgram } from '../harness/cluster/node-program.ts';
 import { IN_CI } from '../harness/environment.ts';
+import { processTree } from '../harness/gateway/processes.ts';
 import { KafkaTools } from '../harness/brokers/kafka-tools.ts';
 import { networkThreadCount, THREAD_SETTINGS, THREADS_OFF, THREADS_ON } from '../harness/system/threads.ts';
 import { Testbed } from './testbed.ts';
@@ -93,6 +94,7 @@ function startTestbed(options: Options, directory: string): Promise<Testbed> {
   return Testbed.start({
     nodes,
     controllers,
+    workers: options.workers,
     target,
     sasl,
     replicationFactor,
@@ -146,7 +148,7 @@ async function audit(testbed: Testbed, workloads: Workloads, history: History): 
 
 /** Network threads start on first use, so their number shows whether large payloads reached them. */
 function checkThreads({ cluster }: Testbed, history: History): void {
-  const count = cluster.nodes.reduce((sum, node) => sum + networkThreadCount(node.process.pid), 0);
+  const count = cluster.nodes.flatMap((node) => processTree(node.process.pid)).reduce((sum, pid) => sum + networkThreadCount(pid), 0);
   console.log(`network threads in use: ${count}`);
   if (THREAD_SETTINGS === (count === 0 ? THREADS_ON : THREADS_OFF))
     history.report('ODRADEK_THREADS takes effect', `the nodes have started ${count} network threads`);

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { FAULTS } from './faults/all-faults.ts';
+import { allFaults } from './faults/all-faults.ts';
 import type { Fault } from './faults/fault.ts';
 import { DEFAULT_TIMEOUTS, SHORT_TIMEOUTS, type Timeouts } from './timeouts.ts';
 
@@ -11,6 +11,8 @@ export interface Options {
   readonly nodes: number;
   /** Dedicated controllers in addition to `nodes`. */
   readonly controllers: number;
+  /** Broker processes on each of the `nodes`. */
+  readonly workers: number;
   readonly sasl: boolean;
   readonly timeouts: Timeouts;
   readonly seed: number;
@@ -29,18 +31,18 @@ export function fail(message: string): never {
 
 /** Parses the command line. Exits if it is invalid. */
 export function readOptions(): Options {
-  const names = FAULTS.map(({ kind }) => kind);
   const { values } = parseArgs({
     options: {
       minutes: { type: 'string', default: '5' },
       nodes: { type: 'string', default: '3' },
       controllers: { type: 'string', default: '0' },
+      workers: { type: 'string', default: '1' },
       sasl: { type: 'boolean', default: false },
       'default-timeouts': { type: 'boolean', default: false },
       seed: { type: 'string', default: String(randomInt(2 ** 31)) },
       replicas: { type: 'string', default: '3' },
       target: { type: 'string', default: 'odradek' },
-      faults: { type: 'string', default: names.join(',') },
+      faults: { type: 'string', },
       from: { type: 'string' },
     },
   });
@@ -50,20 +52,24 @@ export function readOptions(): Options {
   if (!(minutes > 0 && minutes <= 600)) fail('--minutes must be a number above 0 and at most 600');
   if (target !== 'odradek' && target !== 'kafka') fail('--target must be odradek or kafka');
   if (from !== null && target !== 'odradek') fail('--from cannot be combined with --target kafka');
-  const requested = values.faults.split(',');
+  const workers = parseInteger('workers', values.workers, 1, target === 'odradek' && from === null ? 4 : 1);
+  const faults = allFaults(workers);
+  const names = [...new Set(faults.map(({ kind }) => kind))];
+  const requested = values.faults?.split(',') ?? names;
   const unknown = requested.find((name) => !names.includes(name));
   if (unknown !== undefined)
     fail(`unknown fault "${unknown}" in --faults; expected one of ${names.join(', ')}`);
   return {
     minutes,
     nodes,
+    workers,
     controllers: parseInteger('controllers', values.controllers, 0, 5),
     sasl: values.sasl,
     timeouts: values['default-timeouts'] ? DEFAULT_TIMEOUTS : SHORT_TIMEOUTS,
     seed: parseInteger('seed', values.seed, 0, 2 ** 31),
     replicationFactor: parseInteger('replicas', values.replicas, 1, nodes),
     target,
-    faults: FAULTS.filter(({ kind }) => requested.includes(kind)),
+    faults: faults.filter(({ kind }) => requested.includes(kind)),
     from,
   };
 }

@@ -12,6 +12,7 @@ import {
 } from '../harness/cluster/node-program.ts';
 import { addSaslListeners } from '../harness/cluster/sasl-listeners.ts';
 import { KafkaTools } from '../harness/brokers/kafka-tools.ts';
+import { workerPid } from '../harness/brokers/worker-processes.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
 import { eventually, TIMEOUT_FACTOR } from '../harness/wait.ts';
 import { NodeDisk } from './node-disk.ts';
@@ -27,6 +28,8 @@ const STOP_TIMEOUT_MS = 5_000;
  * Lag in records that still counts as caught up, because the leader may append while the quorum is described.
  */
 const MAX_QUORUM_LAG = 2;
+const WORKER_ID_STEP = 10_000;
+const WORKER_PORT_STEP = 100;
 
 /** Short timeouts detect dead nodes within seconds, and small segments make logs roll. */
 const SETTINGS = {
@@ -45,6 +48,8 @@ export interface TestbedPlan {
   readonly nodes: number;
   /** Number of dedicated controllers. They get the highest ids. */
   readonly controllers?: number;
+  /** Broker processes on each of the `nodes`. */
+  readonly workers?: number;
   /** Nodes authenticate to each other, and brokers have a second listener with SASL and ACLs. */
   readonly sasl?: boolean;
   /** Isolated nodes address each other by host name instead of by IP address. */
@@ -125,7 +130,7 @@ export class Testbed {
       await eventually(
         'all brokers are registered',
         async () =>
-          (await testbed.withAdmin((admin) => admin.describeCluster())).brokers.length === plan.nodes,
+          (await testbed.withAdmin((admin) => admin.describeCluster())).brokers.length === testbed.#brokerCount,
         { timeoutMs: 60_000, intervalMs: 200 },
       );
     } catch (error) {
@@ -143,15 +148,37 @@ export class Testbed {
     return this.cluster.nodes.filter(({ spec }) => spec.port !== null).map(({ id }) => id);
   }
 
+  /** The broker IDs of all workers. Neighbors are on different nodes. */
+  get workerIds(): readonly number[] {
+    return this.brokerIds.flatMap((id) => this.workerIdsOf(id)).sort((a, b) => a - b);
+  }
+
+  workerIdsOf(id: number): number[] {
+    const length = this.brokerIds.includes(id) ? (this.plan.workers ?? 1) : 1;
+    return Array.from({ length }, (_, index) => id + index * WORKER_ID_STEP);
+  }
+
+  get #brokerCount(): number {
+    return this.plan.nodes * (this.plan.workers ?? 1);
+  }
+
+  /** Returns the PID of the node or, if it has a supervisor, waits for that of a worker. */
+  async pidOf(id: number, worker = 0): Promise<number> {
+    const { process } = this.cluster.node(id);
+    if (this.workerIdsOf(id).length === 1) return process.pid;
+    return await eventually(`worker ${worker} of node ${id} is running`, () => workerPid(process.pid, worker), { timeoutMs: 45_000 });
+  }
+
   get controllerIds(): readonly number[] {
     return this.cluster.nodes.filter(({ spec }) => spec.controllerPort !== null).map(({ id }) => id);
   }
 
   /** Returns the plaintext listener of a broker. */
-  listenerOf(id: number): { readonly host: string; readonly port: number } {
+  listenerOf(brokerId: number): { readonly host: string; readonly port: number } {
+    const { id, worker } = locate(brokerId);
     const { host, port } = this.cluster.node(id).spec;
     if (port === null) throw new Error(`node ${id} is not a broker`);
-    return { host: this.network?.addressOf(id) ?? host, port };
+    return { host: this.network?.addressOf(id) ?? host, port: port + worker * WORKER_PORT_STEP };
   }
 
   /** Returns the node's dedicated disk, or null if it has none. */
@@ -159,9 +186,10 @@ export class Testbed {
     return this.#disks.get(id) ?? null;
   }
 
-  /** Returns the node's log directory. The metadata log is stored separately. */
-  dataDirectoryOf(id: number): string {
-    return dataDirectory(this.plan, id);
+  /** Returns a broker's log directory. The metadata log is stored separately. */
+  dataDirectoryOf(brokerId: number): string {
+    const { id, worker } = locate(brokerId);
+    return join(dataDirectory(this.plan, id), worker === 0 ? '' : `worker${worker}`);
   }
 
   metadataDirectoryOf(id: number): string {
@@ -223,8 +251,8 @@ export class Testbed {
     try {
       const { brokers } = await this.withAdmin((admin) => admin.describeCluster(), [address]);
       const topics = await this.withAdmin((admin) => admin.describeTopics(null), [address]);
-      if (brokers.length < this.plan.nodes)
-        return [`${this.plan.nodes - brokers.length} brokers are missing`];
+      if (brokers.length < this.#brokerCount)
+        return [`${this.#brokerCount - brokers.length} brokers are missing`];
       return topics.flatMap(({ name, partitions }) =>
         partitions
           .filter(({ leader, isr, replicas }) => leader < 0 || isr.length < replicas.length)
@@ -266,7 +294,7 @@ export class Testbed {
         ({ role, lag, lastFetchMs }) =>
           role === 'leader' || (lag <= MAX_QUORUM_LAG && (lastFetchMs ?? 0) >= sinceMs),
       );
-      return this.ids.every((id) => current.some(({ nodeId }) => nodeId === id));
+      return [...this.ids, ...this.workerIds].every((id) => current.some(({ nodeId }) => nodeId === id));
     };
     await eventually('all nodes have caught up with the metadata log', isInSync, {
       timeoutMs,
@@ -287,6 +315,10 @@ export class Testbed {
   }
 }
 
+function locate(brokerId: number): { readonly id: number; readonly worker: number } {
+  return { id: brokerId % WORKER_ID_STEP, worker: Math.floor(brokerId / WORKER_ID_STEP) };
+}
+
 function dataDirectory({ directory }: TestbedPlan, id: number): string {
   return join(directory, String(id), 'disk', 'data');
 }
@@ -305,7 +337,7 @@ function plannedNode(
   program: NodeProgram,
   network: NodeNetwork | null,
 ): NodePlan {
-  const { nodes, spares = [], controllers = 0, usesHostNames = false } = plan;
+  const { nodes, spares = [], controllers = 0, workers = 1, usesHostNames = false } = plan;
   const dedicatedRole = id > nodes + spares.length ? 'controller' : 'broker';
   return {
     id,
@@ -313,7 +345,7 @@ function plannedNode(
     program: inNamespace(program, network, id),
     ...(network === null ? {} : { host: usesHostNames ? network.hostNameOf(id) : network.addressOf(id) }),
     logFile: logFile(plan, id),
-    settings: { 'log.dirs': dataDirectory(plan, id), 'metadata.log.dir': metadataDirectory(plan, id) },
+    settings: { 'log.dirs': dataDirectory(plan, id), 'metadata.log.dir': metadataDirectory(plan, id), ...(workers > 1 && dedicatedRole === 'broker' && { 'odradek.workers': String(workers) }) },
   };
 }
 

@@ -127,6 +127,7 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
         '--default-timeouts',
       ],
     },
+    { name: 'chaos-workers', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--workers=2'] },
     {
       name: 'chaos-no-threads',
       args: ['test/chaos/main.ts', ...seedArgs, '--minutes=5'],

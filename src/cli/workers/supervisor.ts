@@ -5,12 +5,13 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import { START_ABANDONED } from '../../node/startup/startup-abort.ts';
 import { terminalInfo } from '../start/process-logger.ts';
-import { WorkerProcess } from './worker-process.ts';
+import { WORKER_KILLED, WorkerProcess } from './worker-process.ts';
 
 const RESTART_DELAY_MS = 250;
-const MAX_RESTART_DELAY_MS = 30_000;
+const MAX_RESTART_DELAY_MS = 10_000;
 /** A worker that has run for this long restarts with the initial delay. */
 const STABLE_RUN_MS = 60_000;
+const MAX_STARTUP_RESTARTS = 5;
 
 export interface SupervisedWorker {
   readonly config: BrokerConfig;
@@ -67,49 +68,46 @@ export class WorkerSupervisor {
   }
 
   async #startAll(): Promise<void> {
+    const formatted = Promise.withResolvers<void>();
     await Promise.all(
       this.workers.map(async (worker, index) => {
-        // Worker 0 formats the others' directories. If it fails, its own promise reports the error.
-        if (index > 0 && (await this.workers[0]?.child?.reaches('opened')) !== true) return;
-        if (this.#isStopping) return;
-        const child = this.#spawn(worker);
-        if (!(await child.reaches('ready'))) throw workerError(index, await child.exited);
-        void this.#restartOnExit(worker, child);
+        if (index > 0) await formatted.promise;
+        await new Promise<void>((onReady, reject) => {
+          this.#supervise(worker, formatted.resolve, onReady).catch(reject);
+        });
       }),
     );
   }
 
-  #spawn(worker: SupervisedWorker): WorkerProcess {
+  /**
+   * Runs a worker until the node stops.
+   * @throws BrokerError if its first startup fails, or it is killed repeatedly before it is ready
+   */
+  async #supervise(worker: SupervisedWorker, onOpened: () => void, onReady: () => void): Promise<void> {
+    const clock = this.#clock;
     const { config } = worker;
     const start = { type: 'start', settings: config.settings, terminal: terminalInfo() } as const;
-    const child = new WorkerProcess(this.#clock, start, config.get('odradek.worker.timeout.ms'));
-    const fields = { worker: config.workerIndex, nodeId: config.nodeId, pid: child.pid };
-    this.#logger.info('Starting worker', { event: 'worker.starting', ...fields });
-    void child.reaches('ready').then((isReady) => {
-      if (isReady) this.#logger.info('Worker is serving', { event: 'worker.ready', ...fields });
-    });
-    return (worker.child = child);
-  }
-
-  async #restartOnExit(worker: SupervisedWorker, first: WorkerProcess): Promise<void> {
-    const clock = this.#clock;
-    let delayMs = 0;
-    for (let child = first; ; child = this.#spawn(worker)) {
+    let hasBeenReady = false;
+    for (let delayMs = 0; !this.#isStopping; worker.restarts++) {
       const startedMs = clock.monotonicMs();
+      const child = new WorkerProcess(clock, start, config.get('odradek.worker.timeout.ms'));
+      const logger = this.#logger.child({ worker: config.workerIndex, nodeId: config.nodeId, pid: child.pid });
+      worker.child = child;
+      logger.info('Starting worker', { event: 'worker.starting' });
+      if (await child.reaches('opened')) onOpened();
+      if (await child.reaches('ready')) {
+        hasBeenReady = true;
+        logger.info('Worker is serving', { event: 'worker.ready' });
+        onReady();
+      }
       const error = await child.exited;
       if (this.#isStopping) return;
+      const mayRetry = error?.code === WORKER_KILLED && worker.restarts < MAX_STARTUP_RESTARTS;
+      if (!hasBeenReady && !mayRetry) throw workerError(config.workerIndex, error);
       const wasStable = clock.monotonicMs() - startedMs >= STABLE_RUN_MS;
       delayMs = nextBackoffMs(wasStable ? 0 : delayMs, RESTART_DELAY_MS, MAX_RESTART_DELAY_MS);
-      this.#logger.error('Worker stopped unexpectedly; restarting it', {
-        event: 'worker.exited',
-        worker: worker.config.workerIndex,
-        pid: child.pid,
-        delayMs,
-        error,
-      });
+      logger.error('Worker stopped unexpectedly; restarting it', { event: 'worker.exited', delayMs, error });
       await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + delayMs, resolve));
-      if (this.#isStopping) return;
-      worker.restarts++;
     }
   }
 

@@ -9,6 +9,9 @@ import type { StartMessage, SupervisorMessage, WorkerMessage } from './messages.
 /** Pings are counted instead of timed, so that a pause of the whole machine does not kill its workers. */
 const PINGS_PER_TIMEOUT = 10;
 
+/** Error code of a worker that was terminated by a signal. */
+export const WORKER_KILLED = 'WORKER_KILLED';
+
 export type AdminResponse = HttpResponse<HttpBody> | null;
 
 /** One run of a worker, as seen by the supervisor. Every promise also resolves when the process exits. */
@@ -112,17 +115,17 @@ export class WorkerProcess {
     });
   }
 
-  #onExit({ code, signal }: ExitStatus): void {
+  #onExit(status: ExitStatus): void {
     this.#state = 'exited';
     if (this.#pingTimer !== null) this.#clock.cancel(this.#pingTimer);
     for (const stage of Object.values(this.#stages)) stage.resolve(false);
     for (const request of this.#requests.values()) request.resolve(null);
-    const description =
-      signal !== null
-        ? `killed by ${signal}`
-        : code !== null
-          ? `exited with code ${code}`
-          : 'could not be spawned';
-    this.#exit.resolve(this.#failure ?? (code === 0 ? null : new BrokerError('WORKER_FAILED', description)));
+    this.#exit.resolve(this.#failure ?? exitError(status));
   }
+}
+
+function exitError({ code, signal }: ExitStatus): BrokerError | null {
+  if (code === 0) return null;
+  if (signal !== null) return new BrokerError(WORKER_KILLED, `killed by ${signal}`);
+  return new BrokerError('WORKER_FAILED', code === null ? 'could not be spawned' : `exited with code ${code}`);
 }

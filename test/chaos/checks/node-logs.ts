@@ -24,6 +24,7 @@ const MAX_SHOWN_CHARACTERS = 1_500;
 /** The faults that may explain a node's errors. */
 export interface FaultContext {
   readonly hasBrokenStorage: boolean;
+  readonly hasKilledWorker?: boolean;
   /** The node itself was faulty, or the quorum may have been lost. */
   readonly mayHaveLostQuorum: boolean;
 }
@@ -32,9 +33,10 @@ export interface FaultContext {
 export const HEALTHY: FaultContext = { hasBrokenStorage: false, mayHaveLostQuorum: false };
 
 /** Whether a log line shows a bug, or an error that the injected faults do not explain. */
-export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: FaultContext): boolean {
+export function isUnexplained(line: string, { hasBrokenStorage, hasKilledWorker, mayHaveLostQuorum }: FaultContext): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
+  if (eventOf(line) === 'worker.exited') return !(hasKilledWorker && line.includes('killed by SIGKILL'));
   const isOutage = eventOf(line) === undefined ? OUTAGE_MESSAGE.test(line) : isOutageEvent(line);
   return !(mayHaveLostQuorum && isOutage);
 }

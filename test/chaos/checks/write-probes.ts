@@ -83,7 +83,7 @@ export class WriteProbes {
     // Returns one new connection per broker.
     const connect = (ids: readonly number[]): Map<number, ProbeConnection> =>
       new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, testbed.listenerOf(id))]));
-    this.#metadataConnections = connect(testbed.brokerIds);
+    this.#metadataConnections = connect(testbed.workerIds);
     this.#partitions = [...topics].flatMap(([topic, assignments]) =>
       assignments.map((replicas, index) => {
         const state = { leader: -1, leaderEpoch: -1, longestMs: 0, currentMs: 0 };
@@ -102,10 +102,10 @@ export class WriteProbes {
 
   /** Creates the topics and starts writing. */
   static async start(testbed: Testbed): Promise<WriteProbes> {
-    const { brokerIds, plan } = testbed;
+    const { workerIds, plan } = testbed;
     // One assignment per broker: that broker, followed by the next `size - 1` brokers.
     const ring = (size: number): number[][] =>
-      brokerIds.map((_, first) => [...brokerIds, ...brokerIds].slice(first, first + size));
+      workerIds.map((_, first) => [...workerIds, ...workerIds].slice(first, first + size));
     const topics = new Map([['probes', ring(plan.replicationFactor)]]);
     if (plan.replicationFactor > 2) topics.set('probes-of-two', ring(2));
     await testbed.createTopics(

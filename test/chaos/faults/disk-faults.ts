@@ -130,7 +130,7 @@ function straceFault(
       // Without a path filter, strace would inject the fault into every file and socket.
       if (paths.length === 0) return () => undefined;
       const fault = { calls, action, paths };
-      const injection = await FaultInjection.attach(findTool('strace') ?? '', process.pid, fault);
+      const injection = await FaultInjection.attach(findTool('strace') ?? '', await testbed.pidOf(id), fault);
       return async () => {
         await injection.detach();
         // After EIO the on-disk state is unknown until the node restarts and recovers.

@@ -14,6 +14,8 @@ export interface Fault {
   readonly weight: number;
   /** How partitions with a replica on the node recover; null if they need not recover before the repair. */
   readonly recovery: Recovery | null;
+  /** The only worker of the node that the fault affects. */
+  readonly worker?: number;
   /** The faulty node must not be fenced. */
   readonly keepsSession?: true;
   /** The fault also affects a second node, so it is injected only while availability is not checked. */

@@ -1,3 +1,5 @@
+import { signalAll } from '../../harness/brokers/worker-processes.ts';
+import { processTree } from '../../harness/gateway/processes.ts';
 import { type Fault, NO_REPAIR } from './fault.ts';
 
 /**
@@ -5,7 +7,7 @@ import { type Fault, NO_REPAIR } from './fault.ts';
  */
 const STOP_TIMEOUT_MS = 4_000;
 
-/** Faults injected by sending a signal to the node's process. */
+/** Faults injected by sending a signal to the node's processes. Workers exit with their supervisor. */
 export const PROCESS_FAULTS: readonly Fault[] = [
   {
     kind: 'kill',
@@ -25,9 +27,9 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     recovery: 'fencing',
     skipReason: () => null,
     inject: (testbed, id) => {
-      const { process } = testbed.cluster.node(id);
-      process.signal('SIGSTOP');
-      return () => process.signal('SIGCONT');
+      const pids = processTree(testbed.cluster.node(id).process.pid);
+      signalAll(pids, 'SIGSTOP');
+      return () => signalAll(pids, 'SIGCONT');
     },
   },
   {

@@ -31,7 +31,7 @@ export class TopicChurn {
   }
 
   async #run(testbed: Testbed, random: Random): Promise<void> {
-    const topic = { name: NAME, numPartitions: testbed.brokerIds.length };
+    const topic = { name: NAME, numPartitions: testbed.workerIds.length };
     for (let step = 0; !this.#isStopped; step++) {
       try {
         await testbed.withAdmin((admin) =>

@@ -88,7 +88,7 @@ export class Workloads {
   compareReplicas(): void {
     const testbed = this.#testbed;
     const locations = {
-      ids: testbed.brokerIds,
+      ids: testbed.workerIds,
       replicationFactor: testbed.plan.replicationFactor,
       dataDirectoryOf: (id: number) => testbed.dataDirectoryOf(id),
     };
@@ -99,7 +99,7 @@ export class Workloads {
     }));
     const partitions = [...(this.#records?.partitions ?? []), ...transactional];
     const batches = compareReplicas(locations, partitions, this.#history);
-    const ids = testbed.brokerIds.filter((id) => testbed.hasReplica(id, `${ACCOUNTS.name}-0`));
+    const ids = testbed.workerIds.filter((id) => testbed.hasReplica(id, `${ACCOUNTS.name}-0`));
     const keys =
       ids.length === 0 ? 0 : compareCompacted({ ...locations, ids }, [ACCOUNTS.name], this.#history);
     this.#comparisonSummary = `${batches} batches and ${keys} compacted keys compared on ${locations.replicationFactor} replicas`;
