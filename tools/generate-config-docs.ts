@@ -88,6 +88,7 @@ Odradek uses the setting names of Apache Kafka 4.4. It reads these sources, from
 | \`--port\` | the port of the first non-controller listener in \`listeners\`, and its advertised port if the two were equal |
 | \`--host\` | the address of the non-controller listeners and of the HTTP servers |
 | \`--data-dir\` | \`log.dirs\` |
+| \`--workers\` | \`odradek.workers\` |
 | \`--admin-port\` | \`odradek.admin.port\` |
 | \`--console\`, \`--console-port\` | \`odradek.console.enable=true\`, \`odradek.console.port\` |
 | \`--schema-registry\`, \`--schema-registry-port\` | \`odradek.schema.registry.enable=true\`, \`odradek.schema.registry.port\` |

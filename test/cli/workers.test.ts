@@ -105,7 +105,7 @@ test('a node grows from one worker to three and back without losing records or o
   await node.stop();
 
   await node.start(3);
-  await cli.text(['cluster', 'rebalance', '--execute']);
+  await cli.text(['cluster', 'rebalance', '--yes']);
   for (const worker of ['worker1', 'worker2']) assert.equal(node.list(worker, /^orders-\d$/).length, 2);
   await load.waitForMore(20);
   assert.equal(await cli.text(consume), 'b\n');
@@ -115,7 +115,7 @@ test('a node grows from one worker to three and back without losing records or o
   assert.match(await node.failToStart(1), /worker 2 still has .*--workers 3.*decommission 10001 20001/);
 
   await node.start(3);
-  await cli.text(['cluster', 'decommission', '10001', '20001', '--execute']);
+  await cli.text(['cluster', 'decommission', '10001', '20001', '--yes']);
   await node.stop();
   await node.start(1);
   await load.waitForMore(20);
