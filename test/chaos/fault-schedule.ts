@@ -94,7 +94,9 @@ export class FaultSchedule {
     const victims = await this.#chooseVictims(first, random);
     const isAffected = (_id: number, worker: number): boolean => (first.worker ?? worker) === worker;
     const faultyBrokers = new Map(
-      [...victims.keys()].flatMap((id) => testbed.workerIdsOf(id).filter(isAffected)).map((id) => [id, first]),
+      [...victims.keys()]
+        .flatMap((id) => testbed.workerIdsOf(id).filter(isAffected))
+        .map((id) => [id, first]),
     );
     // Availability is not guaranteed without a majority of the controllers.
     const isChecked = this.#keepsMajority(victims.keys());

@@ -148,7 +148,9 @@ async function audit(testbed: Testbed, workloads: Workloads, history: History): 
 
 /** Network threads start on first use, so their number shows whether large payloads reached them. */
 function checkThreads({ cluster }: Testbed, history: History): void {
-  const count = cluster.nodes.flatMap((node) => processTree(node.process.pid)).reduce((sum, pid) => sum + networkThreadCount(pid), 0);
+  const count = cluster.nodes
+    .flatMap((node) => processTree(node.process.pid))
+    .reduce((sum, pid) => sum + networkThreadCount(pid), 0);
   console.log(`network threads in use: ${count}`);
   if (THREAD_SETTINGS === (count === 0 ? THREADS_ON : THREADS_OFF))
     history.report('ODRADEK_THREADS takes effect', `the nodes have started ${count} network threads`);

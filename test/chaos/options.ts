@@ -42,7 +42,7 @@ export function readOptions(): Options {
       seed: { type: 'string', default: String(randomInt(2 ** 31)) },
       replicas: { type: 'string', default: '3' },
       target: { type: 'string', default: 'odradek' },
-      faults: { type: 'string', },
+      faults: { type: 'string' },
       from: { type: 'string' },
     },
   });

@@ -130,7 +130,8 @@ export class Testbed {
       await eventually(
         'all brokers are registered',
         async () =>
-          (await testbed.withAdmin((admin) => admin.describeCluster())).brokers.length === testbed.#brokerCount,
+          (await testbed.withAdmin((admin) => admin.describeCluster())).brokers.length ===
+          testbed.#brokerCount,
         { timeoutMs: 60_000, intervalMs: 200 },
       );
     } catch (error) {
@@ -166,7 +167,11 @@ export class Testbed {
   async pidOf(id: number, worker = 0): Promise<number> {
     const { process } = this.cluster.node(id);
     if (this.workerIdsOf(id).length === 1) return process.pid;
-    return await eventually(`worker ${worker} of node ${id} is running`, () => workerPid(process.pid, worker), { timeoutMs: 45_000 });
+    return await eventually(
+      `worker ${worker} of node ${id} is running`,
+      () => workerPid(process.pid, worker),
+      { timeoutMs: 45_000 },
+    );
   }
 
   get controllerIds(): readonly number[] {
@@ -345,7 +350,11 @@ function plannedNode(
     program: inNamespace(program, network, id),
     ...(network === null ? {} : { host: usesHostNames ? network.hostNameOf(id) : network.addressOf(id) }),
     logFile: logFile(plan, id),
-    settings: { 'log.dirs': dataDirectory(plan, id), 'metadata.log.dir': metadataDirectory(plan, id), ...(workers > 1 && dedicatedRole === 'broker' && { 'odradek.workers': String(workers) }) },
+    settings: {
+      'log.dirs': dataDirectory(plan, id),
+      'metadata.log.dir': metadataDirectory(plan, id),
+      ...(workers > 1 && dedicatedRole === 'broker' && { 'odradek.workers': String(workers) }),
+    },
   };
 }
 

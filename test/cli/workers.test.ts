@@ -166,5 +166,8 @@ test("startup fails if a worker's port is in use, its ID has changed or its dire
     /belongs to broker 10001, but worker 1 has ID 8/,
   );
   renameSync(join(node.directory, 'worker1'), join(node.directory, 'elsewhere'));
-  assert.match(await node.failToStart(2, '--set=odradek.auto.format=false'), /restore the directory of worker 1/);
+  assert.match(
+    await node.failToStart(2, '--set=odradek.auto.format=false'),
+    /restore the directory of worker 1/,
+  );
 });

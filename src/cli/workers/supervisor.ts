@@ -91,7 +91,11 @@ export class WorkerSupervisor {
     for (let delayMs = 0; !this.#isStopping; worker.restarts++) {
       const startedMs = clock.monotonicMs();
       const child = new WorkerProcess(clock, start, config.get('odradek.worker.timeout.ms'));
-      const logger = this.#logger.child({ worker: config.workerIndex, nodeId: config.nodeId, pid: child.pid });
+      const logger = this.#logger.child({
+        worker: config.workerIndex,
+        nodeId: config.nodeId,
+        pid: child.pid,
+      });
       worker.child = child;
       logger.info('Starting worker', { event: 'worker.starting' });
       if (await child.reaches('opened')) onOpened();

@@ -127,5 +127,8 @@ export class WorkerProcess {
 function exitError({ code, signal }: ExitStatus): BrokerError | null {
   if (code === 0) return null;
   if (signal !== null) return new BrokerError(WORKER_KILLED, `killed by ${signal}`);
-  return new BrokerError('WORKER_FAILED', code === null ? 'could not be spawned' : `exited with code ${code}`);
+  return new BrokerError(
+    'WORKER_FAILED',
+    code === null ? 'could not be spawned' : `exited with code ${code}`,
+  );
 }

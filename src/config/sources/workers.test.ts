@@ -23,7 +23,12 @@ async function plan(settings: Record<string, string>, count = 3) {
 }
 
 test('worker 0 is the configured node, and the others are brokers with derived IDs, ports and directories', async () => {
-  const workers = await plan({ ...MEMBER, 'log.dirs': '/a,b', 'metadata.log.dir': '/m', 'cordoned.log.dirs': '/a' });
+  const workers = await plan({
+    ...MEMBER,
+    'log.dirs': '/a,b',
+    'metadata.log.dir': '/m',
+    'cordoned.log.dirs': '/a',
+  });
   assert.deepEqual(
     workers.map(({ nodeId, machineId, isController, listeners }) => [
       nodeId,
@@ -39,7 +44,11 @@ test('worker 0 is the configured node, and the others are brokers with derived I
   );
   assert.deepEqual(
     workers.map((worker) => [...worker.logDirs, worker.metadataLogDir, ...worker.cordonedLogDirs].join(' ')),
-    ['/a /srv/b /m /a', '/a/worker1 /srv/b/worker1 /m/worker1 /a/worker1', '/a/worker2 /srv/b/worker2 /m/worker2 /a/worker2'],
+    [
+      '/a /srv/b /m /a',
+      '/a/worker1 /srv/b/worker1 /m/worker1 /a/worker1',
+      '/a/worker2 /srv/b/worker2 /m/worker2 /a/worker2',
+    ],
   );
   assert.deepEqual(workers[2]?.quorumVoters, workers[0]?.quorumVoters);
 });
@@ -59,7 +68,10 @@ test('a sole voter gets a controller listener on loopback', async () => {
 
 test('collisions and unsafe settings are rejected', async () => {
   const cases: [Record<string, string>, RegExp][] = [
-    [{ ...MEMBER, 'odradek.worker.port.step': '1' }, /worker 1 and listener CONTROLLER of worker 0 .* port 9093/],
+    [
+      { ...MEMBER, 'odradek.worker.port.step': '1' },
+      /worker 1 and listener CONTROLLER of worker 0 .* port 9093/,
+    ],
     [{ 'odradek.admin.port': '9292' }, /worker 2 and odradek.admin.port would both use port 9292/],
     [{ ...MEMBER, 'advertised.listeners': 'PLAINTEXT://kafka-1:8993' }, /would both advertise port 9093/],
     [{ listeners: 'PLAINTEXT://:65400' }, /worker 2 would have port 65600/],
@@ -68,17 +80,25 @@ test('collisions and unsafe settings are rejected', async () => {
     [{ 'odradek.memory.limit.bytes': String(GIB / 4) }, /at least 448 MiB/],
     [{ 'process.roles': 'controller', listeners: 'CONTROLLER://:9093' }, /without the broker role/],
     [
-      { listeners: 'SASL_PLAINTEXT://:9092', 'sasl.enabled.mechanisms': 'PLAIN', 'sasl.mechanism.inter.broker.protocol': 'PLAIN' },
+      {
+        listeners: 'SASL_PLAINTEXT://:9092',
+        'sasl.enabled.mechanisms': 'PLAIN',
+        'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+      },
       /add CONTROLLER to listeners/,
     ],
     [{ 'odradek.workers': '0' }, /allowed: 1 to 64, or auto/],
   ];
-  for (const [settings, message] of cases) await assert.rejects(plan(settings), { code: 'CONFIG_INVALID', message });
+  for (const [settings, message] of cases)
+    await assert.rejects(plan(settings), { code: 'CONFIG_INVALID', message });
 });
 
 test('auto follows the cores and the memory, but keeps existing workers', () => {
   const config = developmentConfig({ 'odradek.workers': 'auto' }, HOST);
   const count = (cores: number, gibibytes: number, existingWorkers: number) =>
     resolveWorkerCount(config, { cores, memoryBytes: gibibytes * GIB, existingWorkers });
-  assert.deepEqual([count(16, 64, 1), count(16, 4, 1), count(2, 0.5, 1), count(2, 64, 5), count(128, 512, 1)], [16, 4, 1, 5, 64]);
+  assert.deepEqual(
+    [count(16, 64, 1), count(16, 4, 1), count(2, 0.5, 1), count(2, 64, 5), count(128, 512, 1)],
+    [16, 4, 1, 5, 64],
+  );
 });

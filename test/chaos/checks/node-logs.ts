@@ -33,7 +33,10 @@ export interface FaultContext {
 export const HEALTHY: FaultContext = { hasBrokenStorage: false, mayHaveLostQuorum: false };
 
 /** Whether a log line shows a bug, or an error that the injected faults do not explain. */
-export function isUnexplained(line: string, { hasBrokenStorage, hasKilledWorker, mayHaveLostQuorum }: FaultContext): boolean {
+export function isUnexplained(
+  line: string,
+  { hasBrokenStorage, hasKilledWorker, mayHaveLostQuorum }: FaultContext,
+): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
   if (eventOf(line) === 'worker.exited') return !(hasKilledWorker && line.includes('killed by SIGKILL'));

@@ -3,7 +3,13 @@ import { type Fault, NO_REPAIR } from './fault.ts';
 
 /** Faults of one worker of a machine. Worker 0 also runs the machine's controller. */
 export function workerFaults(worker: number): Fault[] {
-  const common = { worker, weight: 3, recovery: 'fencing', needsBroker: true, skipReason: () => null } as const;
+  const common = {
+    worker,
+    weight: 3,
+    recovery: 'fencing',
+    needsBroker: true,
+    skipReason: () => null,
+  } as const;
   return [
     {
       ...common,
