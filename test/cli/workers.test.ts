@@ -122,7 +122,7 @@ test('a node grows from one worker to three and back without losing records or o
   await load.finish();
   assert.equal(await cli.text(consume), 'c\n');
   assert.deepEqual(node.list('', /worker/), []);
-  assert.doesNotMatch(await cli.text(['cluster', 'describe']), /\b[12]0001\b(?<!:\d+)/);
+  assert.doesNotMatch(await cli.text(['cluster']), /\b[12]0001\b(?<!:\d+)/);
 });
 
 test('the supervisor reports and restarts failed workers, and none outlives it', NEEDS_PROC, async (t) => {

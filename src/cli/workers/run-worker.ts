@@ -2,6 +2,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import { describeError, isOperationalError } from '../../base/printable.ts';
+import type { Clock } from '../../io/clock.ts';
 import type { HttpHandler, HttpServer } from '../../io/http.ts';
 import { setProcessMemoryShare } from '../../io/node/memory-limits.ts';
 import { ParentChannel } from '../../io/process/parent-channel.ts';
@@ -26,24 +27,13 @@ class Worker {
   #broker: RunningBroker | null = null;
   #adminHandler: HttpHandler = (_request, respond) => respond(probeResponse('starting'));
 
-  /** Serves the broker's admin endpoints to the supervisor instead of binding a port. */
-  readonly #http: HttpServer = {
-    listen: ({ host, port, handler }, done) => {
-      this.#adminHandler = handler;
-      const close = (closed: () => void): void => {
-        this.#adminHandler = (_request, respond) => respond(probeResponse('stopping'));
-        closed();
-      };
-      queueMicrotask(() => done(null, { host, port, close }));
-    },
-  };
-
   async run(): Promise<void> {
     const { settings, terminal } = await this.#started.promise;
     const config = await resolveConfig(settings);
     setProcessTitle(`odradek worker ${config.workerIndex}`);
     setProcessMemoryShare(config.get('odradek.memory.limit.bytes'));
-    const ports = { ...createNodePorts(config), http: this.#http };
+    const nodePorts = createNodePorts(config);
+    const ports = { ...nodePorts, http: this.#adminServer(nodePorts.clock) };
     const logger = createProcessLogger(config, ports.clock, terminal).logger.child({
       worker: config.workerIndex,
       nodeId: config.nodeId,
@@ -64,6 +54,20 @@ class Worker {
     await this.#closed.promise;
     await this.#broker.close();
     exit(0);
+  }
+
+  /** Serves the broker's admin endpoints to the supervisor instead of binding a port. */
+  #adminServer(clock: Clock): HttpServer {
+    const close = (closed: () => void): void => {
+      this.#adminHandler = (_request, respond) => respond(probeResponse('stopping'));
+      closed();
+    };
+    return {
+      listen: ({ host, port, handler }, done) => {
+        this.#adminHandler = handler;
+        clock.defer(() => done(null, { host, port, close }));
+      },
+    };
   }
 
   /** The supervisor kills this process once it has received the error. */
