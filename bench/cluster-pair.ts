@@ -8,12 +8,12 @@ import { leaderOf } from '../test/harness/cluster/elections.ts';
 import { NodeCluster } from '../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../test/harness/cluster/node-program.ts';
 import { PRODUCTION_JVM_FLAGS } from '../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../test/harness/brokers/kafka-tools.ts';
 import { realPorts } from '../test/harness/clients/real-ports.ts';
 import { certificateFor, testCa } from '../test/harness/security/tls.ts';
 import { freePort } from '../test/harness/temporary.ts';
 import { eventually } from '../test/harness/wait.ts';
 import { cpuSeconds } from './harness.ts';
+import { provideKafka } from './kafka-peer.ts';
 import { profilerArguments } from './profiling.ts';
 
 const SETTINGS = {
@@ -133,7 +133,7 @@ export class BenchCluster {
 export async function withClusters<T>(
   use: (odradek: BenchCluster, kafka: BenchCluster) => Promise<T>,
 ): Promise<T> {
-  const tools = await KafkaTools.provide();
+  const tools = await provideKafka();
   return await withCluster(ODRADEK_NODE, async (odradek) =>
     withCluster(kafkaProgram(tools, PRODUCTION_JVM_FLAGS), async (kafka) => await use(odradek, kafka)),
   );

@@ -1,6 +1,7 @@
 /** Warms a server up until its CPU time per unit of work is stable. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuSeconds } from './harness.ts';
+import { threadTimesOf } from './thread-times.ts';
 
 /** A round that is this much cheaper than all earlier ones shows that the server is still getting faster. */
 const MAX_IMPROVEMENT = 0.05;
@@ -14,6 +15,10 @@ const STABLE_ROUNDS = 2;
 const MIN_ROUND_MS = 2_000;
 /** Number of rounds shown in the progress output. */
 const SHOWN_ROUNDS = 6;
+/** Servers that use less than this share of a core count as idle. */
+const IDLE_CORES = 0.1;
+const IDLE_SAMPLE_MS = 100;
+const MAX_IDLE_SAMPLES = 30;
 
 /** One round of warm-up. */
 export interface WarmUpRound {
@@ -107,6 +112,17 @@ export async function warmUpBoth<T extends { readonly pid: number }>(
   return warmUpNote(isWarmByName);
 }
 
+/** Lets the waiting servers finish background work, such as JIT compilation, before another is measured. */
+export async function waitUntilIdle(pids: readonly number[]): Promise<void> {
+  const totalSeconds = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  for (let sample = 0; sample < MAX_IDLE_SAMPLES; sample++) {
+    const before = totalSeconds();
+    await sleep(IDLE_SAMPLE_MS);
+    if (totalSeconds() - before < (IDLE_CORES * IDLE_SAMPLE_MS) / 1000) return;
+  }
+  console.error('A waiting server is still busy, which may raise the latency of the next round');
+}
+
 /**
  * Returns the CPU time of the processes without that of a JVM's compiler threads. Even a warm JVM compiles in
  * occasional bursts, which a long-running broker would amortize.
@@ -114,6 +130,25 @@ export async function warmUpBoth<T extends { readonly pid: number }>(
 export function servingCpuSeconds(...pids: readonly number[]): number {
   const { total, hotSpot } = threadTimes(pids);
   return total - hotSpot;
+}
+
+/** CPU time over an interval, without a JVM's compiler threads. */
+export interface ServingCpu {
+  readonly totalSeconds: number;
+  readonly busiestThreadSeconds: number;
+}
+
+/** Returns a function that reports the CPU time that the processes have used since this call. */
+export function startCpuMeter(pids: readonly number[]): () => ServingCpu {
+  const totalBefore = servingCpuSeconds(...pids);
+  const before = new Map(pids.flatMap(threadTimesOf).map(({ id, seconds }) => [id, seconds]));
+  return () => {
+    const threads = pids.flatMap(threadTimesOf).filter(({ compiler }) => compiler !== 'hotSpot');
+    return {
+      totalSeconds: servingCpuSeconds(...pids) - totalBefore,
+      busiestThreadSeconds: Math.max(...threads.map(({ id, seconds }) => seconds - (before.get(id) ?? 0))),
+    };
+  };
 }
 
 /** The last CPU time seen for each compiler thread. It is kept because HotSpot ends idle threads. */
@@ -124,17 +159,8 @@ function threadTimes(pids: readonly number[]): Readonly<Record<'total' | 'hotSpo
   const times = { total: 0, hotSpot: 0, v8: 0 };
   for (const pid of pids) {
     times.total += cpuSeconds(pid);
-    for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const path = `/proc/${pid}/task/${thread}`;
-      try {
-        const name = readFileSync(`${path}/comm`, 'utf8');
-        if (!/^C[12] Compiler|V8Worker/.test(name)) continue;
-        const seconds = Number(readFileSync(`${path}/schedstat`, 'utf8').split(' ')[0]) / 1e9;
-        compilerThreads.set(path, { pid, kind: name.includes('V8Worker') ? 'v8' : 'hotSpot', seconds });
-      } catch {
-        // The thread exited after the directory was listed.
-      }
-    }
+    for (const { id, compiler, seconds } of threadTimesOf(pid))
+      if (compiler !== null) compilerThreads.set(`${pid} ${id}`, { pid, kind: compiler, seconds });
   }
   for (const { pid, kind, seconds } of compilerThreads.values())
     if (pids.includes(pid)) times[kind] += seconds;

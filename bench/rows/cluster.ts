@@ -7,10 +7,10 @@ import { killControllers } from '../../test/harness/cluster/controller-kills.ts'
 import type { Roles } from '../../test/harness/cluster/cluster-node.ts';
 import { NodeCluster } from '../../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { createTopics, callLatest, withClient } from '../../test/harness/brokers/metadata-fixtures.ts';
 import { eventually } from '../../test/harness/wait.ts';
 import { median, type Row } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 
 const TOPICS = 100;
 const PARTITIONS = 100;
@@ -27,7 +27,7 @@ interface Timings {
 /** Measures partition creation, node restart, and the time without an active controller after a kill. */
 export async function clusterRows(): Promise<Row[]> {
   const odradek = await measureTimings(ODRADEK_NODE);
-  const kafka = await measureTimings(kafkaProgram(await KafkaTools.provide()));
+  const kafka = await measureTimings(kafkaProgram(await provideKafka()));
   const row = (label: string, read: (timings: Timings) => number): Row => ({
     label,
     measured: `${(read(odradek) / 1000).toFixed(2)} s`,

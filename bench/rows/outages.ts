@@ -11,10 +11,11 @@ import { NodeDisk } from '../../test/chaos/node-disk.ts';
 import { DEFAULT_TIMEOUTS, settingsOf } from '../../test/chaos/timeouts.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
 import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { temporaryDirectory } from '../../test/harness/temporary.ts';
 import { eventually, sleep } from '../../test/harness/wait.ts';
 import type { Row } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { formatTarget } from '../ratios.ts';
 import { OutageMeter } from '../outage-meter.ts';
 
@@ -69,7 +70,7 @@ const SCENARIOS: readonly Scenario[] = [
 
 /** Returns one row per fault. The two clusters run sequentially. */
 export async function outageRows(): Promise<Row[]> {
-  const tools = await KafkaTools.provide();
+  const tools = await provideKafka();
   const isRoot = process.getuid?.() === 0;
   const scenarios = SCENARIOS.filter(({ needsRoot }) => isRoot || !needsRoot);
   const odradek = await measureAll(ODRADEK_NODE, tools, scenarios);

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
 import { LargeCluster } from '../../test/scale/large-cluster.ts';
 import { cpuSeconds, residentBytes, type Row } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { formatTarget } from '../ratios.ts';
 import { type Report, reportOf } from '../report.ts';
 
@@ -53,7 +53,7 @@ export async function scaleRows(_baseline?: string, flags: readonly string[] = [
   const reason = partitions === fitting ? `, the most that Kafka can host with ${limit} descriptors` : '';
   const size = `${count} partitions with replication factor 3${reason}`;
   console.log(`scale: ${size}`);
-  const kafkaNode = kafkaProgram(await KafkaTools.provide(), PRODUCTION_JVM_FLAGS);
+  const kafkaNode = kafkaProgram(await provideKafka(), PRODUCTION_JVM_FLAGS);
   const odradek = await LargeCluster.run(ODRADEK_NODE, partitions, measure);
   const kafka = await LargeCluster.run(kafkaNode, partitions, measure);
   const row = (label: string, figure: keyof Figures, unit: string, digits: number): Row => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { BrokerProcess } from '../../test/harness/brokers/broker-process.ts';
 import { findTool } from '../../test/harness/environment.ts';
 import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { performanceClient } from '../../test/harness/clients/node-rdkafka.ts';
 import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
 import { reservePorts } from '../../test/harness/system/port-reservation.ts';
@@ -19,6 +19,7 @@ import { alterClientQuotas } from '../../src/client/admin/client-quotas.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { measureLoad, median, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { PerformanceClient } from '../performance-client.ts';
 import { batchOfSize, produceFrame } from '../requests.ts';
 import { createTopic } from '../topics.ts';
@@ -55,7 +56,7 @@ interface TlsBroker {
 }
 
 async function tlsRows(directory: string): Promise<Row[]> {
-  const [tools, program] = [await KafkaTools.provide(), await performanceClient()];
+  const [tools, program] = [await provideKafka(), await performanceClient()];
   const openssl = findTool('openssl') ?? 'openssl';
   const odradek = await prepareTlsOdradek(directory);
   const kafka = await prepareTlsKafka(tools, directory);

@@ -9,10 +9,11 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import type { BrokerProcess } from '../../test/harness/brokers/broker-process.ts';
 import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
 import { Cli } from '../../test/harness/clients/cli.ts';
 import { median, ROOT, type Row, withDirectory } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { formatRatio, formatTarget, ratiosOf } from '../ratios.ts';
 import { servingCpuSeconds, warmUp, warmUpNote } from '../warm-up.ts';
 
@@ -33,7 +34,7 @@ export const SHARE_OPTIONS = { '--quick': /^--quick$/ };
 
 /** `--quick` only checks that the benchmark works. */
 export async function shareRows(_baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
-  const tools = await KafkaTools.provide('4.4.0');
+  const tools = await provideKafka();
   return await withDirectory(async (directory) => {
     const odradek = (await prepareOdradek(join(directory, 'odradek'), SETTINGS)).process;
     const kafka = (await prepareKafka(tools, directory, SETTINGS, { flags: PRODUCTION_JVM_FLAGS })).process;

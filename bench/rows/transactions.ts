@@ -6,10 +6,10 @@ import type { ClientPorts } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import type { BrokerProcess } from '../../test/harness/brokers/broker-process.ts';
 import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
 import { realPorts } from '../../test/harness/clients/real-ports.ts';
 import { median, type Row, withDirectory } from '../harness.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { servingCpuSeconds, warmUpBoth } from '../warm-up.ts';
 
 const TOPIC = 'orders';
@@ -68,7 +68,7 @@ interface LoadResult {
 
 /** Reports the cost of small and large transactions, and the overhead of a large one over plain writes. */
 export async function transactionRows(): Promise<Row[]> {
-  const tools = await KafkaTools.provide();
+  const tools = await provideKafka();
   return await withDirectory(async (directory) => {
     const odradek = (await prepareOdradek(join(directory, 'odradek'))).process;
     const kafka = (await prepareKafka(tools, directory, {}, { flags: PRODUCTION_JVM_FLAGS })).process;

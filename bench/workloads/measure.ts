@@ -5,16 +5,12 @@ import { fetchMetrics } from '../../test/harness/metrics-page.ts';
 import type { BenchCluster } from '../cluster-pair.ts';
 import { prefaultMemory } from '../harness.ts';
 import { recordNative } from '../profiling.ts';
-import { servingCpuSeconds, warmUp } from '../warm-up.ts';
+import { servingCpuSeconds, waitUntilIdle, warmUp } from '../warm-up.ts';
 import type { Workload } from './catalog.ts';
 import type { JavaClient, Session } from './java-client.ts';
 
 const RECORD_BYTES = 1024;
 const WARM_UP_ROUND_SECONDS = 2;
-/** A cluster that uses less than this share of a core counts as idle. */
-const IDLE_CORES = 0.1;
-const IDLE_SAMPLE_MS = 100;
-const MAX_IDLE_SAMPLES = 30;
 
 export interface Schedule {
   readonly rounds: number;
@@ -67,7 +63,7 @@ export async function measureWorkload(
   for (const pid of clusters[0]?.pids ?? []) recordNative(pid);
   for (let round = 0; round < schedule.rounds; round++)
     for (const { load, rounds } of round % 2 === 0 ? sides.toReversed() : sides) {
-      await waitUntilIdle(clusters.filter((cluster) => cluster !== load.cluster));
+      await waitUntilIdle(clusters.filter((cluster) => cluster !== load.cluster).flatMap(({ pids }) => pids));
       rounds.push(await load.run(schedule.roundSeconds));
     }
   for (const { load } of sides) await load.session.close();
@@ -126,15 +122,4 @@ class Load {
       await Promise.all(this.cluster.nodes.map((node) => fetchMetrics(node.process)));
     }
   }
-}
-
-/** Lets the waiting clusters finish background work, such as JIT compilation, before another is measured. */
-async function waitUntilIdle(clusters: readonly BenchCluster[]): Promise<void> {
-  const cpuSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds, 0);
-  for (let sample = 0; sample < MAX_IDLE_SAMPLES; sample++) {
-    const before = cpuSeconds();
-    await sleep(IDLE_SAMPLE_MS);
-    if (cpuSeconds() - before < (IDLE_CORES * IDLE_SAMPLE_MS) / 1000) return;
-  }
-  console.error('The waiting cluster is still busy, which may raise the latency of the next round');
 }

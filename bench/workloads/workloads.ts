@@ -1,7 +1,6 @@
 /** Compares Odradek with Apache Kafka under everyday workloads of the Java client. */
 import { join } from 'node:path';
 import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import {
   kafkaProgram,
   type NodeProgram,
@@ -9,6 +8,7 @@ import {
   odradekProgram,
 } from '../../test/harness/cluster/node-program.ts';
 import { type BenchCluster, type ClusterOptions, withCluster } from '../cluster-pair.ts';
+import { provideKafka } from '../kafka-peer.ts';
 import { profiled } from '../profiling.ts';
 import type { Report } from '../report.ts';
 import { WORKLOADS } from './catalog.ts';
@@ -50,7 +50,7 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
   );
   const scrapeSeconds = valuesOf('scrape').map(Number)[0];
   if (scrapeSeconds !== undefined) settings['odradek.admin.port'] = '0';
-  const tools = await KafkaTools.provide();
+  const tools = await provideKafka();
   const reference =
     baseline === undefined
       ? kafkaProgram(tools, PRODUCTION_JVM_FLAGS)
