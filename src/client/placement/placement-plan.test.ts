@@ -224,3 +224,64 @@ test('a reassignment in progress counts toward the balance and the disk space of
   assert.deepEqual(movedPartitions(rebalance(before, brokers(1, 2))), [1]);
   assert.deepEqual(rebalance(before, [...brokers(1), withFreeBytes(2, 100)]), []);
 });
+
+/** Brokers 1 to 9 are three workers on each of three machines. */
+const machines = new Map([1, 2, 3, 4, 5, 6, 7, 8, 9].map((id) => [id, ((id - 1) % 3) + 1]));
+
+function planWorkers(
+  before: readonly PartitionState[],
+  targets: readonly EligibleBroker[],
+  replicationFactor: number | null = null,
+): PartitionPlacement[] {
+  const placed = applyPlan(before, planPlacement(before, { brokers: targets, machines, replicationFactor }));
+  return before.map((entry, i) => ({ ...entry, replicas: placed[i] ?? [] }));
+}
+
+test('every plan separates the replicas by machine, and planning again changes nothing', () => {
+  const factors = fc.option(fc.integer({ min: 1, max: 3 }), { freq: 2 });
+  fc.assert(
+    fc.property(topics, fc.subarray([4, 5, 6, 7, 8, 9]), factors, (before, workers, factor) => {
+      const targets = brokers(1, 2, 3, ...workers);
+      const after = planWorkers(before, targets, factor);
+      for (const [i, { replicas }] of after.entries()) {
+        assert.equal(replicas.length, factor ?? before[i]?.replicas.length);
+        assert.equal(new Set(replicas.map((id) => machines.get(id))).size, replicas.length);
+      }
+      assert.deepEqual(planWorkers(after, targets), after);
+    }),
+    { numRuns: 30 },
+  );
+});
+
+test('growing and shrinking all machines moves replicas only within them', () => {
+  const before = topic(...Array.from({ length: 18 }, (_, i) => [(i % 3) + 1, ((i + 1) % 3) + 1]));
+  const machinesOf = (placed: readonly PartitionPlacement[]): unknown[] =>
+    placed.map(({ replicas }) => new Set(replicas.map((id) => machines.get(id))));
+  const ids = [...machines.keys()];
+  const grown = planWorkers(before, brokers(...ids));
+  assert.equal(
+    spread(
+      grown.flatMap(({ replicas }) => replicas),
+      ids,
+    ),
+    0,
+  );
+  assert.equal(
+    spread(
+      grown.map(({ replicas }) => replicas[0]),
+      ids,
+    ),
+    0,
+  );
+  assert.deepEqual(machinesOf(grown), machinesOf(before));
+  assert.deepEqual(machinesOf(planWorkers(grown, brokers(1, 2, 3))), machinesOf(before));
+});
+
+test('the workers of a machine share its free space', () => {
+  const before = topic([1], [1], [1]).map((entry) => ({ ...entry, sizeBytes: 60 }));
+  const after = planWorkers(
+    before,
+    brokers(1, 4, 7).map((broker) => ({ ...broker, freeBytes: 100 })),
+  );
+  assert.equal(after.filter(({ replicas }) => replicas[0] !== 1).length, 1);
+});

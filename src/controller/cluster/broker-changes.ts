@@ -14,6 +14,7 @@ import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
 import { changePartition, bumpLeaderEpoch } from '../partitions/partition-change.ts';
 import type { TopicIdPartition } from '../partitions/replica-index.ts';
+import { machineCount } from '../../metadata/cluster/machines.ts';
 
 /** A broker state change that affects partitions. A broker id is null if it does not apply. */
 interface BrokerChange {
@@ -59,7 +60,7 @@ export function fenceBrokerIncrementally(
 
 /**
  * Generates all records that fence a broker at once, moving its leaderships first. In controlled shutdown,
- * the only registered broker retains leadership of its single-replica partitions (see `retainsLeadership`).
+ * a broker on the only machine retains leadership of its single-replica partitions (see `retainsLeadership`).
  */
 export function fenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const isrPartitions = context.state.index.withIsrMember(broker.id);
@@ -106,25 +107,28 @@ export function shutDownBroker(context: ControllerContext, broker: BrokerRegistr
 }
 
 /**
- * Whether a broker remains the leader in the metadata while it is shut down. This applies to the only
- * registered broker, since no other broker could take over or serve the stale metadata.
+ * Whether a broker remains the leader in the metadata while it is shut down. This applies to the brokers of
+ * the only machine, since none of them could take over, and they stop and start together.
  *
  * Its partitions get a leader epoch bump at shutdown instead of going offline, so the next startup writes no
  * records for them and truncation is still detected by epoch. See also `releaseRetainedLeadership`.
  */
 export function retainsLeadership({ state }: ControllerContext, brokerId: number): boolean {
-  const { brokers } = state.image.cluster;
-  return brokers.size === 1 && brokers.has(brokerId);
+  const { cluster } = state.image;
+  return cluster.brokers.has(brokerId) && machineCount(cluster) === 1;
 }
 
 /**
  * Takes offline the partitions whose leadership a fenced broker has retained (see `retainsLeadership`).
- * Called when a second broker registers.
+ * Called when a new broker registers on `newMachineId`.
  */
-export function releaseRetainedLeadership(context: ControllerContext): MetadataRecord[] {
+export function releaseRetainedLeadership(
+  context: ControllerContext,
+  newMachineId: number,
+): MetadataRecord[] {
   const { image, index } = context.state;
-  return [...image.cluster.brokers.values()].flatMap(({ id, fenced }) =>
-    fenced && index.leadsAny(id)
+  return [...image.cluster.brokers.values()].flatMap(({ id, fenced, machineId }) =>
+    fenced && machineId !== newMachineId && index.leadsAny(id)
       ? leaderAndIsrUpdates(context, index.withIsrMember(id), { ...NO_BROKER_CHANGE, removed: id })
       : [],
   );

@@ -47,13 +47,14 @@ export function registerBroker(
   const { image, nextOffset } = context.state;
   const existing = image.cluster.broker(request.brokerId);
   const isSameIncarnation = existing?.incarnationId === request.incarnationId;
+  const worker = parseWorkerIdentity(request.brokerId, request.features);
   const registrationAt = (epoch: number): BrokerRegistration => ({
     id: request.brokerId,
     incarnationId: request.incarnationId,
     epoch,
     endpoints: request.listeners,
     features: request.features,
-    ...parseWorkerIdentity(request.brokerId, request.features),
+    ...worker,
     rack: request.rack,
     fenced: isSameIncarnation ? existing.fenced : true,
     inControlledShutdown: isSameIncarnation ? existing.inControlledShutdown : false,
@@ -65,7 +66,7 @@ export function registerBroker(
   // After a clean shutdown, the broker reports its previous epoch. The field exists only from v3.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
   const cleanupRecords: MetadataRecord[] = [
-    ...(existing === undefined ? releaseRetainedLeadership(context) : []),
+    ...(existing === undefined ? releaseRetainedLeadership(context, worker.machineId) : []),
     ...(isSameIncarnation ? [] : replaceIncarnation(context, registrationAt(nextOffset), wasClean)),
   ];
   // A new epoch is the offset of the registration record, which follows the cleanup records.

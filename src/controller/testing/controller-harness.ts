@@ -14,6 +14,7 @@ import type { KraftVersionSource } from '../controller-context.ts';
 import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from '../controller-request.ts';
 import { Controller } from '../controller.ts';
+import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
 
 export const HARNESS_CLUSTER_ID = 'odradek-harness-cluster';
 
@@ -84,7 +85,10 @@ export class ControllerHarness {
   }
 
   /** Registers and unfences a broker, and returns its epoch. */
-  startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
+  startBroker(
+    brokerId: number,
+    options: { rack?: string; previousBrokerEpoch?: number; worker?: WorkerIdentity } = {},
+  ): number {
     const { response } = this.send(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
     assert(
       response.errorCode === ErrorCode.NONE,
@@ -190,6 +194,7 @@ export function registration(
     previousBrokerEpoch?: number;
     incarnation?: number;
     logDirs?: string[];
+    worker?: WorkerIdentity;
   } = {},
 ): ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'] {
   const name = `${brokerId}_${options.incarnation ?? options.previousBrokerEpoch ?? 0}`;
@@ -208,12 +213,18 @@ export function registration(
       { name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion: 1 },
       { name: 'transaction.version', minSupportedVersion: 0, maxSupportedVersion: 2 },
       { name: 'kraft.version', minSupportedVersion: 0, maxSupportedVersion: 1 },
+      ...(options.worker === undefined ? [] : workerFeatures(options.worker)),
     ],
     rack: options.rack ?? null,
     isMigratingZkBroker: false,
     logDirs: options.logDirs ?? [`dir${brokerId}`.padEnd(21, 'x') + 'A'],
     previousBrokerEpoch: options.previousBrokerEpoch ?? -1,
   };
+}
+
+/** Makes broker n + 100 k worker k of node n. */
+export function workerOf(brokerId: number, workerCount: number): WorkerIdentity {
+  return { machineId: brokerId % 100, workerIndex: Math.floor(brokerId / 100), workerCount };
 }
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];

@@ -4,7 +4,7 @@ import { ConfigResourceType } from '../../metadata/configs/configurations-image.
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
-import { createTopics, registration } from './controller-harness.ts';
+import { createTopics, registration, workerOf } from './controller-harness.ts';
 import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerRequest } from '../controller-request.ts';
 
@@ -16,9 +16,12 @@ const TOPIC_NAMES = ['a', 'b', 'c.d', 'c_d', 'e', 'bad name'];
 /** Generates a random mix of valid and invalid requests for a small cluster, based on its current image. */
 export class RandomRequests {
   readonly #random: Random;
+  readonly #brokers: readonly number[];
   #incarnation = 0;
 
-  constructor(random: Random) {
+  /** @param brokers IDs above 100 are workers; see `workerOf` */
+  constructor(random: Random, brokers: readonly number[] = BROKERS) {
+    this.#brokers = brokers;
     this.#random = random;
   }
 
@@ -33,26 +36,46 @@ export class RandomRequests {
     if (kind === 13) return this.#createPartitions();
     if (kind === 14) return this.#incrementalAlterConfigs();
     if (kind === 15)
-      return { apiKey: ApiKey.UNREGISTER_BROKER, apiVersion: 0, body: { brokerId: random.pick(BROKERS) } };
+      return {
+        apiKey: ApiKey.UNREGISTER_BROKER,
+        apiVersion: 0,
+        body: { brokerId: random.pick(this.#brokers) },
+      };
     if (kind < 18) return this.#alterPartition(image);
     if (kind === 18) return this.#electLeaders();
-    const brokerId = random.pick(BROKERS);
+    const brokerId = random.pick(this.#brokers);
     const body = { brokerId, brokerEpoch: image.cluster.broker(brokerId)?.epoch ?? 0 };
     return { apiKey: ApiKey.ALLOCATE_PRODUCER_IDS, apiVersion: 0, body };
   }
 
+  /** Starts, replaces, cancels or advances a reassignment. */
+  nextMove(image: MetadataImage): AnyControllerRequest {
+    const random = this.#random;
+    const topics = [...image.topics.all()];
+    if (topics.length === 0) return this.#createTopics();
+    if (random.chance(0.5)) return this.#alterPartition(image);
+    const { name, partitionCount } = random.pick(topics);
+    const target = Array.from({ length: random.between(1, 3) }, () => random.pick(this.#brokers));
+    const partitions = [
+      { partitionIndex: random.below(partitionCount), replicas: random.chance(0.1) ? null : target },
+    ];
+    const body = { timeoutMs: 1, allowReplicationFactorChange: true, topics: [{ name, partitions }] };
+    return { apiKey: ApiKey.ALTER_PARTITION_REASSIGNMENTS, apiVersion: 1, body };
+  }
+
   #registration(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
-    const id = random.pick(BROKERS);
+    const id = random.pick(this.#brokers);
     const previousBrokerEpoch = random.chance(0.5) ? (image.cluster.broker(id)?.epoch ?? -1) : -1;
     const incarnation = random.chance(0.3) ? this.#incarnation : ++this.#incarnation;
-    const body = registration(id, { previousBrokerEpoch, incarnation });
+    const workerCount = this.#brokers.filter((other) => other % 100 === id % 100).length;
+    const body = registration(id, { previousBrokerEpoch, incarnation, worker: workerOf(id, workerCount) });
     return { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body };
   }
 
   #heartbeat(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
-    const brokerId = random.pick(BROKERS);
+    const brokerId = random.pick(this.#brokers);
     const body: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'] = {
       brokerId,
       brokerEpoch: image.cluster.broker(brokerId)?.epoch ?? 0,

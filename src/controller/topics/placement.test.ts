@@ -106,3 +106,52 @@ test('with one partition per broker on equal racks, every broker has one leader 
     }),
   );
 });
+
+/** Returns the workers of machines with these sizes. Worker k of machine n has the ID n + 100 k. */
+function workers(sizes: readonly number[], rackCount: number): UsableBroker[] {
+  return sizes.flatMap((length, machineId) =>
+    Array.from({ length }, (_, k) => ({
+      id: machineId + 100 * k,
+      machineId,
+      rack: `rack${machineId % rackCount}`,
+      fenced: false,
+    })),
+  );
+}
+
+test('with workers, replicas are on separate machines and racks, and the unfenced workers lead equally', () => {
+  const size = fc.integer({ min: 1, max: 4 });
+  fc.assert(
+    fc.property(fc.array(size, { maxLength: 5 }), size, size, fc.nat(), (sizes, racks, replicas, seed) => {
+      const random = new Random(seed);
+      const usable = workers([2, ...sizes], racks).map((broker) => ({
+        ...broker,
+        fenced: broker.id > 0 && random.chance(0.2),
+      }));
+      const unfenced = usable.filter(({ fenced }) => !fenced).map(({ id }) => id);
+      const factor = Math.min(replicas, sizes.length + 1);
+      const placements = placeOrFail(usable, unfenced.length, factor, seed);
+      assert.deepEqual(new Set(placements.map(([leader]) => leader)), new Set(unfenced));
+      for (const ids of placements) {
+        assert.equal(new Set(ids.map((id) => id % 100)).size, factor);
+        assert.equal(new Set(ids.map((id) => (id % 100) % racks)).size, Math.min(racks, factor));
+      }
+    }),
+  );
+});
+
+test('every worker gets its share of the replicas, even if the machines differ in size', () => {
+  for (const [sizes, racks, factor] of [
+    [[4, 4, 4], 1, 3],
+    [[2, 2, 2, 2, 2, 2], 3, 3],
+    [[4, 4, 2, 1, 1], 1, 2],
+  ] as const) {
+    const usable = workers(sizes, racks);
+    const placed = placeOrFail(usable, 120, factor).flat();
+    const counts = usable.map(({ id }) => placed.filter((replica) => replica === id).length);
+    assert.ok(
+      counts.every((count) => Math.abs(count - 10 * factor) <= 1),
+      counts.join(),
+    );
+  }
+});

@@ -1,0 +1,95 @@
+/** Workers in virtual time. Worker k of node n has the ID n + 100 k. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
+import { unregisterBroker } from '../../src/client/admin/quorum-admin.ts';
+import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { produce } from '../control/requests.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const INDEX = 'odradek.worker.index';
+
+function machines(
+  brokers: number[],
+  controllers: number[],
+  features: Record<string, number> = {},
+): VirtualBrokers {
+  return new VirtualBrokers({
+    brokers,
+    controllers,
+    features,
+    settings: { 'odradek.worker.id.step': '100' },
+    nodeSettings: (id) =>
+      brokers.includes(id) ? { 'odradek.workers': '2', [INDEX]: String(Math.floor(id / 100)) } : {},
+  });
+}
+
+async function findingCodes(cluster: VirtualBrokers): Promise<string[]> {
+  return (await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)))).map(({ code }) => code);
+}
+
+test('the workers of a killed machine are fenced early, and two copies on another do not satisfy min ISR', async () => {
+  const cluster = await machines([1, 2, 3, 101, 102, 103], [1, 2, 3]).startAll();
+  const dead = (await cluster.activeController()).id;
+  const live = (dead % 3) + 1;
+  await cluster.createTopic('t', [[live, dead]], { 'min.insync.replicas': '2' });
+  await cluster.wait(cluster.producer().send({ topic: 't', value: 'v' }));
+  for (const id of [dead, dead + 100]) cluster.node(id).kill();
+  await cluster.waitUntil('the worker is fenced', () => !cluster.image.cluster.isUnfenced(dead + 100), 8_000);
+  await cluster.wait(
+    alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas: [live + 100, dead + 100] }]),
+  );
+  await cluster.runFor(2_000);
+  assert.deepEqual(cluster.partition('t').isr, [live + 100]);
+  assert.equal(
+    await cluster.wait(produce(await cluster.connect(live + 100), 't')),
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+  );
+  const worker = (await cluster.wait(describeBrokers(cluster.admin))).find(
+    ({ nodeId }) => nodeId === dead + 100,
+  );
+  assert.partialDeepStrictEqual(worker, { isFenced: true, machineId: dead, workerIndex: 1 });
+  assert.ok(!(await findingCodes(cluster)).includes('replicas_share_machine'));
+});
+
+test('the only machine restarts promptly after a kill, and reports no leader for a stopped worker', async () => {
+  const cluster = await machines([1, 101], [1]).startAll();
+  await cluster.createTopic('t', [[101]]);
+  for (const node of cluster.nodes) node.kill();
+  assert.ok((await cluster.timed(Promise.all(cluster.nodes.map((node) => node.start())))) < 3_000);
+  await cluster.stopNode(101);
+  const [topic] = await cluster.wait(cluster.admin.describeTopics(['t']));
+  assert.equal(topic?.partitions[0]?.leader, -1);
+  assert.ok((await findingCodes(cluster)).includes('offline_partitions'));
+});
+
+test('an ID changes machines only after it is unregistered, and health reports the replicas that then share one', async () => {
+  const cluster = machines([1, 101], [1]);
+  const { settings } = cluster.node(101);
+  settings[INDEX] = '0';
+  await cluster.startAll();
+  await cluster.createTopic('t', [[1, 101]]);
+  await cluster.stopNode(101);
+  settings[INDEX] = '1';
+  await assert.rejects(
+    cluster.startNode(101),
+    /worker 1 of node 1 needs ID 101, which belongs to another broker/,
+  );
+  cluster.node(101).kill();
+  await cluster.wait(unregisterBroker(cluster.admin, 101));
+  await cluster.startNode(101);
+  assert.ok((await findingCodes(cluster)).includes('replicas_share_machine'));
+  await cluster.stopNode(101);
+  settings[INDEX] = '0';
+  await assert.rejects(cluster.startNode(101), /node.id 101 belongs to worker 1 of node 1/);
+});
+
+test('a worker needs a rack if the controllers are not known to respect machines', async () => {
+  const cluster = machines([1, 101], [9], { 'metadata.version': 14 });
+  await assert.rejects(cluster.startAll(), /metadata.version is below 3.7.*set broker.rack/);
+  cluster.node(101).kill();
+  cluster.node(101).settings['broker.rack'] = 'a';
+  await cluster.startNode(101);
+});
