@@ -41,6 +41,18 @@ const TARGETS: Readonly<Record<string, Target>> = {
     maxInputBytes: 16_384,
     sample: (random) => oddBatch(random, 0, 0).bytes,
   },
+  compaction: {
+    sources: [
+      'records/compactor.c',
+      'records/compressor.c',
+      'records/offset-map.c',
+      'records/decompressor.c',
+      'records/codec-libraries.c',
+      'records/checksum.c',
+    ],
+    maxInputBytes: 16_384,
+    sample: (random) => Buffer.concat([random.bytes(4), oddBatch(random, 0, 0).bytes]),
+  },
 };
 const SAMPLES = 100;
 const FLAGS = [

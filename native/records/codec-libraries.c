@@ -1,4 +1,4 @@
-// Loads the decompression libraries. See codec-libraries.h.
+// Loads the compression libraries. See codec-libraries.h.
 #include "codec-libraries.h"
 
 #include <dlfcn.h>
@@ -32,6 +32,10 @@ static void load_zlib(void) {
                           resolve(node, "inflateInit2_", &zlib.init) &&
                           resolve(node, "inflateReset", &zlib.reset) &&
                           resolve(node, "inflate", &zlib.inflate) && resolve(node, "inflateEnd", &zlib.end) &&
+                          resolve(node, "deflateInit2_", &zlib.deflate_init) &&
+                          resolve(node, "deflateReset", &zlib.deflate_reset) &&
+                          resolve(node, "deflate", &zlib.deflate) &&
+                          resolve(node, "deflateEnd", &zlib.deflate_end) &&
                           strncmp(zlib.version(), "1.", 2) == 0;
 }
 
@@ -42,6 +46,9 @@ static void load_zstd(void) {
       resolve(node, "ZSTD_freeDCtx", &zstd.free) && resolve(node, "ZSTD_DCtx_reset", &zstd.reset) &&
       resolve(node, "ZSTD_decompressStream", &zstd.decompress) &&
       resolve(node, "ZSTD_getFrameContentSize", &zstd.content_size) &&
+      resolve(node, "ZSTD_createCCtx", &zstd.create_compressor) &&
+      resolve(node, "ZSTD_freeCCtx", &zstd.free_compressor) &&
+      resolve(node, "ZSTD_compressCCtx", &zstd.compress) &&
       resolve(node, "ZSTD_isError", &zstd.is_error) && zstd.version() >= MIN_ZSTD_VERSION &&
       zstd.version() < NEXT_MAJOR_VERSION;
 }
@@ -55,6 +62,7 @@ static void load_lz4(void) {
                          resolve(library, "LZ4F_getFrameInfo", &lz4.read_header) &&
                          resolve(library, "LZ4F_isError", &lz4.is_error) &&
                          resolve(library, "LZ4_decompress_safe", &lz4.decompress_block) &&
+                         resolve(library, "LZ4_compress_default", &lz4.compress_block) &&
                          lz4.version() >= MIN_LZ4_VERSION && lz4.version() < NEXT_MAJOR_VERSION;
 }
 
@@ -63,7 +71,8 @@ static void load_snappy(void) {
   void *library = dlopen("libsnappy.so.1", RTLD_NOW | RTLD_LOCAL);
   available[CODEC_SNAPPY] = library &&
                             resolve(library, "snappy_uncompressed_length", &snappy.uncompressed_length) &&
-                            resolve(library, "snappy_uncompress", &snappy.uncompress);
+                            resolve(library, "snappy_uncompress", &snappy.uncompress) &&
+                            resolve(library, "snappy_compress", &snappy.compress);
 }
 
 bool codec_available(enum codec codec) {

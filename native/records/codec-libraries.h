@@ -1,4 +1,4 @@
-// The decompression libraries, resolved at run time so that the addon needs neither their headers nor their
+// The compression libraries, resolved at run time so that the addon needs neither their headers nor their
 // binaries. zlib and zstd are the copies that Node exports; LZ4 and Snappy are optional system libraries.
 // Only functions and structures from the libraries' stable ABIs are declared.
 #ifndef ODRADEK_CODEC_LIBRARIES_H
@@ -10,6 +10,11 @@
 
 // The codec IDs of a record batch.
 enum codec { CODEC_NONE, CODEC_GZIP, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD, CODEC_COUNT };
+
+enum { ZLIB_OK = 0, ZLIB_STREAM_END = 1, ZLIB_NO_FLUSH = 0, ZLIB_GZIP_WINDOW_BITS = 15 + 16 };
+enum { SNAPPY_OK = 0 };
+// Set in the length of an uncompressed LZ4 block.
+#define LZ4_STORED UINT32_C(0x80000000)
 
 // zlib's `z_stream`. `inflateInit2_` fails if the size differs from the library's.
 struct zlib_stream {
@@ -36,6 +41,11 @@ struct zlib_library {
   int (*reset)(struct zlib_stream *stream);
   int (*inflate)(struct zlib_stream *stream, int flush);
   int (*end)(struct zlib_stream *stream);
+  int (*deflate_init)(struct zlib_stream *stream, int level, int method, int window_bits, int memory_level,
+                      int strategy, const char *version, int stream_size);
+  int (*deflate_reset)(struct zlib_stream *stream);
+  int (*deflate)(struct zlib_stream *stream, int flush);
+  int (*deflate_end)(struct zlib_stream *stream);
 };
 
 struct zstd_library {
@@ -46,6 +56,9 @@ struct zstd_library {
   size_t (*decompress)(void *context, struct zstd_buffer *output, struct zstd_buffer *input);
   unsigned long long (*content_size)(const void *frame, size_t size);
   unsigned (*is_error)(size_t result);
+  void *(*create_compressor)(void);
+  size_t (*free_compressor)(void *context);
+  size_t (*compress)(void *context, void *output, size_t capacity, const void *input, size_t size, int level);
 };
 
 struct lz4_library {
@@ -56,11 +69,13 @@ struct lz4_library {
   size_t (*read_header)(void *context, void *frame_info, const void *frame, size_t *size);
   unsigned (*is_error)(size_t result);
   int (*decompress_block)(const uint8_t *input, uint8_t *output, int input_size, int capacity);
+  int (*compress_block)(const uint8_t *input, uint8_t *output, int input_size, int capacity);
 };
 
 struct snappy_library {
   int (*uncompressed_length)(const uint8_t *input, size_t input_size, size_t *length);
   int (*uncompress)(const uint8_t *input, size_t input_size, uint8_t *output, size_t *length);
+  int (*compress)(const uint8_t *input, size_t input_size, uint8_t *output, size_t *length);
 };
 
 // A table may be used only after `codec_available` has returned true for its codec.

@@ -44,8 +44,6 @@ static enum stream_status next_uncompressed(struct decompressor *d, struct bytes
 
 // --- gzip ---
 
-enum { ZLIB_OK = 0, ZLIB_STREAM_END = 1, ZLIB_NO_FLUSH = 0, ZLIB_GZIP_WINDOW_BITS = 15 + 16 };
-
 static bool start_gzip(struct decompressor *d) {
   if (!reserve(d, CHUNK_BYTES)) return false;
   if (d->gzip_initialized) return zlib.reset(&d->gzip) == ZLIB_OK;
@@ -126,7 +124,6 @@ static enum stream_status next_zstd(struct decompressor *d, struct bytes *chunk)
 // --- LZ4 (the format is described in src/io/node/codecs/lz4-frame.ts) ---
 
 #define LZ4_MAGIC UINT32_C(0x184d2204)
-#define LZ4_STORED UINT32_C(0x80000000)
 enum {
   LZ4_API_VERSION = 100,
   LZ4_MIN_HEADER_BYTES = 7,
@@ -197,7 +194,7 @@ static enum stream_status next_lz4(struct decompressor *d, struct bytes *chunk) 
 
 // --- Snappy (the format is described in src/io/node/codecs/snappy-xerial.ts) ---
 
-enum { XERIAL_HEADER_BYTES = 16, SNAPPY_OK = 0, SNAPPY_MAX_EXPANSION = 22 };
+enum { XERIAL_HEADER_BYTES = 16, SNAPPY_MAX_EXPANSION = 22 };
 
 static bool start_snappy(struct decompressor *d) {
   static const uint8_t magic[] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};

@@ -1,13 +1,18 @@
 // The I/O threads (`num.io.threads`), which validate large produced batches and verify the checksums of large
 // replicated ones. They share one queue, so a slow job delays others only if all threads are busy. A thread
 // starts when a job finds none idle. JS must keep a job's buffer alive and unmodified until it completes.
+// The cleaner threads are a second such pool, with a lower priority.
 #include <sys/prctl.h>
 
+#include "../base/scheduling.h"
 #include "../base/threads.h"
+#include "compaction-job.h"
 #include "validator.h"
 
 enum { MAX_THREADS = 64 };
-enum job_kind { JOB_VALIDATE, JOB_VERIFY_CHECKSUMS };
+// Leaves a cleaner a quarter of a contended core, so that compaction continues on a saturated machine.
+enum { CLEANER_NICENESS = 5 };
+enum job_kind { JOB_VALIDATE, JOB_VERIFY_CHECKSUMS, JOB_COMPACT };
 
 struct pool_job {
   struct job job;
@@ -15,8 +20,9 @@ struct pool_job {
   double id;
   struct bytes input;
   uint64_t max_output_bytes;
-  size_t result;  // the verdict, or the number of bytes verified
+  size_t result;  // the verdict, the number of bytes verified, or the compaction status
   double walk[WALK_RESULT_FIELDS];
+  struct compaction_job compaction;
 };
 
 struct io_pool {
@@ -28,6 +34,7 @@ struct io_pool {
   napi_ref shared;
   bool shut_down, released_by_js, released_by_loop;
 
+  bool for_cleaner;  // constant
   struct completions done;
 
   // Guarded by `mutex`.
@@ -51,11 +58,15 @@ static struct pool_job *take_job(struct io_pool *pool) {
 static void *thread_main(void *data) {
   struct io_pool *pool = data;
   struct validator validator = {0};
-  prctl(PR_SET_NAME, "odradek-io");
+  struct compactor compactor = {0};
+  prctl(PR_SET_NAME, pool->for_cleaner ? "odradek-cleaner" : "odradek-io");
+  if (pool->for_cleaner) thread_lower_priority(0, CLEANER_NICENESS);
   for (struct pool_job *work; (work = take_job(pool));) {
     if (work->kind == JOB_VALIDATE) {
       validator_begin(&validator, work->input, work->max_output_bytes);
       work->result = validator_run(&validator, UINT64_MAX, work->walk);
+    } else if (work->kind == JOB_COMPACT) {
+      work->result = compaction_job_run(&work->compaction, &compactor);
     } else {
       work->result = verify_checksums(work->input);
     }
@@ -65,6 +76,7 @@ static void *thread_main(void *data) {
     completions_add(&work->job);
   }
   decompressor_release(&validator.decompressor);
+  compactor_release(&compactor);
   return NULL;
 }
 
@@ -124,12 +136,13 @@ static void finalize(napi_env env, void *data, void *hint) {
 
 static const struct hub_events events = {.ready = on_ready, .teardown = on_teardown, .closed = on_closed};
 
-// ioPoolOpen(completed, walk, maxThreads) -> handle, or a negative errno
+// ioPoolOpen(completed, walk, maxThreads, forCleaner) -> handle, or a negative errno
 static napi_value pool_open(napi_env env, napi_callback_info info) {
-  napi_value arguments[3], handle;
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  napi_value arguments[4], handle;
+  if (!addon_arguments(env, info, arguments, 4)) return NULL;
   struct bytes walk = addon_bytes(env, arguments[1]);
   int64_t max_threads = addon_integer(env, arguments[2]);
+  bool for_cleaner = addon_integer(env, arguments[3]) != 0;
   if (walk.length < WALK_RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
   if (max_threads < 1) addon_throw(env, "the pool needs at least one thread");
   if (addon_exception_pending(env)) return NULL;
@@ -143,6 +156,7 @@ static napi_value pool_open(napi_env env, napi_callback_info info) {
   }
   pool->walk = (double *)(void *)walk.data;
   pool->max_threads = max_threads < MAX_THREADS ? (size_t)max_threads : MAX_THREADS;
+  pool->for_cleaner = for_cleaner;
   completions_open(&pool->done, &pool->hub);
   pthread_mutex_init(&pool->mutex, NULL);
   pthread_cond_init(&pool->changed, NULL);
@@ -167,11 +181,10 @@ static bool ensure_thread(struct io_pool *pool) {
   return pool->thread_count > 0;
 }
 
-// Queues a job for the arguments `handle, id, buffer, start, end`. Returns 0 or a negative errno.
+// Queues a job for the arguments `handle, id`. Returns 0 or a negative errno.
 static napi_value submit(napi_env env, const napi_value *arguments, struct pool_job job) {
   struct io_pool *pool = pool_of(env, arguments[0]);
   job.id = addon_number(env, arguments[1]);
-  job.input = addon_range(env, arguments + 2);
   if (addon_exception_pending(env)) return NULL;
   if (!ensure_thread(pool)) return addon_make_number(env, -EAGAIN);
   struct pool_job *work = malloc(sizeof *work);
@@ -191,7 +204,7 @@ static napi_value submit(napi_env env, const napi_value *arguments, struct pool_
 static napi_value pool_validate(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   if (!addon_arguments(env, info, arguments, 6)) return NULL;
-  struct pool_job job = {.kind = JOB_VALIDATE};
+  struct pool_job job = {.kind = JOB_VALIDATE, .input = addon_range(env, arguments + 2)};
   job.max_output_bytes = (uint64_t)addon_integer(env, arguments[5]);
   return submit(env, arguments, job);
 }
@@ -200,7 +213,16 @@ static napi_value pool_validate(napi_env env, napi_callback_info info) {
 static napi_value pool_verify_checksums(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
   if (!addon_arguments(env, info, arguments, 5)) return NULL;
-  return submit(env, arguments, (struct pool_job){.kind = JOB_VERIFY_CHECKSUMS});
+  struct pool_job job = {.kind = JOB_VERIFY_CHECKSUMS, .input = addon_range(env, arguments + 2)};
+  return submit(env, arguments, job);
+}
+
+// ioPoolCompact(handle, id, batches, decisions, table, secret, target, fields) -> 0
+static napi_value pool_compact(napi_env env, napi_callback_info info) {
+  napi_value arguments[8];
+  if (!addon_arguments(env, info, arguments, 8)) return NULL;
+  struct pool_job job = {.kind = JOB_COMPACT, .compaction = compaction_job_of(env, arguments + 2)};
+  return submit(env, arguments, job);
 }
 
 // ioPoolClose(handle)
@@ -217,6 +239,7 @@ bool io_pool_define(napi_env env, napi_value exports) {
       {"ioPoolOpen", pool_open},
       {"ioPoolValidate", pool_validate},
       {"ioPoolVerifyChecksums", pool_verify_checksums},
+      {"ioPoolCompact", pool_compact},
       {"ioPoolClose", pool_close},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));

@@ -3,15 +3,10 @@
 #define ODRADEK_RECORDS_H
 
 #include "../base/napi.h"
+#include "record-parser.h"
 
 // Number of doubles in the result of a walk.
 enum { WALK_RESULT_FIELDS = 7 };
-
-struct record {
-  int64_t timestamp_delta;
-  int32_t offset_delta;
-  bool null_key;
-};
 
 // What is known about the records walked so far.
 struct walk {

@@ -1,39 +1,15 @@
 // Batch validation and its bindings for the JS thread. See validator.h.
 #include "validator.h"
 
-#include "checksum.h"
+#include "batch.h"
 
-// Positions in the batch header, which is described in src/records/batch.ts.
-enum {
-  BATCH_LENGTH = 8,
-  BATCH_OVERHEAD_BYTES = 12,
-  BATCH_MAGIC = 16,
-  BATCH_CRC = 17,
-  BATCH_ATTRIBUTES = 21,
-  BATCH_RECORD_COUNT = 57,
-  BATCH_HEADER_BYTES = 61,
-};
-enum { CURRENT_MAGIC = 2, CODEC_MASK = 7 };
 // Compressed input counts as this many bytes of work, so that input that yields no output also ends a step.
 enum { INPUT_WEIGHT = 4 };
 
-static uint32_t read_u32(const uint8_t *p) {
-  return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | (uint32_t)p[3];
-}
-
-// Returns the size of the complete batch with magic 2 at the start of `bytes`, or 0 if there is none.
-static size_t batch_size(struct bytes bytes) {
-  if (bytes.length < BATCH_HEADER_BYTES || bytes.data[BATCH_MAGIC] != CURRENT_MAGIC) return 0;
-  uint64_t size = (uint64_t)read_u32(bytes.data + BATCH_LENGTH) + BATCH_OVERHEAD_BYTES;
-  return size >= BATCH_HEADER_BYTES && size <= bytes.length ? (size_t)size : 0;
-}
-
 size_t verify_checksums(struct bytes batches) {
   struct bytes rest = batches;
-  for (size_t size; (size = batch_size(rest)) > 0; rest.data += size, rest.length -= size) {
-    uint32_t crc = ~crc32c_fastest()(UINT32_MAX, rest.data + BATCH_ATTRIBUTES, size - BATCH_ATTRIBUTES);
-    if (crc != read_u32(rest.data + BATCH_CRC)) break;
-  }
+  for (size_t size; (size = batch_size(rest)) > 0; rest.data += size, rest.length -= size)
+    if (batch_crc((struct bytes){rest.data, size}) != read_u32(rest.data + BATCH_CRC)) break;
   return batches.length - rest.length;
 }
 

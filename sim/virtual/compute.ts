@@ -1,5 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
+import { runSteps } from '../../src/base/steps.ts';
 import type { Clock } from '../../src/io/clock.ts';
+import { type CompactionCallback, type CompactionJob, DECLINED_JOB } from '../../src/io/compaction.ts';
 import {
   type CompressionCodec,
   type ComputeCallback,
@@ -11,6 +13,7 @@ import { AddonCompute } from '../../src/io/node/addon/compute.ts';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { compressSync, decompressSync } from '../../src/io/node/compression.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
+import { runCompactionJob } from '../../src/log/cleaner/compaction-job.ts';
 import {
   BATCH_HEADER_BYTES,
   BatchView,
@@ -27,6 +30,8 @@ const MS_PER_MEGABYTE = 4;
 const INLINE_BATCH_BYTES = 128;
 /** The longest that a job waits for an I/O thread. */
 const MAX_QUEUE_MS = 5;
+/** One in this many compaction jobs stops halfway, and another one declines its second half. */
+const PARTIAL_JOB_INTERVAL = 8;
 
 const { binding } = loadAddon();
 const addon = binding === null ? null : new AddonCompute(binding);
@@ -78,6 +83,37 @@ export class VirtualCompute extends FastCompute {
       while (this.#hasValidChecksum(view, end)) view.start += view.sizeBytes;
       done(view.start);
     });
+  }
+
+  compactBatches(job: CompactionJob, done: CompactionCallback): void {
+    const { batches, decisions, target } = job;
+    this.#runOnIoThread(batches, 0, batches.length, () => {
+      const variant = this.crc32c(batches, 0, batches.length) % PARTIAL_JOB_INTERVAL;
+      const maxCount = variant < 2 ? Math.ceil(decisions.length / 2) : decisions.length;
+      const count = this.#countRegularBatches(job, maxCount);
+      const isDeclined = count < maxCount || (variant === 0 && count < decisions.length);
+      const steps = runCompactionJob({ ...job, decisions: decisions.subarray(0, count) }, this);
+      runSteps(this.#clock, steps, (error, result) => {
+        if (result === undefined) throw error;
+        if (result.output.length > target.length) return done(DECLINED_JOB);
+        // Using the target exposes callers that reuse it too early.
+        const output = target.subarray(0, result.output.copy(target));
+        return done({
+          ...result,
+          output,
+          status: isDeclined && result.status === 'ok' ? 'declined' : result.status,
+        });
+      });
+    });
+  }
+
+  /** Counts the leading batches on which `runCompactionJob` cannot fail. */
+  #countRegularBatches({ batches, maxBlockBytes }: CompactionJob, maxCount: number): number {
+    const view = new BatchView().moveTo(batches, 0);
+    for (let count = 0; count < maxCount; count++, view.start += view.sizeBytes)
+      if (view.recordCount > view.lastOffsetDelta + 1 || this.#walkBatch(view, maxBlockBytes) === null)
+        return count;
+    return maxCount;
   }
 
   /** Jobs complete out of order. The delay derives from the input, so it needs no random generator. */

@@ -1,6 +1,7 @@
 /**
  * The compute port: CPU-bound operations on bytes that may be implemented natively or run on a worker thread.
  */
+import type { CompactionCallback, CompactionJob } from './compaction.ts';
 
 /** Compression codec ID, as stored in bits 0–2 of the record batch attributes. */
 export type CompressionCodec = 0 | 1 | 2 | 3 | 4;
@@ -122,6 +123,12 @@ export interface Compute {
    * selects the codec's default; snappy has no levels.
    */
   compress(codec: CompressionCodec, input: Buffer, level: number | null, done: ComputeCallback): void;
+  /**
+   * Runs the leading batches of a job on a cleaner thread, for a bounded time. Declines every corrupt batch
+   * and may decline any other. `done` is called once, synchronously or asynchronously, and the caller must
+   * not use the job's buffers or table until then. Omitted by implementations that have no such threads.
+   */
+  compactBatches?(job: CompactionJob, done: CompactionCallback): void;
   /**
    * Sets the maximum number of I/O threads (`num.io.threads`); initially 0. May be called at any time.
    * Omitted by implementations that have no such pool.

@@ -1,5 +1,6 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { Clock, TimerHandle } from './clock.ts';
+import { DECLINED_JOB } from './compaction.ts';
 import type { Compute } from './compute.ts';
 import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
@@ -151,6 +152,10 @@ export class KillablePorts implements NodePorts {
         compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#liveness.guard(done)),
       compress: (codec, input, level, done) =>
         compute.compress(codec, input, level, this.#liveness.guard(done)),
+      compactBatches: (job, done) =>
+        compute.compactBatches === undefined
+          ? done(DECLINED_JOB)
+          : compute.compactBatches(job, this.#liveness.guard(done)),
       setThreads: (count) => compute.setThreads?.(count),
     };
   }

@@ -51,6 +51,12 @@ test('retention and compaction on demand include the logs that are still loading
   await harness.createTopic('slow-expiring', 1, { 'retention.ms': '3600000' });
   await harness.createTopic('slow-compacted', 1, { 'cleanup.policy': 'compact' });
   await harness.produce('slow-expiring', batchOf(['old']));
+  const records = ['superseded', 'latest'].map((value) => ({
+    key: Buffer.from('key'),
+    value: Buffer.from(value),
+    timestampMs: 0,
+  }));
+  await harness.produce('slow-compacted', batchOf([], { records }));
   await env.wait(harness.broker.close());
   const lift = env.disk.faults.add({ operation: 'open', pathPrefix: '/data/slow-', code: 'EMFILE' });
   await harness.startNewBroker();
@@ -60,6 +66,7 @@ test('retention and compaction on demand include the logs that are still loading
   const { maintenance } = harness.broker;
   await env.wait(Promise.all([maintenance.applyRetention(7_200_000), maintenance.compact('slow-compacted')]));
   assert.equal((await harness.fetch('slow-expiring', 1)).logStartOffset, 1);
+  assert.deepEqual(await harness.readAll('slow-compacted'), ['latest']);
   await env.end();
 });
 

@@ -1,4 +1,5 @@
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
+import { type Compact, compactionSuite } from './suites/compaction.ts';
 import { computeSuite } from './suites/compute.ts';
 import { recordWalkSuite } from './suites/record-walk.ts';
 import { createVirtualEnv } from './support/virtual-env.ts';
@@ -9,3 +10,12 @@ const createEnv = () => {
 };
 computeSuite('virtual', createEnv);
 recordWalkSuite('virtual', createEnv);
+
+const { clock, compute } = createEnv();
+const compact: Compact = (job) =>
+  new Promise((resolve) => {
+    compute.compactBatches(job, resolve);
+    clock.runFor(1000);
+  });
+// The simulated port deliberately declines some ordinary batches.
+compactionSuite('virtual', compact, () => false);

@@ -1,4 +1,5 @@
 import { readVarint, varintEnd, writeVarint, writeVarlong, writeVarlongWide } from '../../base/varint.ts';
+import { BatchDecision, type CompactionJob, type OffsetTable } from '../../io/compaction.ts';
 import type { CompressionCodec, Compute, ComputeError } from '../../io/compute.ts';
 import {
   BATCH_HEADER_BYTES,
@@ -18,42 +19,15 @@ import type { Steps } from '../../base/steps.ts';
 import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Records processed between yields. */
-const RECORDS_PER_STEP = 64;
+export const RECORDS_PER_STEP = 64;
 /** An empty block. A block is the records section of a batch, after its header. */
 const NO_BLOCK = Buffer.alloc(0);
 
-/** Batch-level decisions, made before the records are examined. */
-export interface BatchRetention {
-  /** Whether to drop all records without examining them. */
-  readonly discardRecords: boolean;
-  /**
-   * Whether to keep the header if no record remains, because its offsets or producer sequence are still
-   * needed.
-   */
-  readonly retainIfEmpty: boolean;
-  /** Whether this is a marker whose transaction has no data left. It is removed after its delete horizon. */
-  readonly isObsoleteMarker: boolean;
-}
-
-export interface FilterRules {
-  /**
-   * Whether to retain the record at the cursor.
-   * @param horizonMs the batch's delete horizon, or null if it has none yet
-   */
-  shouldRetain(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean;
-  /** The delete horizon to assign to batches in this pass. */
-  readonly newHorizonMs: number;
-}
-
 export interface FilteredBatch {
-  /**
-   * Whether the batch is `kept` unchanged, `dropped`, or `replaced` by `bytes`, a batch with the same
-   * offsets. `bytes` is empty unless the batch is replaced.
-   */
-  readonly kind: 'kept' | 'dropped' | 'replaced';
-  readonly bytes: Buffer;
-  readonly recordsRead: number;
-  readonly recordsKept: number;
+  /** The batch itself, a replacement with the same offsets, or null if it is dropped. */
+  readonly bytes: Buffer | null;
+  /** Records that were dropped because they have no key. */
+  readonly invalidRecords: number;
 }
 
 /**
@@ -83,36 +57,36 @@ export function* decompressRecords(batch: BatchView, compute: Compute): Steps<Re
 
 /**
  * Removes obsolete records from a magic 2 batch. The batch's bytes must stay valid until this returns.
+ * @param decision `BatchDecision` bits
  * @throws UncleanableLogError
  */
 export function* filterBatch(
   batch: BatchView,
-  retention: BatchRetention,
-  rules: FilterRules,
+  decision: number,
+  { table, newHorizonMs }: CompactionJob,
   compute: Compute,
 ): Steps<FilteredBatch> {
   const { recordCount } = batch;
   const kept =
-    retention.discardRecords || recordCount === 0
+    (decision & BatchDecision.discardRecords) !== 0 || recordCount === 0
       ? null
-      : yield* selectRecords(batch, yield* decompressRecords(batch, compute), rules);
+      : yield* selectRecords(batch, yield* decompressRecords(batch, compute), decision, table);
+  const invalidRecords = kept?.invalidRecords ?? 0;
   if (kept === null || kept.count === 0) {
-    const counts = { recordsRead: recordCount, recordsKept: 0 };
-    if (!retention.retainIfEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
-    if (recordCount === 0) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
-    return { kind: 'replaced', bytes: emptyBatch(batch, compute), ...counts };
+    if ((decision & BatchDecision.retainIfEmpty) === 0) return { bytes: null, invalidRecords };
+    return { bytes: recordCount === 0 ? bytesOf(batch) : emptyBatch(batch, compute), invalidRecords };
   }
-  const counts = { recordsRead: recordCount, recordsKept: kept.count };
-  const needsHorizon = (kept.hasTombstone || retention.isObsoleteMarker) && deleteHorizonOf(batch) === null;
+  const isObsoleteMarker = (decision & BatchDecision.obsoleteMarker) !== 0;
+  const needsHorizon = (kept.hasTombstone || isObsoleteMarker) && deleteHorizonOf(batch) === null;
   if (!needsHorizon && !kept.isRenumbered && kept.count === recordCount)
-    return { kind: 'kept', bytes: NO_BLOCK, ...counts };
+    return { bytes: bytesOf(batch), invalidRecords };
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(kept.count, BatchField.recordCount);
   if (!batch.isLogAppendTime) header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
   let block: Buffer;
   if (needsHorizon) {
     const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
-    const horizon = BigInt(Math.min(Math.trunc(rules.newHorizonMs), Number.MAX_SAFE_INTEGER));
+    const horizon = BigInt(newHorizonMs);
     // The horizon replaces the base timestamp, so the records' timestamp deltas must be rewritten.
     header.writeBigInt64BE(horizon, BatchField.baseTimestamp);
     header.writeInt16BE(batch.attributes | BatchAttribute.deleteHorizon, BatchField.attributes);
@@ -125,13 +99,18 @@ export function* filterBatch(
     if (compressed instanceof Error) throw corruptBatchError(batch, compressed.message);
     block = compressed;
   }
-  return { kind: 'replaced', bytes: replaceBlock(header, 0, block, codec, compute), ...counts };
+  return { bytes: replaceBlock(header, 0, block, codec, compute), invalidRecords };
+}
+
+function bytesOf({ buffer, start, sizeBytes }: BatchView): Buffer {
+  return buffer.subarray(start, start + sizeBytes);
 }
 
 interface RetainedRecords {
   /** The bytes of the retained records, with adjacent records merged into one slice. */
   readonly parts: Buffer[];
   readonly count: number;
+  readonly invalidRecords: number;
   readonly hasTombstone: boolean;
   /** At least -1 (no timestamp). */
   readonly maxTimestamp: bigint;
@@ -139,9 +118,13 @@ interface RetainedRecords {
   readonly isRenumbered: boolean;
 }
 
-function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules): Steps<RetainedRecords> {
-  const { lastOffsetDelta, recordCount } = batch;
-  const horizonMs = deleteHorizonOf(batch);
+function* selectRecords(
+  batch: BatchView,
+  block: RecordBlock,
+  decision: number,
+  table: OffsetTable,
+): Steps<RetainedRecords> {
+  const { lastOffsetDelta, recordCount, isControl } = batch;
   const cursor = new BatchCursor(batch, block.buffer, block.start, block.end);
   const parts: Buffer[] = [];
   // The current run of adjacent retained records is `[runStart, runEnd)`.
@@ -149,12 +132,14 @@ function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules
   let runEnd = -1;
   let recordsRead = 0;
   let count = 0;
+  let invalidRecords = 0;
   let hasTombstone = false;
   let maxTimestamp: number | bigint = NONE;
   let hasInvalidOffsets = false;
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.effectiveOffsetDelta) hasInvalidOffsets = true;
-    if (rules.shouldRetain(cursor, cursor.effectiveOffset, horizonMs)) {
+    // Markers are removed only at the batch level.
+    if (isControl || shouldRetain(cursor, decision, table)) {
       count++;
       if (cursor.valueStart < 0) hasTombstone = true;
       const { timestamp } = cursor;
@@ -164,7 +149,7 @@ function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules
         runStart = cursor.recordStart;
       }
       runEnd = cursor.recordEnd;
-    }
+    } else if (cursor.keyStart < 0) invalidRecords++;
     if (++recordsRead % RECORDS_PER_STEP === 0) yield;
   }
   if (cursor.corrupt || recordsRead !== recordCount || recordCount > lastOffsetDelta + 1)
@@ -172,11 +157,29 @@ function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules
   // Effective offsets depend on the neighboring records, so they must be stored before any is removed.
   if (hasInvalidOffsets) {
     const buffer = yield* renumberOffsets(batch, block.buffer.subarray(block.start, block.end));
-    const retained = yield* selectRecords(batch, { buffer, start: 0, end: buffer.length }, rules);
+    const retained = yield* selectRecords(batch, { buffer, start: 0, end: buffer.length }, decision, table);
     return { ...retained, isRenumbered: true };
   }
   if (runStart >= 0) parts.push(block.buffer.subarray(runStart, runEnd));
-  return { parts, count, hasTombstone, maxTimestamp: BigInt(maxTimestamp), isRenumbered: false };
+  return {
+    parts,
+    count,
+    invalidRecords,
+    hasTombstone,
+    maxTimestamp: BigInt(maxTimestamp),
+    isRenumbered: false,
+  };
+}
+
+function shouldRetain(cursor: BatchCursor, decision: number, table: OffsetTable): boolean {
+  const offset = cursor.effectiveOffset;
+  // Records beyond the map must not be compacted yet.
+  if (offset > table.latestOffset) return true;
+  // A record without a key is invalid in a compacted log. Drop it, as Kafka does.
+  if (cursor.keyStart < 0) return false;
+  // Drop a superseded record. The latest record for a key is kept unless it is an expired tombstone.
+  if (offset < table.get(cursor.buffer, cursor.keyStart, cursor.keyEnd)) return false;
+  return cursor.valueStart >= 0 || (decision & BatchDecision.removeTombstones) === 0;
 }
 
 /** Builds a header-only batch that preserves the offsets, producer and sequence, as Kafka does. */

@@ -106,6 +106,18 @@ export class ChunkReader {
     return true;
   }
 
+  /**
+   * Moves across the magic 2 batches that follow the current one in the chunk. Returns up to `maxCount`
+   * batches, starting with the current one.
+   * @throws UncleanableLogError if a batch header is invalid
+   */
+  takeBatches(maxCount: number): Buffer {
+    const { buffer, start } = this;
+    for (let count = 1; count < maxCount; count++)
+      if (buffer[this.#nextStart + BatchField.magic] !== CURRENT_MAGIC || !this.next()) break;
+    return buffer.subarray(start, this.#nextStart);
+  }
+
   /** Returns the size of the batch at `start`, or 0 if its header is invalid. */
   #sizeAt(start: number): number {
     const length = this.buffer.readInt32BE(start + BatchField.batchLength);

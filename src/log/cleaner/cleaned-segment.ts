@@ -60,8 +60,31 @@ export class CleanedSegment {
       : gapDigestOf(segment, nextBaseOffset, segment.gapDigest, segment.digestMarks);
   }
 
+  /** Bytes that the next `write` will write. */
+  get queuedBytes(): number {
+    return this.#partsBytes;
+  }
+
+  /** Like `addBatch` for consecutive batches with magic 2. Returns the number of their records. */
+  addBatches(batches: Buffer): number {
+    let totalRecords = 0;
+    for (let start = 0; start < batches.length; ) {
+      const { sizeBytes, recordCount } = this.#view.moveTo(batches, start);
+      this.#indexBatch(batches, start, sizeBytes);
+      totalRecords += recordCount;
+      start += sizeBytes;
+    }
+    if (batches.length > 0) this.#queue(batches, 0, batches.length);
+    return totalRecords;
+  }
+
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
   addBatch(buffer: Buffer, start: number, sizeBytes: number): void {
+    this.#indexBatch(buffer, start, sizeBytes);
+    this.#queue(buffer, start, sizeBytes);
+  }
+
+  #indexBatch(buffer: Buffer, start: number, sizeBytes: number): void {
     const view = this.#view.moveTo(buffer, start);
     const { segment } = this;
     const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, start);
@@ -78,6 +101,9 @@ export class CleanedSegment {
       },
       this.#indexIntervalBytes,
     );
+  }
+
+  #queue(buffer: Buffer, start: number, sizeBytes: number): void {
     const last = this.#parts.at(-1);
     // Merge batches that are adjacent in the chunk into one slice.
     if (

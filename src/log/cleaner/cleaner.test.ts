@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { crc32, gzipSync } from 'node:zlib';
+import { VirtualCompute } from '../../../sim/virtual/compute.ts';
+import type { CompactionJob } from '../../io/compaction.ts';
+import type { Compute } from '../../io/compute.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, computeBatchCrc } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { openRecords, readRecords } from '../../records/reader.ts';
@@ -37,6 +40,14 @@ function put(harness: LogHarness, key: string, value: string | null, topic = 't'
   return harness.produce(harness.log(topic), harness.batch([record])).baseOffset;
 }
 
+function abort(harness: LogHarness, producer: { producerId: number; producerEpoch: number }): void {
+  const marker = buildControlBatch(
+    { records: [{ type: 'ABORT', coordinatorEpoch: 0 }], timestampMs: harness.clock.wallMs(), ...producer },
+    harness.compute,
+  );
+  harness.produce(harness.log(), marker, { origin: 'coordinator', transactionVersion: 0 });
+}
+
 /** Rolls the active segment by appending filler records. */
 function roll(harness: LogHarness, topic = 't'): void {
   put(harness, 'filler', 'f'.repeat(300), topic);
@@ -48,6 +59,24 @@ function roll(harness: LogHarness, topic = 't'): void {
 function clean(harness: LogHarness, ms = 200): void {
   harness.clock.runFor(ms);
   harness.log().checkInvariants();
+}
+
+/** Delays each compaction job until `onJob` starts it. */
+function interceptJobs(harness: LogHarness, onJob: (job: CompactionJob, start: () => void) => void): void {
+  const threaded = new VirtualCompute(harness.clock);
+  const compute: Compute = harness.compute;
+  compute.compactBatches = (job, done) => onJob(job, () => threaded.compactBatches(job, done));
+}
+
+/** Runs a pass, and overwrites bytes of the first segment so that only the second phase reads them. */
+function corruptAfterMapping(harness: LogHarness, position: number, bytes: Buffer): void {
+  interceptJobs(harness, (_job, start) => {
+    const file = harness.disk.open('/data/t-0/00000000000000000000.log', 'read-write');
+    file.write(position, bytes);
+    file.close();
+    start();
+  });
+  harness.clock.runFor(300);
 }
 
 function batches(log: PartitionLog): BatchView[] {
@@ -152,11 +181,7 @@ test('aborted records are removed immediately, and their marker after its delete
   };
   put(harness, 'a', 'committed');
   harness.produce(log, harness.batch([record], { ...producer, baseSequence: 0, transactional: true }));
-  const marker = buildControlBatch(
-    { records: [{ type: 'ABORT', coordinatorEpoch: 0 }], timestampMs: harness.clock.wallMs(), ...producer },
-    harness.compute,
-  );
-  harness.produce(log, marker, { origin: 'coordinator', transactionVersion: 0 });
+  abort(harness, producer);
   // Write another batch, so that no batch of the transaction is retained as the producer's last.
   harness.produce(log, harness.batch([record], { producerId: 7, producerEpoch: 1, baseSequence: 0 }));
   put(harness, 'a', 'last');
@@ -235,6 +260,91 @@ test('a corrupt log is marked uncleanable while other logs are still cleaned', (
   assert.equal(harness.manager?.cleaner?.gauges.uncleanablePartitions, 2);
   assert.ok((harness.manager?.cleaner?.gauges.uncleanableBytes ?? 0) > 0);
 });
+
+test('a corrupt last offset delta is reported as an invalid CRC, not as a gap before the next batch', () => {
+  expectErrors('cleaner.uncleanable');
+  const harness = openHarness();
+  const records = ['a', 'b'].map((key) => ({
+    key: Buffer.from(key),
+    value: Buffer.from('1'),
+    timestampMs: harness.clock.wallMs(),
+  }));
+  harness.produce(harness.log(), harness.batch(records));
+  put(harness, 'c', '1');
+  roll(harness);
+  corruptAfterMapping(harness, BatchField.lastOffsetDelta, Buffer.alloc(4));
+  assert.match(harness.manager?.quarantinedTasks()[0]?.reason ?? '', /batch at offset 0: invalid CRC/);
+});
+
+test('an abort marker with a corrupt producer ID is reported as an invalid CRC', () => {
+  expectErrors('cleaner.uncleanable');
+  const harness = openHarness({ segmentBytes: 1_000 });
+  const log = harness.log();
+  const producers = [1, 2, 3].map((producerId) => ({ producerId, producerEpoch: 0 }));
+  for (const producer of producers)
+    harness.produce(log, harness.batch(1, { ...producer, baseSequence: 0, transactional: true }));
+  const markerPosition = log.sizeBytes;
+  for (const producer of producers) abort(harness, producer);
+  roll(harness);
+  // The first marker now ends the last transaction, so the transactions appear to end out of order.
+  corruptAfterMapping(harness, markerPosition + BatchField.producerId + 7, Buffer.of(3));
+  assert.match(harness.manager?.quarantinedTasks()[0]?.reason ?? '', /batch at offset 3: invalid CRC/);
+});
+
+for (const phase of ['map', 'filter']) {
+  /** Calls `interrupt` while a job is running, and returns the records that remain after the job. */
+  const interruptJob = (interrupt: (harness: LogHarness) => void): string[] => {
+    const harness = openHarness();
+    put(harness, 'a', '1');
+    put(harness, 'a', '2');
+    roll(harness);
+    const held: (() => void)[] = [];
+    interceptJobs(harness, (job, start) => (job.phase === phase ? void held.push(start) : start()));
+    clean(harness);
+    assert.equal(held.length, 1);
+    interrupt(harness);
+    clean(harness);
+    held[0]?.();
+    clean(harness);
+    assert.equal(held.length, 1);
+    for (const { name } of harness.disk.list('/data/t-0')) assert.doesNotMatch(name, /(log|index)\.cleaned$/);
+    harness.close();
+    harness.managerOptions = {};
+    return keyValues(harness.open().log());
+  };
+
+  test(`stopping the cleaner waits for a ${phase} job and discards its result`, () => {
+    let isStopped = false;
+    const remaining = interruptJob((harness) => {
+      harness.manager?.cleaner?.stop(() => (isStopped = true));
+      clean(harness);
+      assert.equal(isStopped, false);
+    });
+    assert.deepEqual([isStopped, remaining], [true, ['a=1', 'a=2']]);
+  });
+
+  test(`a record that is truncated during a ${phase} job supersedes nothing`, () => {
+    assert.deepEqual(
+      interruptJob((harness) => harness.log().truncateTo(1, assert.ifError)),
+      ['a=1'],
+    );
+  });
+
+  test(`segments that are deleted during a ${phase} job stay deleted`, () => {
+    assert.deepEqual(
+      interruptJob((harness) => harness.log().advanceLogStart(3)),
+      [],
+    );
+  });
+
+  test(`a topic that is recreated during a ${phase} job has only its new records`, () => {
+    const remaining = interruptJob((harness) => {
+      harness.manager?.delete('t', 0);
+      put(harness, 'a', 'new');
+    });
+    assert.deepEqual(remaining, ['a=new']);
+  });
+}
 
 test('cleanup.policy can be changed on an open log', () => {
   const harness = openHarness({ cleanupPolicy: ['delete'] });

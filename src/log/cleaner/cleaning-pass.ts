@@ -1,7 +1,6 @@
+import { BatchDecision } from '../../io/compaction.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
-import { BatchCursor } from '../../records/batch-cursor.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
 import { seekBatch } from '../read/checked-lookup.ts';
 import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
@@ -9,29 +8,24 @@ import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
-import {
-  type BatchRetention,
-  corruptBatchError,
-  deleteHorizonOf,
-  filterBatch,
-  type FilterRules,
-  decompressRecords,
-} from './batch-filter.ts';
+import { deleteHorizonOf } from './batch-filter.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
 import { CleaningAbortedError, UncleanableLogError } from './cleaning-error.ts';
 import type { CleaningRange } from './cleaning-range.ts';
 import type { CleaningStats } from './cleaning-stats.ts';
+import { checkCrc } from './compaction-job.ts';
 import type { IoThrottle } from './io-throttle.ts';
+import { type BatchRun, JobRunner } from './job-runner.ts';
 import { convertLegacy } from './legacy-batches.ts';
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts';
 import { canShareOutput, groupSegments } from './segment-groups.ts';
 import { swapSegments } from './segment-swap.ts';
 
 const MIN_MAP_BYTES = 64 * SLOT_BYTES;
-/** Records processed between yields. */
-const RECORDS_PER_STEP = 64;
+/** Bounds the step in which the batches of a run are examined. */
+const MAX_RUN_BATCHES = 1024;
 
 export interface CleaningContext {
   /** Maximum size of the offset map. */
@@ -40,6 +34,8 @@ export interface CleaningContext {
   readonly loadFactor: number;
   /** Size of the read buffer. */
   readonly bufferBytes: number;
+  /** See `CompactionJob`. */
+  readonly maxBlockBytes: number;
   readonly throttle: IoThrottle;
   readonly stats: CleaningStats;
   /** Whether the pass must abort, because the broker is shutting down or the log may no longer be cleaned. */
@@ -51,6 +47,8 @@ export interface CleaningContext {
  * section to its latest offset, until the map is full. It then rewrites the segments up to that point,
  * dropping superseded records, aborted records, and tombstones and markers past their delete horizon. Offsets
  * are preserved. Each output segment is swapped in as soon as it is written.
+ *
+ * The pass decides from batch headers and markers, and leaves the records to `JobRunner`.
  */
 export class CleaningPass {
   readonly #core: LogCore;
@@ -63,7 +61,9 @@ export class CleaningPass {
   readonly #reader: ChunkReader;
   /** The current batch. */
   readonly #view = new BatchView();
-  readonly #rules: FilterRules;
+  readonly #jobs: JobRunner;
+  /** Transaction index entries of the current run. They are valid only once its CRCs are verified. */
+  readonly #retainedAborts: AbortedTransaction[] = [];
   /** The next batch must lie within `[#nextOffset, #endOffset)`. */
   #nextOffset = 0;
   #endOffset = 0;
@@ -73,7 +73,7 @@ export class CleaningPass {
   #sources: readonly Segment[] = [];
 
   constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
-    const { disk, clock, random } = core.resources.environment;
+    const { disk, clock, random, compute } = core.resources.environment;
     this.#core = core;
     this.#deleter = deleter;
     this.#range = range;
@@ -89,10 +89,14 @@ export class CleaningPass {
       random.bytes(16),
     );
     this.#reader = new ChunkReader(disk, context.bufferBytes, () => this.#checkNotAborted());
-    this.#rules = {
-      shouldRetain: (cursor, offset, horizonMs) => this.#shouldRetain(cursor, offset, horizonMs),
-      newHorizonMs: this.#nowMs + core.config.deleteRetentionMs,
-    };
+    const horizonMs = Math.trunc(this.#nowMs + core.config.deleteRetentionMs);
+    this.#jobs = new JobRunner(compute, {
+      ...context,
+      table: this.#map,
+      firstDirtyOffset: range.firstDirtyOffset,
+      newHorizonMs: Math.min(horizonMs, Number.MAX_SAFE_INTEGER),
+      checkNotAborted: () => this.#checkNotAborted(),
+    });
   }
 
   /**
@@ -123,12 +127,11 @@ export class CleaningPass {
       indexBytes: config.indexSizeMaxBytes,
       endOffset: segments.at(toClean.length)?.baseOffset ?? endOffset,
     });
-    let output: CleanedSegment | null = null;
-    const transactions = new CleanedTransactions((aborted) => output?.segment.addAborted(aborted));
+    const transactions = new CleanedTransactions((aborted) => this.#retainedAborts.push(aborted));
     const { active } = segments;
     while (groups.length > 0) {
       this.#checkNotAborted();
-      output = new CleanedSegment(this.#core, groups[0] as [Segment, ...Segment[]]);
+      const output = new CleanedSegment(this.#core, groups[0] as [Segment, ...Segment[]]);
       try {
         // A swap takes more fsyncs than a roll, so one swap per group would fall behind a rolling log.
         do yield* this.#cleanGroup(groups.shift() as Segment[], output, transactions);
@@ -167,7 +170,8 @@ export class CleaningPass {
         yield* this.#context.throttle.acquire(filledBytes);
         this.#context.stats.addMapBytesRead(filledBytes);
         while (this.#reader.next()) {
-          if (yield* this.#forEachBatch(() => this.#mapBatch(transactions))) continue;
+          const run = yield* this.#readRun(() => this.#decideMapping(transactions));
+          if (yield* this.#jobs.map(run)) continue;
           this.#source = null;
           return;
         }
@@ -179,36 +183,47 @@ export class CleaningPass {
   }
 
   /**
-   * Points the view at each batch of the current log entry and calls `visit`, until it returns false. A
-   * legacy entry is first converted to magic 2 batches.
-   */
-  *#forEachBatch(visit: () => Steps<boolean>): Steps<boolean> {
-    const { magic, buffer, start } = this.#reader;
-    if (magic === CURRENT_MAGIC) {
-      this.#moveTo(buffer, start);
-      return yield* visit();
-    }
-    for (const batch of yield* convertLegacy(buffer, start, this.#core.resources.environment.compute)) {
-      this.#moveTo(batch, 0);
-      if (!(yield* visit())) return false;
-    }
-    return true;
-  }
-
-  /**
-   * Moves the view to a batch and validates its CRC and offsets, because its header alone may get it dropped.
+   * Reads the current log entry and the magic 2 batches that follow it in the chunk, and calls `decide` with
+   * the view on each batch. A legacy entry is converted to magic 2 batches and forms its own run.
    * @throws UncleanableLogError
    */
-  #moveTo(buffer: Buffer, start: number): void {
-    const { baseOffset, endOffset, sizeBytes } = this.#view.moveTo(buffer, start);
-    if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
+  *#readRun(decide: (isConverted: boolean) => number): Steps<BatchRun> {
+    const { magic, buffer, start } = this.#reader;
+    const isConverted = magic !== CURRENT_MAGIC;
+    const batches = isConverted
+      ? Buffer.concat(yield* convertLegacy(buffer, start, this.#core.resources.environment.compute))
+      : this.#reader.takeBatches(MAX_RUN_BATCHES);
+    const decisions: number[] = [];
+    const view = this.#view.moveTo(batches, 0);
+    for (; view.start < batches.length; view.start += view.sizeBytes) {
+      decisions.push(decide(isConverted));
+      this.#advanceOffset();
+    }
+    return { batches, decisions: new Uint8Array(decisions), isConverted };
+  }
+
+  /** @throws UncleanableLogError if the current batch is out of order */
+  #advanceOffset(): void {
+    const { baseOffset, endOffset } = this.#view;
+    if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset) {
+      this.#checkPrecedingCrcs();
       throw new UncleanableLogError(
         `Batch at offset ${baseOffset} has invalid offsets; they must be in the range ` +
           `[${this.#nextOffset}, ${this.#endOffset})`,
       );
-    if (!isCrcValid(this.#core.compute, buffer, start, sizeBytes))
-      throw corruptBatchError(this.#view, 'invalid CRC');
+    }
     this.#nextOffset = endOffset;
+  }
+
+  /**
+   * The CRCs of a run are verified only by its job. A corrupt header earlier in the run must not be reported
+   * as a problem with the current batch.
+   * @throws UncleanableLogError
+   */
+  #checkPrecedingCrcs(): void {
+    const { buffer, start } = this.#view;
+    for (const batch = new BatchView().moveTo(buffer, 0); batch.start < start; batch.start += batch.sizeBytes)
+      checkCrc(batch, this.#core.compute);
   }
 
   #startReading(segment: Segment, position: number, endOffset: number): void {
@@ -217,35 +232,14 @@ export class CleaningPass {
     this.#reader.startReading(segment.file, position, segment.sizeBytes);
   }
 
-  /**
-   * Adds the keys of the current batch to the offset map. Returns false if the map is full; it then covers
-   * only the records up to its `latestOffset`.
-   */
-  *#mapBatch(transactions: CleanedTransactions): Steps<boolean> {
+  #decideMapping(transactions: CleanedTransactions): number {
     const view = this.#view;
-    const { firstDirtyOffset } = this.#range;
-    const map = this.#map;
     this.#context.stats.addMapRecordsRead(view.recordCount);
     // Markers and aborted records are not mapped. `isObsoleteMarker` is called only to end the marker's
     // transaction.
     if (view.isControl) transactions.isObsoleteMarker(view);
-    else if (!transactions.isAborted(view) && view.recordCount > 0) {
-      const { lastOffset } = view;
-      const block = yield* decompressRecords(view, this.#core.resources.environment.compute);
-      const cursor = new BatchCursor(view, block.buffer, block.start, block.end);
-      for (let read = 1; cursor.next(); read++) {
-        const offset = cursor.effectiveOffset;
-        if (offset > lastOffset) throw corruptBatchError(view, 'more records than offsets');
-        if (cursor.keyStart >= 0 && offset >= firstDirtyOffset) {
-          if (!map.put(block.buffer, cursor.keyStart, cursor.keyEnd, offset)) return false;
-        }
-        if (offset >= firstDirtyOffset) map.latestOffset = offset;
-        if (read % RECORDS_PER_STEP === 0) yield;
-      }
-      if (cursor.corrupt) throw corruptBatchError(view, 'malformed records');
-    }
-    if (view.lastOffset >= firstDirtyOffset) map.latestOffset = view.lastOffset;
-    return true;
+    else if (!transactions.isAborted(view)) return 0;
+    return BatchDecision.discardRecords;
   }
 
   /**
@@ -280,21 +274,24 @@ export class CleaningPass {
       transactions.enterSegment(this.#abortedIn(segment.baseOffset, end));
       this.#startReading(segment, 0, end);
       let digest = EMPTY_GAP_DIGEST;
+      const decide = (isConverted: boolean): number => {
+        const { baseOffset, recordCount } = this.#view;
+        if (!isConverted && !gaps.explainsInnerGap(this.#expectedOffset, baseOffset)) {
+          this.#checkPrecedingCrcs();
+          throw this.#reportMissingRecords(segment);
+        }
+        if (!isConverted) digest = addGap(digest, this.#nextOffset, baseOffset);
+        stats.addRecordsRead(recordCount);
+        return this.#decideRetention(transactions, groupEndOffset);
+      };
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
         yield* throttle.acquire(filledBytes);
         stats.addBytesRead(filledBytes);
-        const visit = (): Steps<boolean> => this.#cleanBatch(output, transactions, groupEndOffset);
         while (this.#reader.next()) {
-          const { magic, view } = this.#reader;
-          if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(this.#expectedOffset, view.baseOffset))
-            throw this.#reportMissingRecords(segment);
-          if (magic === CURRENT_MAGIC) digest = addGap(digest, this.#nextOffset, view.baseOffset);
-          yield* this.#forEachBatch(visit);
+          yield* this.#jobs.filter(yield* this.#readRun(decide), output);
+          for (const aborted of this.#retainedAborts.splice(0)) output.segment.addAborted(aborted);
         }
-        const written = yield* output.write();
-        stats.addBytesWritten(written);
-        yield* throttle.acquire(written);
       }
       if (!gaps.explainsTailGap(this.#expectedOffset, end)) throw this.#reportMissingRecords(segment);
       if (gaps.contradicts(gapDigestOf(segment, end, digest)))
@@ -316,6 +313,7 @@ export class CleaningPass {
 
   *#swapIn(output: CleanedSegment): Steps<void> {
     const { gaps } = this.#core;
+    yield* this.#jobs.write(output);
     yield* output.finish();
     this.#checkNotAborted();
     const endOffset = this.#endOffsetOf(this.#sources);
@@ -342,29 +340,20 @@ export class CleaningPass {
     return new UncleanableLogError(`Records are missing from ${segment.file.path}`);
   }
 
-  *#cleanBatch(output: CleanedSegment, transactions: CleanedTransactions, endOffset: number): Steps<boolean> {
-    const view = this.#view;
-    const { buffer, start, sizeBytes } = view;
-    const retention = this.#retentionOf(transactions, endOffset);
-    const { compute } = this.#core.resources.environment;
-    const filtered = yield* filterBatch(view, retention, this.#rules, compute);
-    this.#context.stats.addRecords(filtered.recordsRead, filtered.recordsKept);
-    if (filtered.kind === 'kept') output.addBatch(buffer, start, sizeBytes);
-    else if (filtered.kind === 'replaced') output.addBatch(filtered.bytes, 0, filtered.bytes.length);
-    return true;
-  }
-
-  #retentionOf(transactions: CleanedTransactions, endOffset: number): BatchRetention {
+  #decideRetention(transactions: CleanedTransactions, endOffset: number): number {
     const view = this.#view;
     const isObsoleteMarker = view.isControl && transactions.isObsoleteMarker(view);
-    const horizonMs = deleteHorizonOf(view);
-    const discardRecords = view.isControl
-      ? isObsoleteMarker && this.#hasExpired(horizonMs)
-      : transactions.isAborted(view);
+    const hasExpired = this.#hasExpired(deleteHorizonOf(view));
+    const discardRecords = view.isControl ? isObsoleteMarker && hasExpired : transactions.isAborted(view);
     // Keep at least the header of the group's last batch, so that the cleaned segment still ends where the
     // next segment begins.
     const retainIfEmpty = this.#isLastBatchOfProducer() || view.endOffset === endOffset;
-    return { discardRecords, retainIfEmpty, isObsoleteMarker };
+    return (
+      (discardRecords ? BatchDecision.discardRecords : 0) |
+      (retainIfEmpty ? BatchDecision.retainIfEmpty : 0) |
+      (isObsoleteMarker ? BatchDecision.obsoleteMarker : 0) |
+      (hasExpired ? BatchDecision.removeTombstones : 0)
+    );
   }
 
   /**
@@ -380,19 +369,6 @@ export class CleaningPass {
     return last === null
       ? view.isControl && view.producerEpoch === entry.epoch
       : view.lastOffset === last.lastOffset;
-  }
-
-  #shouldRetain(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean {
-    // Markers are removed at the batch level, and records beyond the map must not be compacted yet.
-    if (this.#view.isControl || offset > this.#map.latestOffset) return true;
-    if (cursor.keyStart < 0) {
-      // A record without a key is invalid in a compacted log. Drop it, as Kafka does.
-      this.#context.stats.addInvalidRecord();
-      return false;
-    }
-    // Drop a superseded record. The latest record for a key is kept unless it is an expired tombstone.
-    if (offset < this.#map.get(cursor.buffer, cursor.keyStart, cursor.keyEnd)) return false;
-    return cursor.valueStart >= 0 || !this.#hasExpired(horizonMs);
   }
 
   /**

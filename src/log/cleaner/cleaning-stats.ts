@@ -41,13 +41,16 @@ export class CleaningStats {
     this.bytesWritten += bytes;
   }
 
-  addRecords(readCount: number, keptCount: number): void {
-    this.recordsRead += readCount;
-    this.recordsWritten += keptCount;
+  addRecordsRead(count: number): void {
+    this.recordsRead += count;
   }
 
-  addInvalidRecord(): void {
-    this.invalidRecords++;
+  addRecordsWritten(count: number): void {
+    this.recordsWritten += count;
+  }
+
+  addInvalidRecords(count: number): void {
+    this.invalidRecords += count;
   }
 
   /** Bytes written as a fraction of bytes read. */

@@ -20,12 +20,14 @@ const LOGS_PER_STEP = 64;
 const POLL_INTERVAL_MS = 5;
 /** Maximum size of a cleaner's read buffer. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
+/** Maximum uncompressed size of a batch on a cleaner thread. */
+const MAX_BLOCK_BYTES = 16 * 1024 * 1024;
 
 /** Maximum backoff for a log whose passes keep failing, unless `log.cleaner.backoff.ms` is higher. */
 const MAX_RETRY_BACKOFF_MS = 300_000;
 
 export interface CleanerSettings {
-  /** `log.cleaner.threads`: logs cleaned concurrently, all on the main thread. */
+  /** `log.cleaner.threads`: logs cleaned concurrently. */
   readonly threads: number;
   /** `log.cleaner.dedupe.buffer.size`: total size of the offset maps of all cleaners. */
   readonly dedupeBufferBytes: number;
@@ -325,7 +327,7 @@ export class LogCleaner {
   *#clean({ log, range }: Candidate): Steps<void> {
     const { clock, logger } = this.#environment;
     const { threads, dedupeBufferBytes, loadFactor, ioBufferBytes } = this.#settings;
-    const shareBytes = this.#environment.memory?.cleaner.limitBytes ?? dedupeBufferBytes;
+    const shareBytes = this.#environment.memory?.cleaner.limitBytes ?? Number.POSITIVE_INFINITY;
     const stats = new CleaningStats(clock.monotonicMs());
     try {
       const endOffset = yield* log.clean(range, {
@@ -333,6 +335,8 @@ export class LogCleaner {
         loadFactor,
         // As in Kafka, half of a cleaner's share of the I/O buffer is for reading.
         bufferBytes: Math.min(Math.floor(ioBufferBytes / threads / 2), MAX_BUFFER_BYTES),
+        // Each thread holds up to two blocks.
+        maxBlockBytes: Math.min(Math.floor(shareBytes / threads / 2), MAX_BLOCK_BYTES),
         throttle: this.#throttle,
         stats,
         isStopped: () => this.#isStopped || !this.#logs.canClean(log),

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import type { OffsetTable } from '../../io/compaction.ts';
 import { KeyHash } from './key-hash.ts';
 
 /**
@@ -14,12 +15,13 @@ const OFFSET_INDEX = 2;
 /**
  * Maps each key in the dirty section of a log to its latest offset. Keys are represented by a 128-bit keyed
  * hash. The table is one fixed-size buffer that uses open addressing with linear probing.
+ * `native/records/offset-map.c` operates on the same memory.
  */
-export class OffsetMap {
-  /** Maximum number of keys. */
+export class OffsetMap implements OffsetTable {
+  readonly memory: Uint8Array;
+  readonly secret: Uint8Array;
   readonly capacity: number;
   size = 0;
-  /** The map covers every record up to and including this offset. -1 if it covers none. */
   latestOffset = -1;
   readonly #slots: number;
   readonly #words: Int32Array;
@@ -36,6 +38,8 @@ export class OffsetMap {
     this.capacity = Math.max(Math.min(Math.floor(this.#slots * loadFactor), this.#slots - 1), 1);
     // The operating system zeroes pages lazily, so a large table costs nothing until it is used.
     const buffer = new ArrayBuffer(this.#slots * SLOT_BYTES);
+    this.memory = new Uint8Array(buffer);
+    this.secret = secret;
     this.#words = new Int32Array(buffer);
     this.#offsets = new Float64Array(buffer);
     this.#hash = new KeyHash(secret);
@@ -46,10 +50,6 @@ export class OffsetMap {
     return this.size / this.#slots;
   }
 
-  /**
-   * Maps the key `[start, end)` of `bytes` to `offset`, which must exceed the key's previous offset. Returns
-   * false if the key is new and the map is full.
-   */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     const slot = this.#find(bytes, start, end);
     const offsetIndex = slot * SLOT_DOUBLES + OFFSET_INDEX;
@@ -63,7 +63,6 @@ export class OffsetMap {
     return true;
   }
 
-  /** Returns the latest offset of the key `[start, end)` of `bytes`, or -1 if it is absent. */
   get(bytes: Uint8Array, start: number, end: number): number {
     return (this.#offsets[this.#find(bytes, start, end) * SLOT_DOUBLES + OFFSET_INDEX] as number) - 1;
   }

@@ -328,6 +328,7 @@ test('compaction during a rebuild keeps the last batch of every producer', () =>
     mapBytes: 1 << 16,
     loadFactor: 0.9,
     bufferBytes: 1 << 20,
+    maxBlockBytes: 1 << 20,
     throttle: new IoThrottle(clock, 1e12),
     stats: new CleaningStats(clock.monotonicMs()),
     isStopped: () => false,

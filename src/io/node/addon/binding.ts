@@ -151,6 +151,7 @@ export interface IoPoolBinding {
     completed: (id: number, result: number) => void,
     walk: Float64Array,
     maxThreads: number,
+    forCleaner: 0 | 1,
   ): NativeHandle | number;
   /** Queues a job whose result is a `Verdict`. */
   ioPoolValidate(
@@ -163,8 +164,19 @@ export interface IoPoolBinding {
   ): number;
   /** Queues a job whose result is the size of the leading batches that match their CRC. */
   ioPoolVerifyChecksums(handle: NativeHandle, id: number, buffer: Buffer, start: number, end: number): number;
+  /** Queues a job whose result is a compaction status; see `compactor.ts`. */
+  ioPoolCompact(handle: NativeHandle, id: number, ...memory: CompactionMemory): number;
   ioPoolClose(handle: NativeHandle): void;
 }
+
+export type CompactionMemory = readonly [
+  batches: Buffer,
+  decisions: Uint8Array,
+  table: Uint8Array,
+  secret: Uint8Array,
+  target: Buffer,
+  fields: Float64Array,
+];
 
 /**
  * See `native/disk/files.c`, `native/disk/listing.c` and `native/disk/file-threads.c`. Negative return values

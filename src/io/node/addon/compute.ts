@@ -1,3 +1,4 @@
+import type { CompactionCallback, CompactionJob } from '../../compaction.ts';
 import type {
   CompressionCodec,
   Compute,
@@ -10,6 +11,7 @@ import { crc32c } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
 import { BatchValidator } from './batch-validator.ts';
 import type { ChecksumBinding, IoPoolBinding, RecordsBinding, ValidatorBinding } from './binding.ts';
+import { Compactor } from './compactor.ts';
 import { readWalk, WALK_FIELDS } from './walk-result.ts';
 
 type ComputeBinding = ChecksumBinding & RecordsBinding & ValidatorBinding & IoPoolBinding;
@@ -23,18 +25,20 @@ const NATIVE_CRC_BYTES = 96;
 const NATIVE_WALK_BYTES = 160;
 
 /**
- * Uses the addon for hardware-accelerated checksums, batch validation and the decompression of small inputs.
- * Everything else is the same as in the portable implementation.
+ * Uses the addon for hardware-accelerated checksums, batch validation, compaction and the decompression of
+ * small inputs. Everything else is the same as in the portable implementation.
  */
 export class AddonCompute implements Compute {
   readonly #binding: ComputeBinding;
   readonly #validator: BatchValidator;
+  readonly #compactor: Compactor;
   readonly #walker = new RecordWalker();
   readonly #fields = new Float64Array(WALK_FIELDS);
 
   constructor(binding: ComputeBinding) {
     this.#binding = binding;
     this.#validator = new BatchValidator(binding);
+    this.#compactor = new Compactor(binding);
   }
 
   crc32c(buffer: Buffer, start: number, end: number, seed = 0): number {
@@ -68,6 +72,10 @@ export class AddonCompute implements Compute {
 
   verifyChecksums(buffer: Buffer, start: number, end: number, done: (verifiedEnd: number) => void): void {
     this.#validator.verifyChecksums(buffer, start, end, done);
+  }
+
+  compactBatches(job: CompactionJob, done: CompactionCallback): void {
+    this.#compactor.run(job, done);
   }
 
   setThreads(count: number): void {

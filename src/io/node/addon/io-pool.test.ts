@@ -108,7 +108,7 @@ test('a worker can be terminated while its jobs are running and queued', { skip 
   const source = `
     const { parentPort, workerData } = require('node:worker_threads');
     const { binding } = require(workerData.directory + '/loader.ts').loadAddon();
-    const pool = binding.ioPoolOpen((id) => submit(id), new Float64Array(7), 2);
+    const pool = binding.ioPoolOpen((id) => submit(id), new Float64Array(7), 2, 0);
     const batch = Buffer.from(workerData.batch);
     const submit = (id) => binding.ioPoolValidate(pool, id, batch, 0, batch.length, 0);
     for (let id = 0; id < 200; id++) submit(id);

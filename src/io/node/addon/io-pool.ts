@@ -1,25 +1,26 @@
-import type { IoPoolBinding, NativeHandle } from './binding.ts';
+import type { CompactionMemory, IoPoolBinding, NativeHandle } from './binding.ts';
 
-/** The threads and their decompression contexts are released after one to two such periods without a job. */
+/** The threads and their codec contexts are released after one to two such periods without a job. */
 const IDLE_CHECK_MS = 1000;
 
 /** Receives a job's result; see `IoPoolBinding`. */
 type JobCallback = (result: number) => void;
 
-/** Keeps the buffer alive while a thread reads it. */
+/** Keeps the memory alive while a thread uses it. */
 interface PendingJob {
-  readonly buffer: Buffer;
+  readonly memory: Buffer | CompactionMemory;
   readonly done: JobCallback;
 }
 
 /**
- * A fixed maximum number of I/O threads. The pool holds native resources only while it is in use, so it never
+ * A fixed maximum number of threads. The pool holds native resources only while it is in use, so it never
  * needs to be closed, and a pool that has been replaced still completes its jobs.
  */
 export class IoPool {
   readonly maxThreads: number;
   readonly #binding: IoPoolBinding;
   readonly #walkFields: Float64Array;
+  readonly #forCleaner: 0 | 1;
   /** Indexed by job ID; IDs are reused. */
   readonly #pending: (PendingJob | null)[] = [];
   readonly #freeIds: number[] = [];
@@ -27,24 +28,35 @@ export class IoPool {
   #hasRecentJob = false;
 
   /** @param walkFields holds the walk of a valid batch while its callback runs */
-  constructor(binding: IoPoolBinding, maxThreads: number, walkFields: Float64Array) {
+  constructor(
+    binding: IoPoolBinding,
+    maxThreads: number,
+    walkFields: Float64Array,
+    role: 'io' | 'cleaner' = 'io',
+  ) {
     this.#binding = binding;
     this.maxThreads = maxThreads;
     this.#walkFields = walkFields;
+    this.#forCleaner = role === 'cleaner' ? 1 : 0;
   }
 
   /** Returns false, and never calls `done`, if the process is out of threads, descriptors or memory. */
   validate(buffer: Buffer, start: number, end: number, maxOutputBytes: number, done: JobCallback): boolean {
-    return this.#submit({ buffer, done }, (handle, id) =>
+    return this.#submit({ memory: buffer, done }, (handle, id) =>
       this.#binding.ioPoolValidate(handle, id, buffer, start, end, maxOutputBytes),
     );
   }
 
   /** Returns false like `validate`. */
   verifyChecksums(buffer: Buffer, start: number, end: number, done: JobCallback): boolean {
-    return this.#submit({ buffer, done }, (handle, id) =>
+    return this.#submit({ memory: buffer, done }, (handle, id) =>
       this.#binding.ioPoolVerifyChecksums(handle, id, buffer, start, end),
     );
+  }
+
+  /** Returns false like `validate`. */
+  compact(memory: CompactionMemory, done: JobCallback): boolean {
+    return this.#submit({ memory, done }, (handle, id) => this.#binding.ioPoolCompact(handle, id, ...memory));
   }
 
   #submit(job: PendingJob, enqueue: (handle: NativeHandle, id: number) => number): boolean {
@@ -58,7 +70,12 @@ export class IoPool {
   }
 
   #open(): NativeHandle | null {
-    const handle = this.#binding.ioPoolOpen(this.#onCompleted, this.#walkFields, this.maxThreads);
+    const handle = this.#binding.ioPoolOpen(
+      this.#onCompleted,
+      this.#walkFields,
+      this.maxThreads,
+      this.#forCleaner,
+    );
     if (typeof handle === 'number') return null;
     const timer = setInterval(() => {
       const isIdle = !this.#hasRecentJob && this.#freeIds.length === this.#pending.length;
