@@ -206,7 +206,7 @@ export class CompactionRun {
     const environment = {
       clock: this.#hostClock,
       disk: this.#disk,
-      compute: this.#compute,
+      compute: new VirtualCompute(this.#hostClock),
       logger: new LogCheck(this.#world, 'log').logger(() => this.#disk.faults.pendingCrash === null),
       random: this.#random.fork(),
     };
