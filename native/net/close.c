@@ -5,6 +5,7 @@
 
 #include "assembly.h"
 #include "handoff.h"
+#include "handshake.h"
 #include "schedule.h"
 #include "send-queue.h"
 #include "sockets.h"
@@ -32,9 +33,10 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
     tls_close(connection->transport.tls, reason != CLOSE_RANGE && reason != CLOSE_RESET);
     connection->transport.tls = NULL;
   }
-  // For CLOSE_RANGE this sends a reset. That discards the data still queued in the kernel, which may
-  // reference pages of a file range that is no longer valid.
-  socket_close(connection->transport.fd, reason);
+  // CLOSE_RANGE sends a reset. That discards the data still queued in the kernel, which may reference pages
+  // of a file range that is no longer valid.
+  if (connection->handshake) handshake_abort(connection);
+  else socket_close(connection->transport.fd, reason);
   connection_drop_received(reactor, connection);
   connection_drop_unsent(reactor, connection);
   link_remove(&connection->ready);

@@ -20,7 +20,7 @@ enum event_kind {
   EVENT_PROGRESS,   // unsent bytes, file ranges completed since the last progress event
   EVENT_CLOSED,     // reason; errno, a negated OpenSSL error code or the size of an oversized frame
   EVENT_SHORTAGE,   // errno of the failed accept, open file limit; the slot is the listener index
-  EVENT_HANDSHAKE,  // none; the socket of a TLS handshake has events
+  EVENT_HANDSHAKE,  // none; the socket or the thread of a TLS handshake has something to report
 };
 enum { EVENT_FIELDS = 4, FRAME_FIELDS = 4 };
 

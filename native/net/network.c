@@ -90,6 +90,7 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
     return NULL;
   }
   reactor->hub.background = addon_integer(env, arguments[2]) != 0;
+  completions_open(&reactor->handshakes.reports, &reactor->hub);
   completions_open(&reactor->prefetched, &reactor->hub);
   TRY(napi_create_external(env, reactor, finalize, NULL, &handle));
   return handle;

@@ -9,6 +9,7 @@
 #include "events.h"
 #include "frames.h"
 #include "handback.h"
+#include "handshake.h"
 #include "prefetch.h"
 #include "schedule.h"
 #include "send-queue.h"
@@ -46,7 +47,7 @@ static void on_connection_event(struct reactor *reactor, struct connection *conn
   if (events & EPOLLOUT) connection->writable = true;
   if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) connection->readable = connection->hung_up = true;
   if (events & (EPOLLERR | EPOLLHUP)) connection->writable = true;
-  if (events & EPOLLERR && connection->credits <= 0 && !connection->handshaking) {
+  if (events & EPOLLERR && connection->credits <= 0 && !connection->handshake) {
     // A connection without credits is never read, so the error would otherwise go unnoticed.
     connection_close(reactor, connection, CLOSE_RESET, ECONNRESET);
     return;
@@ -80,7 +81,7 @@ static void poll_events(struct reactor *reactor) {
 // Services a connection up to its quantum and requeues it if it has more work.
 static void run_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->ready);
-  if (connection->handshaking) {
+  if (connection->handshake) {
     event_add(reactor, EVENT_HANDSHAKE, connection->slot, 0, 0);
     return;
   }
@@ -116,6 +117,7 @@ static void poll_all(struct reactor *reactor) {
   poll_events(reactor);
   handoffs_poll(reactor);
   prefetches_poll(reactor);
+  handshakes_poll(reactor);
 }
 
 // Services bulk connections. If no interactive connection is active, each is serviced once; otherwise they
@@ -217,6 +219,7 @@ void reactor_shutdown(struct reactor *reactor) {
   if (reactor->shut_down) return;
   reactor->shut_down = true;
   close_all(reactor);
+  handshakes_stop(reactor);
   handoffs_set_threads(reactor, 0);
   uint32_t closed = 0;
   for (struct link *link = reactor->closed.next; link != &reactor->closed; link = link->next) closed++;

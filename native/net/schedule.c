@@ -10,7 +10,7 @@ bool connection_can_receive(const struct connection *connection) {
 
 bool connection_has_work(const struct connection *connection) {
   if (connection->state == CONNECTION_CLOSED || connection->state == CONNECTION_CONNECTING) return false;
-  if (connection->handshaking) return false;
+  if (connection->handshake) return false;
   bool can_send = connection->first ? !connection->awaiting_prefetch : connection_has_output(connection);
   if (can_send && connection->writable && !connection_is_blocked(connection, DIRECTION_SEND)) return true;
   return connection_can_receive(connection);

@@ -20,6 +20,7 @@ enum direction { DIRECTION_RECEIVE = 1, DIRECTION_SEND = 2 };
 
 struct reactor;
 struct connection;
+struct handshake;
 struct transfer;
 struct network_threads;
 
@@ -111,11 +112,11 @@ struct connection {
   struct link closed;    // in `reactor.closed` until reported to JS
   struct link touched;   // in `reactor.touched` if this flush queued data
   struct transport transport;
+  struct handshake *handshake;  // set during a TLS handshake, when the reactor does no I/O
   uint32_t slot, generation;
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
   bool readable, writable, hung_up, awaiting_prefetch;
-  bool handshaking;  // JS is running the TLS handshake (handshake.c), so the reactor does no I/O
   bool was_bulk;     // whether its most recent responses were large
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
@@ -171,6 +172,15 @@ struct handoffs {
   uint64_t received_bytes, sent_bytes;  // totals of all transfers
 };
 
+struct handshakes {
+  struct handshake_thread {
+    struct worker *worker;  // started on first use
+    uint32_t load;          // steps in flight
+  } threads[MAX_HANDSHAKE_THREADS];
+  uint32_t steps_in_flight;
+  struct completions reports;
+};
+
 struct listener {
   int fd;  // -1 when closed
   struct limits limits;
@@ -190,6 +200,7 @@ struct reactor {
   } prefetchers[MAX_PREFETCHERS];
   uint32_t prefetcher_count;
   struct handoffs handoffs;
+  struct handshakes handshakes;
   bool cachestat_unreliable;  // cachestat(2) gives wrong results on this file system
   // Connections with pending work: the default list, connections receiving a large request, and bulk
   // connections.

@@ -47,6 +47,10 @@ enum {
   MAX_PREFETCHERS = 16,
   // Lets the event loop take precedence over prefetch threads when CPUs are scarce.
   PREFETCHER_NICENESS = 5,
+  // There are up to `num.network.threads` handshake threads, and at least one.
+  MAX_HANDSHAKE_THREADS = 8,
+  // On a CPU that it shares with a busy main thread, a handshake thread gets a quarter of the time.
+  HANDSHAKE_NICENESS = 5,
   MAX_LISTENERS = 64,
   ACCEPTS_PER_ITERATION = 64,
   ACCEPT_RETRY_MS = 100,

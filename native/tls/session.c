@@ -342,8 +342,6 @@ static int verify_chain(X509_STORE_CTX *chain, void *unused) {
   bool valid = openssl.X509_verify_cert(chain) > 0;
   int error = valid ? X509_V_OK : openssl.X509_STORE_CTX_get_error(chain);
   if (!valid && error == X509_V_OK) error = X509_V_ERR_UNSPECIFIED;
-  // The verifier calls into Node, which uses the same error queue.
-  openssl.ERR_clear_error();
   bool accepted = verifier && verifier->accepts(verifier, openssl.X509_STORE_CTX_get0_cert(chain), error);
   openssl.ERR_clear_error();
   // The error code selects the alert. A certificate from another CA with a trusted CA's name should get

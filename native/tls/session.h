@@ -24,6 +24,7 @@ enum handshake_status {
   HANDSHAKE_PEER_CLOSED,  // by EOF or a socket error
   HANDSHAKE_PEER_SILENT,  // the same, before the peer sent anything
   HANDSHAKE_NO_HELLO,     // waiting for a complete ClientHello
+  HANDSHAKE_RUNNING,      // on a thread; not returned by `tls_handshake`
   HANDSHAKE_FAILED,       // see `tls_error`; the alert is queued
 };
 

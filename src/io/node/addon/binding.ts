@@ -69,7 +69,7 @@ export interface NetworkBinding extends TlsBinding {
   networkClose(handle: NativeHandle): void;
 }
 
-/** See `native/tls/context.c` and `native/net/handshake.c`. */
+/** See `native/tls/context.c` and `native/net/tls-binding.c`. */
 export interface TlsBinding {
   /** Returns the version of the OpenSSL that the addon found. Throws if there is none that it can use. */
   tlsVersion(): string;
@@ -90,10 +90,13 @@ export interface TlsBinding {
     serverName: string,
   ): number;
   /**
-   * Advances the handshake and returns a `HandshakeStatus`, or a negated OpenSSL error code if it fails.
-   * After a failure, further calls deliver the alert and discard input until the peer closes.
+   * Starts a step of the handshake on a thread. While it returns `HandshakeStatus.RUNNING`, call it again for
+   * each `Event.HANDSHAKE`. The step's result is another status, or a negated OpenSSL error code.
+   * After a failure, further steps deliver the alert and discard input until the peer closes.
    */
   tlsHandshake(handle: NativeHandle, slot: number, generation: number, verify: VerifyCallback): number;
+  /** Cancels all handshakes and joins their threads, because the process is exiting. */
+  tlsStop(handle: NativeHandle): void;
 }
 
 /** See `native/records/crc32c.c`. */

@@ -160,6 +160,7 @@ export class AddonNetwork implements Network {
     assert(!this.#isShutDown, 'network has been shut down');
     const acceptor = options.tls ? this.#tls.createAcceptor(options.tls) : null;
     if (options.tls && acceptor === null) return this.#ensureTlsNetwork().listen(options);
+    if (options.tls) this.#stopThreadsOnExit();
     const budget = this.#budgets.acquire(limits.budget);
     // `::` also accepts IPv4 connections, but is unavailable on hosts without IPv6.
     const hosts = host === '' ? ['::', '0.0.0.0'] : [host];
@@ -195,6 +196,7 @@ export class AddonNetwork implements Network {
     const { host, port, limits, handler } = options;
     assert(!this.#isShutDown, 'network has been shut down');
     if (options.tls && !this.#tls.isAvailable) return this.#ensureTlsNetwork().connect(options);
+    if (options.tls) this.#stopThreadsOnExit();
     const connection = new Connection(++this.#lastId, handler, limits);
     this.#connections.set(connection.id, connection);
     this.#budgets.acquire(limits.budget);
@@ -246,9 +248,18 @@ export class AddonNetwork implements Network {
   setThreads(count: number): void {
     if (this.#isShutDown) return;
     this.#binding.networkSetThreads(this.#handle, count);
-    if (count === 0) return;
-    // `process.exit` frees OpenSSL's global state, which the threads may be using.
-    this.#removeExitHooks ??= registerExitHooks({ idle: () => undefined, exit: () => this.setThreads(0) });
+    if (count > 0) this.#stopThreadsOnExit();
+  }
+
+  /** `process.exit` frees OpenSSL's global state, which the threads may be using. */
+  #stopThreadsOnExit(): void {
+    this.#removeExitHooks ??= registerExitHooks({
+      idle: () => undefined,
+      exit: () => {
+        this.setThreads(0);
+        if (!this.#isShutDown) this.#binding.tlsStop(this.#handle);
+      },
+    });
   }
 
   threadBytes(direction: 'received' | 'sent'): number {

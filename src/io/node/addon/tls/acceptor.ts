@@ -173,6 +173,7 @@ class AcceptedConnection implements Handshake, HandshakeObserver, ConnectionTls 
     this.#state = state;
     clearTimeout(this.#timer);
     this.#timer = undefined;
+    this.#handshake?.cancel();
     this.#handshake = null;
     this.#listener.accepted.delete(this);
     this.#listener.pending.remove(this);

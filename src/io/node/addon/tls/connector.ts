@@ -101,6 +101,7 @@ class OutgoingConnection implements HandshakeObserver, ConnectionTls {
 
   onClose(id: ConnectionId, reason: CloseReason, detail: string): void {
     const { handler } = this.#connection;
+    this.#handshake?.cancel();
     if (this.#problem !== null) handler.onClose(id, 'connect', this.#problem);
     // A socket error before the first step of the handshake.
     else if (this.#handshake !== null && reason === 'reset')

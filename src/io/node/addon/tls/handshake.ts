@@ -8,10 +8,11 @@ import { contextOptions, type LoadedEndpoint } from './context-options.ts';
 import { HandshakeStatus } from './tls-binding.ts';
 
 /**
- * Maximum handshake steps per event loop iteration, for a listener or for all outgoing connections. A step
- * that signs with a 2048-bit RSA key takes about a millisecond, during which established connections wait.
+ * Maximum steps on the handshake threads, for a listener or for all outgoing connections. The others wait in
+ * their runner, so a connection storm on one listener puts only this many ahead of another's handshake. A step
+ * that signs with a 2048-bit RSA key takes about a millisecond.
  */
-const MAX_STEPS_PER_ITERATION = 8;
+const MAX_STEPS_IN_FLIGHT = 8;
 
 /** Node's names for the `X509_V_ERR_*` codes that `describeHandshakeError` explains. */
 const CERTIFICATE_ERRORS: ReadonlyMap<number, string> = new Map([
@@ -48,6 +49,7 @@ export class HandshakeRunner {
   readonly handle: NativeHandle;
   readonly #contexts = new WeakMap<LoadedEndpoint, NativeHandle>();
   readonly #ready = new Set<NativeHandshake>();
+  readonly #inFlight = new Set<NativeHandshake>();
   #isScheduled = false;
 
   constructor(binding: TlsBinding, handle: NativeHandle) {
@@ -67,23 +69,34 @@ export class HandshakeRunner {
     }
   }
 
+  /** Continues the handshake's step if one is in flight, and otherwise queues a new one. */
   schedule(handshake: NativeHandshake): void {
-    this.#ready.add(handshake);
+    if (this.#inFlight.has(handshake)) handshake.advance();
+    else this.#ready.add(handshake);
+    this.#scheduleRun();
+  }
+
+  /** Call when a step has ended or is no longer needed. */
+  release(handshake: NativeHandshake): void {
+    this.#ready.delete(handshake);
+    this.#inFlight.delete(handshake);
     this.#scheduleRun();
   }
 
   #scheduleRun(): void {
-    if (this.#isScheduled || this.#ready.size === 0) return;
+    if (this.#isScheduled || this.#ready.size === 0 || this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
     this.#isScheduled = true;
     setImmediate(() => this.#run());
   }
 
   #run(): void {
-    const batch = [...this.#ready].slice(0, MAX_STEPS_PER_ITERATION);
-    for (const handshake of batch) this.#ready.delete(handshake);
     this.#isScheduled = false;
-    this.#scheduleRun();
-    for (const handshake of batch) handshake.step();
+    for (const handshake of this.#ready) {
+      if (this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
+      this.#ready.delete(handshake);
+      this.#inFlight.add(handshake);
+      handshake.advance();
+    }
   }
 }
 
@@ -114,17 +127,28 @@ export class NativeHandshake {
     return this.#awaitsHello;
   }
 
-  /** Requests a step, because the handshake is new or its socket has events. */
+  /** Call when the handshake is new, and for each `Event.HANDSHAKE`. */
   wake(): void {
     this.#awaitsHello = false;
     this.#options.runner.schedule(this);
   }
 
-  step(): void {
+  /** Call when the connection closes. */
+  cancel(): void {
+    this.#options.runner.release(this);
+  }
+
+  /** Starts a step, or attends to the one in flight. */
+  advance(): void {
     const { runner, connection, peerRole, observer } = this.#options;
-    if (connection.state !== 'opening' || (!this.#isStarted && !this.#start())) return;
+    if (connection.state !== 'opening' || (!this.#isStarted && !this.#start())) {
+      this.cancel();
+      return;
+    }
     const { binding, handle } = runner;
     const status = binding.tlsHandshake(handle, connection.slot, connection.generation, this.#verify);
+    if (status === HandshakeStatus.RUNNING) return;
+    runner.release(this);
     if (status === HandshakeStatus.DONE) observer.onSuccess();
     else if (status === HandshakeStatus.UNFINISHED) this.wake();
     else if (status === HandshakeStatus.NO_HELLO) this.#awaitsHello = true;

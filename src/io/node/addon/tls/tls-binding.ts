@@ -25,8 +25,8 @@ export interface NativeTlsOptions {
 }
 
 /**
- * Decides whether to accept the peer's certificate. It runs inside OpenSSL, so it must neither throw nor call
- * the network.
+ * Decides whether to accept the peer's certificate. A handshake thread waits for it. It must neither throw
+ * nor call the network.
  * @param certificate in DER
  * @param error OpenSSL's verdict on the chain, an `X509_V_ERR_*` code or 0
  */
@@ -40,4 +40,5 @@ export const HandshakeStatus = {
   PEER_CLOSED: 3,
   PEER_SILENT: 4,
   NO_HELLO: 5,
+  RUNNING: 6,
 } as const;
