@@ -52,6 +52,7 @@ void pool_release(struct reactor *reactor, uint32_t index) {
 void transport_set_low_water(struct transport *transport, int bytes) { assert(bytes > 0); }
 void connection_schedule(struct reactor *reactor, struct connection *connection) {}
 void reactor_tick_within(struct reactor *reactor, uint32_t delay_ms) {}
+bool connection_can_receive(const struct connection *connection) { return true; }
 bool connection_has_work(const struct connection *connection) { return true; }
 bool handoff_receive(struct reactor *reactor, struct connection *connection) { return false; }
 
