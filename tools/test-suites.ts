@@ -121,6 +121,7 @@ export const SUITES = {
     patterns: [
       // The tests that use the addon's threads, run against a build with ThreadSanitizer.
       'src/io/node/addon/{compute,file-operations,io-pool,network-threads}.test.ts',
+      'src/io/node/addon/tls/handshake-threads.test.ts',
       'test/conformance/addon-{compute,disk,network-threads,validation}.test.ts',
       'test/broker/threads.test.ts',
       'test/stress/*.test.ts',

@@ -143,9 +143,8 @@ test('a thread leaves a range that is not in the page cache to a prefetch thread
   // The pages of a hole are not cached until they are read.
   fs.truncateSync(cold.path, 0);
   fs.truncateSync(cold.path, LARGE.length);
-  const ownNiceness = threadsOf(process.pid)[0]?.niceness;
   const prefetchThreads = (): number =>
-    threadsOf(process.pid).filter(({ niceness }) => niceness !== ownNiceness).length;
+    threadsOf(process.pid).filter(({ name }) => name === 'odradek-preload').length;
   const before = prefetchThreads();
   network.send(id, [cached.lease(0, LARGE.length), cold.lease(0, LARGE.length)]);
   await waitUntil(() => client.receivedBytes === 2 * LARGE.length, 'both ranges');

@@ -9,8 +9,8 @@ import { HandshakeStatus } from './tls-binding.ts';
 
 /**
  * Maximum steps on the handshake threads, for a listener or for all outgoing connections. The others wait in
- * their runner, so a connection storm on one listener puts only this many ahead of another's handshake. A step
- * that signs with a 2048-bit RSA key takes about a millisecond.
+ * their runner, so a connection storm on one listener puts only this many ahead of another's handshake. A
+ * step that signs with a 2048-bit RSA key takes about a millisecond.
  */
 const MAX_STEPS_IN_FLIGHT = 8;
 

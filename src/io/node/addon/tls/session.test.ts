@@ -159,7 +159,7 @@ test('a rejected client receives an alert, even if it keeps sending', { skip }, 
       socket.on('error', () => undefined).destroy();
       assert.match(error.code ?? '', alert, maxVersion);
     }
-  assert.equal(problems().length, VERSIONS.length * cases.length);
+  await waitUntil(() => problems().length === VERSIONS.length * cases.length, 'one report for each client');
   assert.deepEqual(server.opened, []);
 });
 
@@ -341,17 +341,18 @@ async function connectWithPartialTicket(t: TestContext, threads: number) {
   const tap = new Duplex({
     read: () => undefined,
     write: (chunk: Buffer, _encoding, done) => {
-      if (handler.opened.length > 0) held.push(chunk);
+      if (socket.getPeerFinished() !== undefined) held.push(chunk);
       else wire.write(chunk);
       done();
     },
   });
   wire.on('data', (chunk: Buffer) => tap.push(chunk));
   const secureContext = tls.createSecureContext({ key: node.key, cert: node.certificate });
-  const socket = new tls.TLSSocket(tap, { isServer: true, requestCert: true, secureContext });
+  const socket: tls.TLSSocket = new tls.TLSSocket(tap, { isServer: true, requestCert: true, secureContext });
   socket.setMaxSendFragment(512);
   socket.on('data', (chunk: Buffer) => plaintext.push(chunk));
   await new Promise((written) => socket.write(framed('after the tickets'), written));
+  await waitUntil(() => handler.opened.length === 1, 'the handshake');
   await settle();
   const records = Buffer.concat(held);
   const firstRecordBytes = 5 + records.readUInt16BE(3);
@@ -412,8 +413,7 @@ for (const threads of [0, 1])
     // The pages of a hole are not cached until they are read.
     fs.truncateSync(cold.path, 0);
     fs.truncateSync(cold.path, content.length);
-    const ownNiceness = threadsOf(process.pid)[0]?.niceness;
-    const prefetchThreads = () => threadsOf(process.pid).filter(({ niceness }) => niceness !== ownNiceness);
+    const prefetchThreads = () => threadsOf(process.pid).filter(({ name }) => name === 'odradek-preload');
     await waitUntil(() => prefetchThreads().length === 0, 'earlier prefetch threads to exit');
     const [id = assert.fail()] = server.opened;
     const trailer = Buffer.from('trailer');
