@@ -14,7 +14,7 @@ export interface Suite {
 
 /** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
 const SYSTEM = [
-  'src/log/recovery/corruption-sweep.test.ts',
+  'src/log/recovery/{background-verifier,corruption-sweep}.test.ts',
   'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
@@ -112,6 +112,7 @@ export const SUITES = {
       'src/io/node/tls/{handshakes,trust-anchors}.test.ts',
       'test/conformance/addon-*.test.ts',
       'test/broker/{fetch,produce,cold-reads}.test.ts',
+      'src/log/recovery/background-verifier.test.ts',
       'test/stress/*.test.ts',
     ],
     concurrency: 3,
@@ -124,6 +125,7 @@ export const SUITES = {
       'src/io/node/addon/tls/handshake-threads.test.ts',
       'test/conformance/addon-{compute,disk,network-threads,validation}.test.ts',
       'test/broker/threads.test.ts',
+      'src/log/recovery/background-verifier.test.ts',
       'test/stress/*.test.ts',
     ],
     concurrency: 2,

@@ -6,11 +6,12 @@
 #include "../base/hub.h"
 #include "../base/scheduling.h"
 #include "../base/threads.h"
+#include "batch-scan.h"
 #include "files.h"
 #include "page-cache.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
-enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_KINDS };
+enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_SCAN, WORK_KINDS };
 
 struct file_threads {
   struct hub hub;
@@ -49,6 +50,12 @@ static void run_write(struct job *job) {
 static void run_prefetch(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
   work->result = file_prefetch(work->fd, work->position, work->length);
+}
+
+static void run_scan(struct job *job) {
+  struct file_job *work = CONTAINER_OF(job, struct file_job, job);
+  struct bytes headers = {work->parts[0].iov_base, work->parts[0].iov_len};
+  work->result = (int64_t)batch_scan(work->fd, work->position, work->length, headers);
 }
 
 // Evicts the file from the page cache first, so that the read reaches the device.
@@ -169,7 +176,8 @@ static int submit(struct file_threads *threads, int64_t queue, enum work_kind ki
   struct worker **worker = &threads->workers[queue][kind];
   if (!*worker) *worker = worker_start(0);
   if (!*worker) return -EAGAIN;
-  static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch, run_probe};
+  static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch, run_probe,
+                                                             run_scan};
   work->job.run = handlers[kind];
   work->job.completions = &threads->done;
   hub_ref(&threads->hub);
@@ -215,6 +223,22 @@ static napi_value prefetch_async(napi_env env, napi_callback_info info) {
   work->length = addon_integer(env, arguments[4]);
   work->id = addon_number(env, arguments[5]);
   return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_PREFETCH, work));
+}
+
+// fileScanLater(handle, queueId, descriptor, position, length, headers, id) -> 0
+static napi_value scan_async(napi_env env, napi_callback_info info) {
+  napi_value arguments[7];
+  if (!addon_arguments(env, info, arguments, 7)) return NULL;
+  struct file_threads *threads = threads_of(env, arguments[0]);
+  struct file_job *work = threads ? calloc(1, sizeof *work + sizeof(struct iovec)) : NULL;
+  if (!work) return addon_make_number(env, -ENOMEM);
+  work->fd = (int)addon_integer(env, arguments[2]);
+  work->position = addon_integer(env, arguments[3]);
+  work->length = addon_integer(env, arguments[4]);
+  struct bytes headers = addon_bytes(env, arguments[5]);
+  work->parts[0] = (struct iovec){headers.data, headers.length};
+  work->id = addon_number(env, arguments[6]);
+  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_SCAN, work));
 }
 
 // Fills `parts` from a JS array of buffers. Throws and returns false if an element is not a buffer.
@@ -279,7 +303,7 @@ bool file_threads_define(napi_env env, napi_value exports) {
       {"fileThreadsOpen", threads_open}, {"fileThreadsClose", threads_close},
       {"fileSyncLater", sync_async},     {"fileWriteLater", write_async},
       {"fileWriteParts", write_parts},   {"fileWarmLater", prefetch_async},
-      {"fileProbeLater", probe_async},
+      {"fileProbeLater", probe_async},   {"fileScanLater", scan_async},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

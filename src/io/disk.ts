@@ -150,6 +150,13 @@ export interface DiskFile {
    */
   cacheMisses(range: FileRange): number;
   /**
+   * Reads the consecutive record batches in a range on a worker thread, and reports the concatenated headers
+   * of the first ones that are complete, have magic 2 and match their CRC. It may stop anywhere, also after a
+   * read error, so the caller must check the rest itself. The handle may be closed in the meantime.
+   * Implementations without such threads omit the method or report no headers.
+   */
+  verifyBatches?(position: number, lengthBytes: number, done: (headers: Buffer | DiskError) => void): void;
+  /**
    * Sets the file size. Before shrinking the file, revokes every lease taken through this handle that extends
    * past the new size. Growing fills with zeros. Must not be called with appends in flight. May zero removed
    * bytes that are still queued in a socket; see `evict`.

@@ -185,6 +185,17 @@ export abstract class ForwardingFile implements DiskFile {
     return this.file.cacheMisses(range);
   }
 
+  verifyBatches(position: number, lengthBytes: number, done: (headers: Buffer | DiskError) => void): void {
+    let headers: Buffer | DiskError = Buffer.alloc(0);
+    if (this.file.verifyBatches === undefined) return done(headers);
+    const start = (end: DiskCallback): void =>
+      this.file.verifyBatches?.(position, lengthBytes, (result) => {
+        headers = result;
+        end(null);
+      });
+    this.run({ kind: 'read', path: this.path, start }, (error) => done(error ?? headers));
+  }
+
   #forwardColdRead(error: unknown): unknown {
     if (!(error instanceof ColdRead)) return error;
     const start = (end: DiskCallback): void => error.warm(() => end(null));

@@ -5,8 +5,8 @@ import { findCycles } from './rules.ts';
 /** The other folders that each folder may use. Files directly in native/ may use all of them. */
 const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   base: [],
-  disk: ['base'],
-  records: ['base', 'disk'],
+  records: ['base'],
+  disk: ['base', 'records'],
   tls: ['base'],
   net: ['base', 'disk', 'tls'],
 };

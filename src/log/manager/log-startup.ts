@@ -30,7 +30,7 @@ export interface LogStartupOptions {
   readonly isTiered?: (topic: string) => boolean;
   /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
   readonly loadLazily?: boolean;
-  /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory, all on the main thread. */
+  /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory. */
   readonly recoveryThreads?: number;
   /** `log.segment.delete.delay.ms`, for partition directories marked for deletion before startup. */
   readonly fileDeleteDelayMs?: number;

@@ -46,8 +46,8 @@ export interface DirectoryLoadOptions {
   /** Whether to defer loading the logs after a clean shutdown. */
   readonly loadLazily: boolean;
   /**
-   * Logs loaded concurrently (`num.recovery.threads.per.data.dir`). One log can be read while another flushes
-   * its rebuilt files.
+   * Logs loaded concurrently (`num.recovery.threads.per.data.dir`). A disk thread reads each of them and
+   * verifies its checksums.
    */
   readonly concurrency: number;
   readonly runner: StepRunner;

@@ -8,6 +8,7 @@ import { addGap, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { Steps } from '../../base/steps.ts';
+import { BackgroundVerifier } from './background-verifier.ts';
 import { recoverGapDigest } from './digest-recovery.ts';
 import type { RecoveryOptions } from './recovery-options.ts';
 
@@ -49,7 +50,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let invalidCrcOffset = -1;
   let hasMarkers = false;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
-  scanner.over(segment.file, 0, fileBytes);
+  const verifier = new BackgroundVerifier(segment.file, scanner.over(segment.file, 0, fileBytes));
+  if (verifier.isActive) yield* verifier.refill();
   while (
     scanner.next() &&
     isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps: lastGapEnd > 0 })
@@ -78,7 +80,9 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
+    if (scanner.isNextVerified) continue;
     yield;
+    if (verifier.isActive) yield* verifier.refill();
   }
   if (invalidCrcOffset >= 0) {
     options.onCorruptHeader(invalidCrcOffset);

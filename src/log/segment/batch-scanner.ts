@@ -50,6 +50,12 @@ export class BatchScanner {
   #chunkEnd = 0;
   #nextPosition = 0;
   #readBytes = 0;
+  /** See `setVerifiedHeaders`. Null once they are used up. */
+  #verifiedHeaders: Buffer | null = null;
+  /** Position of the next batch's header in `#verifiedHeaders`. */
+  #verifiedStart = 0;
+  /** File position after the last batch that had a verified header. */
+  #verifiedEnd = 0;
 
   /**
    * @param chunk read buffer of at least 64 bytes; may be shared by scanners that are not used concurrently
@@ -66,12 +72,27 @@ export class BatchScanner {
     this.#nextPosition = position;
     this.#chunkStart = 0;
     this.#chunkEnd = 0;
+    this.#verifiedHeaders = null;
+    this.#verifiedEnd = 0;
     this.setReadSize(readBytes);
     return this;
   }
 
   setReadSize(readBytes: number): void {
     this.#readBytes = Math.min(Math.max(readBytes, BATCH_HEADER_BYTES), this.#chunk.length);
+  }
+
+  /**
+   * Supplies the headers of the next batches, from `DiskFile.verifyBatches`. The scanner then reads these
+   * batches only for `loadBatch` and `readBatch`.
+   */
+  setVerifiedHeaders(headers: Buffer): void {
+    this.#verifiedHeaders = headers.length > 0 ? headers : null;
+    this.#verifiedStart = 0;
+  }
+
+  get isNextVerified(): boolean {
+    return this.#verifiedHeaders !== null;
   }
 
   /** Position after the current batch. */
@@ -89,11 +110,12 @@ export class BatchScanner {
     const available = this.#end - position;
     this.stopReason = available === 0 ? 'end' : 'malformed';
     if (available < MIN_ENTRY_BYTES) return false;
-    const start = this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES));
+    const verified = this.#verifiedHeaders;
+    const start = verified === null ? this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES)) : this.#verifiedStart;
     if (start < 0) return false;
-    const chunk = this.#chunk;
-    const length = chunk.readInt32BE(start + BatchField.batchLength);
-    const magic = chunk.readInt8(start + BatchField.magic);
+    const buffer = verified ?? this.#chunk;
+    const length = buffer.readInt32BE(start + BatchField.batchLength);
+    const magic = buffer.readInt8(start + BatchField.magic);
     const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
     if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < minSizeBytes) return false;
     if (length + BATCH_OVERHEAD_BYTES > available) return false;
@@ -102,7 +124,11 @@ export class BatchScanner {
     this.sizeBytes = length + BATCH_OVERHEAD_BYTES;
     this.magic = magic;
     this.#nextPosition = position + this.sizeBytes;
-    this.#parseHeader(start);
+    this.#parseHeader(start, buffer);
+    if (verified === null) return true;
+    this.#verifiedEnd = this.#nextPosition;
+    this.#verifiedStart += BATCH_HEADER_BYTES;
+    if (this.#verifiedStart === verified.length) this.#verifiedHeaders = null;
     return true;
   }
 
@@ -114,6 +140,7 @@ export class BatchScanner {
   peekNext(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
     const position = this.#nextPosition;
     if (this.#end - position < MIN_ENTRY_BYTES) return null;
+    if (this.#verifiedHeaders !== null) return peekHeader(this.#verifiedHeaders, this.#verifiedStart);
     const isInChunk = position >= this.#chunkStart && position + MIN_ENTRY_BYTES <= this.#chunkEnd;
     const buffer = isInChunk ? this.#chunk : this.#peekBuffer;
     const start = isInChunk ? position - this.#chunkStart : 0;
@@ -121,9 +148,7 @@ export class BatchScanner {
       const read = (this.#file as DiskFile).read(position, buffer, 0, MIN_ENTRY_BYTES);
       if (read < MIN_ENTRY_BYTES) return null;
     }
-    if (buffer.readInt8(start + BatchField.magic) !== CURRENT_MAGIC) return null;
-    const leaderEpoch = buffer.readInt32BE(start + BatchField.partitionLeaderEpoch);
-    return { baseOffset: readInt64(buffer, start + BatchField.baseOffset), leaderEpoch };
+    return peekHeader(buffer, start);
   }
 
   /**
@@ -140,9 +165,9 @@ export class BatchScanner {
 
   /** Changes the base offset of the current batch in memory, until the batch is read from the file again. */
   overrideBaseOffset(offset: number): void {
-    const { start } = this.view;
-    writeInt64(this.#chunk, start + BatchField.baseOffset, offset);
-    this.#parseHeader(start);
+    const { buffer, start } = this.view;
+    writeInt64(buffer, start + BatchField.baseOffset, offset);
+    this.#parseHeader(start, buffer);
   }
 
   /** The buffer that the result of `loadBatch` points into. */
@@ -169,6 +194,7 @@ export class BatchScanner {
    * @throws DiskError
    */
   isValid(compute: Compute): boolean {
+    if (this.position < this.#verifiedEnd) return true;
     const start = this.loadBatch();
     if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(start);
     // The CRC covers the batch from its attributes on. A batch that fits into the chunk is checked in one
@@ -188,7 +214,7 @@ export class BatchScanner {
       position += bytesToRead;
     }
     const header = this.#ensureBuffered(this.position, BATCH_HEADER_BYTES);
-    if (header >= 0) this.#parseHeader(header);
+    if (header >= 0) this.#parseHeader(header, this.#chunk);
     return header >= 0 && crc === storedCrc;
   }
 
@@ -198,8 +224,8 @@ export class BatchScanner {
     return batch !== null && isLegacyCrcValid(batch.buffer, batch.batchStart);
   }
 
-  #parseHeader(start: number): void {
-    const view = this.view.moveTo(this.#chunk, start);
+  #parseHeader(start: number, buffer: Buffer): void {
+    const view = this.view.moveTo(buffer, start);
     if (this.magic === CURRENT_MAGIC) {
       this.baseOffset = view.baseOffset;
       this.lastOffset = view.lastOffset;
@@ -208,7 +234,7 @@ export class BatchScanner {
       this.leaderEpoch = view.partitionLeaderEpoch;
       return;
     }
-    const entry = readLegacyEntry(this.#chunk, start);
+    const entry = readLegacyEntry(buffer, start);
     this.baseOffset = entry.lastOffset;
     this.lastOffset = entry.lastOffset;
     this.maxTimestampHigh = highHalf(entry.maxTimestampMs);
@@ -231,4 +257,10 @@ export class BatchScanner {
     }
     return position - this.#chunkStart;
   }
+}
+
+function peekHeader(buffer: Buffer, start: number): ReturnType<BatchScanner['peekNext']> {
+    if (buffer.readInt8(start + BatchField.magic) !== CURRENT_MAGIC) return null;
+    const leaderEpoch = buffer.readInt32BE(start + BatchField.partitionLeaderEpoch);
+    return { baseOffset: readInt64(buffer, start + BatchField.baseOffset), leaderEpoch };
 }

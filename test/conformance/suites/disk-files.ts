@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ColdRead, type DiskCallback, type DiskError } from '../../../src/io/disk.ts';
+import { PortableCompute } from '../../../src/io/node/portable/compute.ts';
+import { BATCH_HEADER_BYTES } from '../../../src/records/batch.ts';
+import { buildBatch } from '../../../src/records/builder.ts';
 import { append, contentOf, type DiskFactory, withDisk } from '../support/disk-helpers.ts';
 import { awaitCallback, pattern } from '../support/conformance-env.ts';
 
@@ -12,6 +15,7 @@ export function diskFilesSuite(name: string, factory: DiskFactory): void {
   coldReadSuite(name, factory);
   evictionSuite(name, factory);
   optionalMethodsSuite(name, factory);
+  verificationSuite(name, factory);
   appendSuite(name, factory);
   appendAndFlushSuite(name, factory);
   failureSuite(name, factory);
@@ -93,6 +97,33 @@ function evictionSuite(name: string, factory: DiskFactory): void {
       // Nothing can be evicted from tmpfs.
       assert.ok(file.evict(2_500_001) || !env.evict(file.path));
       assert.deepEqual(env.disk.readFile(file.path), pattern(3_000_000));
+    }));
+}
+
+function verificationSuite(name: string, factory: DiskFactory): void {
+  test(`${name} disk: verifyBatches confirms only valid batches within its range, even after close`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const records = [{ key: null, value: pattern(200_000), timestampMs: 1 }];
+      const batch = buildBatch({ records }, new PortableCompute());
+      const corrupt = Buffer.from(batch).fill(0, 150_000, 150_100);
+      const path = `${env.root}/f`;
+      await append(env, env.disk.open(path, 'create'), Buffer.concat([batch, batch, corrupt, batch]));
+      for (const [position, lengthBytes, validCount] of [
+        [0, 4 * batch.length, 2],
+        [0, 2 * batch.length - 1, 1],
+        [1, 2 * batch.length, 0],
+        [3 * batch.length, 2 * batch.length, 1],
+      ] as const) {
+        const file = env.disk.open(path, 'read');
+        if (file.verifyBatches === undefined) return;
+        const headers = await awaitCallback<Buffer | DiskError>(env, (done) => {
+          file.verifyBatches?.(position, lengthBytes, done);
+          file.close();
+        });
+        const valid = Buffer.alloc(validCount * BATCH_HEADER_BYTES, batch.subarray(0, BATCH_HEADER_BYTES));
+        assert.ok(Buffer.isBuffer(headers));
+        assert.deepEqual(headers, valid.subarray(0, headers.length));
+      }
     }));
 }
 

@@ -236,6 +236,8 @@ export interface FilesBinding {
   fileThreadsClose(handle: NativeHandle): void;
   fileSyncLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
   fileProbeLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
+  /** See `native/disk/batch-scan.h`. */
+  fileScanLater(handle: NativeHandle, queueId: number, descriptor: number, position: number, lengthBytes: number, headers: Buffer, id: number): number;
   fileWarmLater(
     handle: NativeHandle,
     queueId: number,

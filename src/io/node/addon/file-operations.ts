@@ -40,7 +40,10 @@ const SYNC_THREADS = 8;
  */
 const MAX_LISTING_BYTES = 32 << 20;
 
-/** A job running on a worker thread. Keeps the buffers of a write alive while the thread reads them. */
+/** Size limit of one `verifyBatches` result. Recovery processes that many headers in about a millisecond. */
+const MAX_VERIFIED_HEADER_BYTES = 64 << 10;
+
+/** A job running on a worker thread. Keeps its buffers alive while the thread uses them. */
 interface PendingJob {
   readonly parts: readonly Buffer[] | null;
   readonly done: (code: string | null, writtenBytes: number) => void;
@@ -184,6 +187,15 @@ export class AddonFileOperations implements FileOperations {
       lengthBytes,
       id,
     );
+    if (error < 0) this.#complete(id, error, 0);
+  }
+
+  verifyBatches(descriptor: number, position: number, lengthBytes: number, queueId: number, done: (headers: Buffer) => void): void {
+    const headers = Buffer.allocUnsafeSlow(MAX_VERIFIED_HEADER_BYTES);
+    const onVerified: PendingJob['done'] = (_code, bytes) => done(headers.subarray(0, bytes));
+    const id = this.#addPending({ parts: [headers], done: onVerified, queueId });
+    const handle = this.#threadPool();
+    const error = this.#binding.fileScanLater(handle, queueId, descriptor, position, lengthBytes, headers, id);
     if (error < 0) this.#complete(id, error, 0);
   }
 

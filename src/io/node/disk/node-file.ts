@@ -218,6 +218,21 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     return this.#cacheMisses;
   }
 
+  verifyBatches(position: number, lengthBytes: number, done: (headers: Buffer) => void): void {
+    this.#assertUsable(false);
+    const { operations } = this.#owner;
+    const skip = (): void => done(Buffer.alloc(0));
+    if (operations.verifyBatches === undefined) return skip();
+    const descriptor = this.#tryPin(skip);
+    if (descriptor < 0) return;
+    // The thread may reload the range from the device.
+    this.#cacheMisses++;
+    operations.verifyBatches(descriptor, position, lengthBytes, this.queueId, (headers) => {
+      this.#unpin();
+      done(headers);
+    });
+  }
+
   #probe(position: number, lengthBytes: number): void {
     if (this.#owner.operations.isCached?.(this.#acquire('read'), position, lengthBytes) !== true)
       this.#cacheMisses++;
