@@ -17,6 +17,7 @@ import { kafkaRows } from './rows/kafka.ts';
 import { manyRows } from './rows/many.ts';
 import { metadataRows } from './rows/metadata.ts';
 import { metricsRows } from './rows/metrics.ts';
+import { offloadRows } from './rows/offload.ts';
 import { outageRows } from './rows/outages.ts';
 import { partitionRows } from './rows/partitions.ts';
 import { groupsRows } from './rows/groups.ts';
@@ -94,6 +95,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'Network and I/O threads, compared with the same broker without them',
     options: THREAD_OPTIONS,
     run: threadRows,
+  },
+  {
+    name: 'offload',
+    title: 'Main thread CPU time of TLS handshakes and log recovery',
+    comparesCommits: true,
+    run: offloadRows,
   },
   {
     name: 'quotas',
