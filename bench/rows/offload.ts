@@ -9,7 +9,17 @@ import process from 'node:process';
 import tls from 'node:tls';
 import { RECOVERY_POINT_FILE } from '../../src/log/directory/file-names.ts';
 import { certificateFor, testCa } from '../../test/harness/security/tls.ts';
-import { cpuSeconds, freePort, logBytes, median, ROOT, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
+import {
+  cpuSeconds,
+  freePort,
+  logBytes,
+  median,
+  ROOT,
+  type Row,
+  type Server,
+  startBroker,
+  withDirectory,
+} from '../harness.ts';
 import { apiVersionsFrame, framed } from '../requests.ts';
 import { createTopic, fillTopic } from '../topics.ts';
 
@@ -28,13 +38,18 @@ interface Cost {
 export async function offloadRows(baseline?: string): Promise<Row[]> {
   const rows = await compare('TLS connection, 2048-bit RSA key', measureHandshakes, baseline);
   for (const kilobytes of BATCH_KILOBYTES) {
-    const measure = (checkout: string, root: string): Promise<Cost> => measureRecovery(checkout, root, kilobytes * 1024);
+    const measure = (checkout: string, root: string): Promise<Cost> =>
+      measureRecovery(checkout, root, kilobytes * 1024);
     rows.push(...(await compare(`recovery per GB, ${kilobytes} KB batches`, measure, baseline)));
   }
   return rows;
 }
 
-async function compare(label: string, measure: (checkout: string, root: string) => Promise<Cost>, baseline?: string): Promise<Row[]> {
+async function compare(
+  label: string,
+  measure: (checkout: string, root: string) => Promise<Cost>,
+  baseline?: string,
+): Promise<Row[]> {
   const current: Cost[] = [];
   const other: Cost[] = [];
   for (let round = 0; round < ROUNDS; round++) {
@@ -47,8 +62,21 @@ async function compare(label: string, measure: (checkout: string, root: string) 
     reference: `${referenceName} ${median(references).toFixed(2)} ms CPU`,
     ratio: `${median(current.map((cost, i) => cost[kind] / (references[i] as number))).toFixed(2)}×`,
   });
-  if (baseline === undefined) return [row('main', 'all threads', current.map(({ total }) => total))];
-  return (['main', 'total'] as const).map((kind) => row(kind, 'baseline', other.map((cost) => cost[kind])));
+  if (baseline === undefined)
+    return [
+      row(
+        'main',
+        'all threads',
+        current.map(({ total }) => total),
+      ),
+    ];
+  return (['main', 'total'] as const).map((kind) =>
+    row(
+      kind,
+      'baseline',
+      other.map((cost) => cost[kind]),
+    ),
+  );
 }
 
 /** Each connection has a full handshake and one request. */

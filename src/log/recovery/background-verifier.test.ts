@@ -35,18 +35,37 @@ function writeLog(): { files: Map<string, Buffer>; positions: number[] } {
     const producer = { producerId: Math.floor(offset / 100), producerEpoch: 0 };
     const isMarker = offset % 100 === 99;
     const batch = isMarker
-      ? buildControlBatch({ records: [{ type: 'ABORT', coordinatorEpoch: 0 }], timestampMs: harness.clock.wallMs(), ...producer }, harness.compute)
-      : harness.batch(harness.records(1, offset === LARGE_OFFSET ? 300_000 : offset % 150), { ...producer, baseSequence: offset % 100, transactional: true });
+      ? buildControlBatch(
+          {
+            records: [{ type: 'ABORT', coordinatorEpoch: 0 }],
+            timestampMs: harness.clock.wallMs(),
+            ...producer,
+          },
+          harness.compute,
+        )
+      : harness.batch(harness.records(1, offset === LARGE_OFFSET ? 300_000 : offset % 150), {
+          ...producer,
+          baseSequence: offset % 100,
+          transactional: true,
+        });
     assignOffsetAndEpoch(batch, 0, offset, 0);
     harness.produce(log, batch, { origin: 'replica', leaderEpoch: 0 });
     positions.push((positions[offset] as number) + batch.length);
   }
   harness.crash('process');
   const { disk } = harness;
-  return { files: new Map(disk.list('/data/t-0').map(({ name }) => [name, disk.readFile(`/data/t-0/${name}`)])), positions };
+  return {
+    files: new Map(disk.list('/data/t-0').map(({ name }) => [name, disk.readFile(`/data/t-0/${name}`)])),
+    positions,
+  };
 }
 
-async function recover(t: TestContext, prefer: 'addon' | 'portable', files: ReadonlyMap<string, Buffer>, recoveryPoint: number) {
+async function recover(
+  t: TestContext,
+  prefer: 'addon' | 'portable',
+  files: ReadonlyMap<string, Buffer>,
+  recoveryPoint: number,
+) {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-recovery-'));
   t.after(() => fs.rmSync(root, { recursive: true }));
   const environment = { ...createPorts({ prefer }), logger: nullLogger };
@@ -60,16 +79,30 @@ async function recover(t: TestContext, prefer: 'addon' | 'portable', files: Read
   const directories = await open();
   let checksums = 0;
   const crc32c = environment.compute.crc32c.bind(environment.compute);
-  environment.compute.crc32c = (...args) => { checksums++; return crc32c(...args); };
+  environment.compute.crc32c = (...args) => {
+    checksums++;
+    return crc32c(...args);
+  };
   const manager = await new Promise<LogManager>((done, fail) =>
-    LogManager.open(environment, { directories, configOf: () => DEFAULT_LOG_CONFIG }, (error, opened) => opened === null ? fail(error) : done(opened)),
+    LogManager.open(environment, { directories, configOf: () => DEFAULT_LOG_CONFIG }, (error, opened) =>
+      opened === null ? fail(error) : done(opened),
+    ),
   );
   const endOffset = manager.get('t', 0)?.logEndOffset;
   await new Promise((done) => manager.close({ clean: true, brokerEpoch: 1 }, () => done(null)));
   for (const directory of directories) directory.release();
   await new Promise<void>((done) => environment.disk.close(done));
-  const names = fs.readdirSync(join(root, 't-0')).filter((name) => /\.(log|index|txnindex|snapshot)$/.test(name));
-  return { checksums, state: { endOffset, segmentBytes: fs.statSync(join(root, 't-0', SEGMENT)).size, files: names.map((name) => [name, hash('sha1', fs.readFileSync(join(root, 't-0', name)))]) } };
+  const names = fs
+    .readdirSync(join(root, 't-0'))
+    .filter((name) => /\.(log|index|txnindex|snapshot)$/.test(name));
+  return {
+    checksums,
+    state: {
+      endOffset,
+      segmentBytes: fs.statSync(join(root, 't-0', SEGMENT)).size,
+      files: names.map((name) => [name, hash('sha1', fs.readFileSync(join(root, 't-0', name)))]),
+    },
+  };
 }
 
 const { files, positions } = writeLog();
@@ -88,16 +121,36 @@ for (const { name, segment, valid, kept = valid, recoveryPoint = 0, error } of [
   { name: 'a valid segment', segment: original, valid: BATCHES, recoveryPoint: 700 },
   { name: 'a torn write', segment: original.subarray(0, -1), valid: BATCHES - 1 },
   { name: 'a preallocated segment', segment: Buffer.concat([original, Buffer.alloc(5000)]), valid: BATCHES },
-  { name: 'a corrupt large batch', segment: flipped(LARGE_OFFSET, 299_000, 1), valid: LARGE_OFFSET, error: GAP },
+  {
+    name: 'a corrupt large batch',
+    segment: flipped(LARGE_OFFSET, 299_000, 1),
+    valid: LARGE_OFFSET,
+    error: GAP,
+  },
   { name: 'a corrupt magic', segment: flipped(1100, BatchField.magic, 3), valid: 1100, error: GAP },
   { name: 'a negative length', segment: flipped(0, BatchField.batchLength, 0x80), valid: 0 },
-  { name: 'a corrupt offset, with a window in flight', segment: flipped(1, BatchField.baseOffset + 7, 1), valid: 1, error: GAP },
-  { name: 'a corrupt flushed batch', segment: flipped(1490, BatchField.crc, 1), valid: 1490, kept: BATCHES, recoveryPoint: 1495, error: 'log.transactional_batch_corrupt' as const },
+  {
+    name: 'a corrupt offset, with a window in flight',
+    segment: flipped(1, BatchField.baseOffset + 7, 1),
+    valid: 1,
+    error: GAP,
+  },
+  {
+    name: 'a corrupt flushed batch',
+    segment: flipped(1490, BatchField.crc, 1),
+    valid: 1490,
+    kept: BATCHES,
+    recoveryPoint: 1495,
+    error: 'log.transactional_batch_corrupt' as const,
+  },
 ])
   test(`threads do not change the recovery of ${name}`, { skip }, async (t) => {
     if (error !== undefined) expectErrors(error);
     const crashed = new Map([...files, [SEGMENT, segment]]);
-    const [threaded, inline] = await Promise.all([recover(t, 'addon', crashed, recoveryPoint), recover(t, 'portable', crashed, recoveryPoint)]);
+    const [threaded, inline] = await Promise.all([
+      recover(t, 'addon', crashed, recoveryPoint),
+      recover(t, 'portable', crashed, recoveryPoint),
+    ]);
     assert.equal(threaded.state.segmentBytes, positions[kept]);
     assert.deepEqual(threaded.state, inline.state);
     const saved = inline.checksums - threaded.checksums;

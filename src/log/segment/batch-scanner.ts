@@ -111,7 +111,10 @@ export class BatchScanner {
     this.stopReason = available === 0 ? 'end' : 'malformed';
     if (available < MIN_ENTRY_BYTES) return false;
     const verified = this.#verifiedHeaders;
-    const start = verified === null ? this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES)) : this.#verifiedStart;
+    const start =
+      verified === null
+        ? this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES))
+        : this.#verifiedStart;
     if (start < 0) return false;
     const buffer = verified ?? this.#chunk;
     const length = buffer.readInt32BE(start + BatchField.batchLength);
@@ -260,7 +263,7 @@ export class BatchScanner {
 }
 
 function peekHeader(buffer: Buffer, start: number): ReturnType<BatchScanner['peekNext']> {
-    if (buffer.readInt8(start + BatchField.magic) !== CURRENT_MAGIC) return null;
-    const leaderEpoch = buffer.readInt32BE(start + BatchField.partitionLeaderEpoch);
-    return { baseOffset: readInt64(buffer, start + BatchField.baseOffset), leaderEpoch };
+  if (buffer.readInt8(start + BatchField.magic) !== CURRENT_MAGIC) return null;
+  const leaderEpoch = buffer.readInt32BE(start + BatchField.partitionLeaderEpoch);
+  return { baseOffset: readInt64(buffer, start + BatchField.baseOffset), leaderEpoch };
 }

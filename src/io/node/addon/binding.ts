@@ -237,7 +237,15 @@ export interface FilesBinding {
   fileSyncLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
   fileProbeLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
   /** See `native/disk/batch-scan.h`. */
-  fileScanLater(handle: NativeHandle, queueId: number, descriptor: number, position: number, lengthBytes: number, headers: Buffer, id: number): number;
+  fileScanLater(
+    handle: NativeHandle,
+    queueId: number,
+    descriptor: number,
+    position: number,
+    lengthBytes: number,
+    headers: Buffer,
+    id: number,
+  ): number;
   fileWarmLater(
     handle: NativeHandle,
     queueId: number,

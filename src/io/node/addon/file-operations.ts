@@ -190,12 +190,26 @@ export class AddonFileOperations implements FileOperations {
     if (error < 0) this.#complete(id, error, 0);
   }
 
-  verifyBatches(descriptor: number, position: number, lengthBytes: number, queueId: number, done: (headers: Buffer) => void): void {
+  verifyBatches(
+    descriptor: number,
+    position: number,
+    lengthBytes: number,
+    queueId: number,
+    done: (headers: Buffer) => void,
+  ): void {
     const headers = Buffer.allocUnsafeSlow(MAX_VERIFIED_HEADER_BYTES);
     const onVerified: PendingJob['done'] = (_code, bytes) => done(headers.subarray(0, bytes));
     const id = this.#addPending({ parts: [headers], done: onVerified, queueId });
     const handle = this.#threadPool();
-    const error = this.#binding.fileScanLater(handle, queueId, descriptor, position, lengthBytes, headers, id);
+    const error = this.#binding.fileScanLater(
+      handle,
+      queueId,
+      descriptor,
+      position,
+      lengthBytes,
+      headers,
+      id,
+    );
     if (error < 0) this.#complete(id, error, 0);
   }
 

@@ -85,7 +85,13 @@ export interface FileOperations {
   /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void;
   /** See `DiskFile.verifyBatches`. */
-  verifyBatches?(descriptor: number, position: number, lengthBytes: number, queueId: number, done: (headers: Buffer) => void): void;
+  verifyBatches?(
+    descriptor: number,
+    position: number,
+    lengthBytes: number,
+    queueId: number,
+    done: (headers: Buffer) => void,
+  ): void;
   /** See `Disk.probe`. */
   probe?(descriptor: number, queueId: number, done: () => void): void;
 

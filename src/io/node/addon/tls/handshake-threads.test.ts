@@ -29,7 +29,8 @@ const CLIENTS = 12;
 function start(t: TestContext, options: Partial<AddonNetworkOptions> = {}) {
   const addon = binding ?? assert.fail();
   const hooks = { advance: (call: () => number, _slot: number): number => call() };
-  const tlsHandshake: TlsBinding['tlsHandshake'] = (...args) => hooks.advance(() => addon.tlsHandshake(...args), args[1]);
+  const tlsHandshake: TlsBinding['tlsHandshake'] = (...args) =>
+    hooks.advance(() => addon.tlsHandshake(...args), args[1]);
   const network = new AddonNetwork({ binding: { ...addon, tlsHandshake }, ...options });
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
   const listen = () => {
@@ -48,7 +49,13 @@ function start(t: TestContext, options: Partial<AddonNetworkOptions> = {}) {
 }
 
 function connect(t: TestContext, port: number) {
-  const socket = tls.connect({ port, host: HOST, ca: testCa.certificate, key: keys.key, cert: keys.certificate });
+  const socket = tls.connect({
+    port,
+    host: HOST,
+    ca: testCa.certificate,
+    key: keys.key,
+    cert: keys.certificate,
+  });
   t.after(() => socket.destroy());
   const errors: string[] = [];
   socket.on('error', (error: Error) => errors.push(error.message)).resume();
@@ -65,7 +72,10 @@ test('concurrent handshakes run on low-priority threads, which end with the netw
   const { port, opened } = listen();
   for (let i = 0; i < CLIENTS; i++) connect(t, port);
   await waitUntil(() => opened.length === CLIENTS, 'the handshakes');
-  assert.deepEqual(handshakeThreads().map(({ niceness }) => niceness >= 5), [true, true, true]);
+  assert.deepEqual(
+    handshakeThreads().map(({ niceness }) => niceness >= 5),
+    [true, true, true],
+  );
   network.shutdown(() => undefined);
   await waitUntil(() => handshakeThreads().length === 0, 'the threads to end');
 });
@@ -114,7 +124,9 @@ test('a handshake keeps its certificate when another one loads a new certificate
     return call();
   };
   await waitUntil(() => opened.length === 2, 'both handshakes');
-  const usesOld = clients.map(({ socket }) => socket.getPeerX509Certificate()?.toString().trim() === keys.certificate.trim());
+  const usesOld = clients.map(
+    ({ socket }) => socket.getPeerX509Certificate()?.toString().trim() === keys.certificate.trim(),
+  );
   assert.deepEqual(usesOld, [true, false]);
 });
 
