@@ -115,8 +115,9 @@ export class LogManager {
     const manager = new LogManager(environment, options);
     assert(options.directories.length > 0, 'a log manager must have at least one directory');
     // A `-delete` directory may be the only sign that a future log is complete.
-    const deleter = manager.futures.recover(options.directories) ? manager.#directoryDeleter : null;
-    new LogStartup(manager.#resources, manager.#registry, deleter, options).run((error) => {
+    const recoverMoves = (): DirectoryDeleter | null =>
+      manager.futures.recover(options.directories) ? manager.#directoryDeleter : null;
+    new LogStartup(manager.#resources, manager.#registry, options).run(recoverMoves, (error) => {
       // The registry holds only one copy of a duplicate log, so new checkpoints would omit the other.
       if (error !== null) return manager.#closeLogs(() => done(error, null));
       manager.#maintenance.start();

@@ -40,36 +40,34 @@ export interface LogStartupOptions {
 export class LogStartup {
   readonly #resources: LogResources;
   readonly #registry: LogRegistry;
-  readonly #directoryDeleter: DirectoryDeleter | null;
+  #directoryDeleter: DirectoryDeleter | null = null;
   readonly #options: LogStartupOptions;
   #duplicateError: BrokerError | null = null;
 
-  /** @param directoryDeleter null to leave `-delete` directories in place */
-  constructor(
-    resources: LogResources,
-    registry: LogRegistry,
-    directoryDeleter: DirectoryDeleter | null,
-    options: LogStartupOptions,
-  ) {
+  constructor(resources: LogResources, registry: LogRegistry, options: LogStartupOptions) {
     this.#resources = resources;
     this.#registry = registry;
-    this.#directoryDeleter = directoryDeleter;
     this.#options = options;
   }
 
-  /** Calls `done` once, with the error that prevents startup, if any; see `LogManager.open`. */
-  run(done: (error: BrokerError | null) => void): void {
-    const { environment } = this.#resources;
+  /**
+   * Calls `done` once, with the error that prevents startup, if any; see `LogManager.open`.
+   * @param recoverMoves returns the deleter for `-delete` directories, or null to leave them in place
+   */
+  run(recoverMoves: () => DirectoryDeleter | null, done: (error: BrokerError | null) => void): void {
+    runSteps(this.#resources.environment.clock, this.#prepare(recoverMoves), (error) => {
+      if (error !== null) throw error;
+      this.#loadDirectories(done);
+    });
+  }
+
+  *#prepare(recoverMoves: () => DirectoryDeleter | null): Steps<void> {
     const { directories, topicIdOf } = this.#options;
-    if (topicIdOf === undefined) return this.#loadDirectories(done);
-    return runSteps(
-      environment.clock,
-      renameStaleDuplicates(environment, directories, topicIdOf),
-      (error) => {
-        if (error !== null) throw error;
-        this.#loadDirectories(done);
-      },
-    );
+    // Until the prefetch has completed, a listing would block the event loop.
+    for (const { listing, offline } of directories) if (listing !== null && !offline) yield* listing.ready();
+    this.#directoryDeleter = recoverMoves();
+    if (topicIdOf !== undefined)
+      yield* renameStaleDuplicates(this.#resources.environment, directories, topicIdOf);
   }
 
   #loadDirectories(done: (error: BrokerError | null) => void): void {

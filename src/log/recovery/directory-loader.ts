@@ -68,10 +68,13 @@ export function* loadDirectory(
   if (directory.hadCleanShutdown && options.loadLazily) return { ...found, logs: [], lazyLogs: discovered };
   const logs: PartitionLog[] = [];
   const keepAfterGaps = directory.mayHaveLostWrites === true ? 'flushed' : 'all';
-  const lazyLogs = discovered.flatMap((log): LazyLog[] =>
-    options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
-  );
-  const toLoad = discovered.filter(({ topic }) => !options.isTiered(topic));
+  const lazyLogs: LazyLog[] = [];
+  const toLoad: LazyLog[] = [];
+  for (const [i, log] of discovered.entries()) {
+    if (options.isTiered(log.topic)) lazyLogs.push({ ...log, keepAfterGaps });
+    else toLoad.push(log);
+    if ((i + 1) % LOGS_PER_STEP === 0) yield;
+  }
   let failure: unknown = null;
   let next = 0;
   const loadRemaining = function* (): Steps<void> {
