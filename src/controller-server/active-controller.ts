@@ -16,6 +16,7 @@ import { type ChangeCause, causeOf, EventLog } from './event-log.ts';
 import { MAX_PENDING_RESPONSES, type MetadataCommits } from './metadata-commits.ts';
 import type { RaftClient } from '../quorum/raft-client.ts';
 import { SerialQueue } from './serial-queue.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 
 export interface ActiveControllerOptions {
   readonly environment: LogEnvironment;
@@ -41,6 +42,8 @@ export class ActiveController {
   readonly events: EventLog;
   readonly #options: ActiveControllerOptions;
   readonly #queue: SerialQueue;
+  /** The newest unfinished registration of each broker. An older one must not complete after it. */
+  readonly #registrations = new Map<number, ControllerRequest>();
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
   constructor(options: ActiveControllerOptions) {
@@ -59,12 +62,23 @@ export class ActiveController {
    * response depends on is committed or the request has failed.
    */
   serve<K extends ControllerApiKey>(request: ControllerRequest<K>, done: ControllerCallback<K>): void {
-    this.#queue.add(() => this.#serve(request, done));
+    if (request.apiKey !== ApiKey.BROKER_REGISTRATION)
+      return this.#queue.add(() => this.#serve(request, done));
+    const { brokerId } = (request as ControllerRequest<typeof ApiKey.BROKER_REGISTRATION>).body;
+    const isNewest = (): boolean => this.#registrations.get(brokerId) === request;
+    const finish: ControllerCallback<K> = (errorCode, response) => {
+      if (isNewest()) this.#registrations.delete(brokerId);
+      done(errorCode, response);
+    };
+    this.#registrations.set(brokerId, request);
+    return this.#queue.add(() => this.#serve(request, finish, isNewest));
   }
 
+  /** @param mayContinue whether to handle the request again after a partial result */
   *#serve<K extends ControllerApiKey>(
     request: ControllerRequest<K>,
     done: ControllerCallback<K>,
+    mayContinue = (): boolean => true,
   ): Steps<void> {
     const { environment, controller, commits, raftClient, onWork } = this.#options;
     const { clock } = environment;
@@ -79,9 +93,15 @@ export class ActiveController {
     const batches = yield* this.#whileLeader(this.#buildRequestBatches(result, cause));
     if (batches === undefined) return reject(ErrorCode.NOT_CONTROLLER);
     if (batches === null) return reject(ErrorCode.INVALID_REQUEST);
-    commits.awaitCommit(controller.nextOffset + result.records.length, (errorCode) =>
-      done(errorCode, errorCode === ErrorCode.NONE ? result.response : null),
-    );
+    commits.awaitCommit(controller.nextOffset + result.records.length, (errorCode) => {
+      if (errorCode !== ErrorCode.NONE) return done(errorCode, null);
+      if (result.isPartial !== true) return done(errorCode, result.response);
+      // Requests that have arrived meanwhile, such as heartbeats, run before the next part.
+      return clock.defer(() => {
+        if (mayContinue()) this.#queue.add(() => this.#serve(request, done, mayContinue));
+        else done(errorCode, result.response);
+      });
+    });
     this.#appendAll(batches, cause);
     this.armTimer();
     return onWork();

@@ -10,6 +10,7 @@ import type { ControllerState } from './controller-state.ts';
 import type { PartitionRules } from './partitions/partition-change.ts';
 import type { UncleanRecovery } from './partitions/unclean-recovery.ts';
 import { machineOf } from '../metadata/cluster/machines.ts';
+import type { TopicIdPartition } from './partitions/replica-index.ts';
 
 /** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {
@@ -31,6 +32,11 @@ export interface ControllerContext {
   readonly configRules: ConfigRules;
   readonly heartbeats: BrokerHeartbeats;
   readonly recovery: UncleanRecovery;
+  /**
+   * The leaderless partitions that are still to be examined for each newly unfenced broker. They need not
+   * survive a failover, because activation examines all of them, under the key null.
+   */
+  readonly pendingElections: Map<number | null, Iterator<TopicIdPartition>>;
   readonly random: Random;
   readonly kraftVersion: KraftVersionSource;
 }

@@ -23,6 +23,11 @@ export interface ControllerResult<R> {
    * records.
    */
   readonly kraftVersionUpgrade?: number;
+  /**
+   * Whether the records are only the first part of a large change. The request must be handled again once
+   * they are replayed. `response` is a retriable error, for a request that is abandoned instead.
+   */
+  readonly isPartial?: boolean;
   /** Reason to log for records that were not caused by a request. */
   readonly reason?: string;
   readonly response: R;

@@ -10,7 +10,7 @@ import { abortRecord, initialClusterRecords } from './activation.ts';
 import { assignReplicasToDirs } from './partitions/assign-replicas.ts';
 import { alterPartition } from './partitions/alter-partition.ts';
 import { BrokerHeartbeats } from './cluster/broker-heartbeats.ts';
-import { electMissingLeaders } from './cluster/broker-changes.ts';
+import { continueElections, electMissingLeaders } from './cluster/broker-changes.ts';
 import {
   fenceStaleBrokers,
   processBrokerHeartbeat,
@@ -98,6 +98,7 @@ export class Controller {
         options.configRules.brokerDisconnectTimeoutMs,
       ),
       recovery: new UncleanRecovery(this.#state, options.onAmbiguousElection),
+      pendingElections: new Map(),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
     };
@@ -177,6 +178,7 @@ export class Controller {
     this.#active = true;
     this.#elections.restart(nowMs);
     this.#context.recovery.reset(nowMs);
+    this.#context.pendingElections.clear();
     this.#tokenSweeper.restart(nowMs);
     const { image, transactionStartOffset } = this.#state;
     this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
@@ -244,7 +246,8 @@ export class Controller {
     const workerRecords = this.#workerSweeper.run();
     if (workerRecords !== null) return { records: workerRecords, reason: 'worker removed', response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
-    if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
+    if (deadlineMs === null || deadlineMs > nowMs)
+      return { records: continueElections(this.#context), reason: 'broker unfenced', response: null };
     // A timer that is more than half a session timeout late means that the controller itself stalled and may
     // have unread heartbeats, so do not fence. A deadline of 0 or less is not a session expiry; it means that
     // a shutdown or fencing is due immediately.
@@ -277,6 +280,7 @@ export class Controller {
   }
 
   #nextTaskMs(): number {
+    if (this.#context.pendingElections.size > 0) return 0;
     return Math.min(
       this.#elections.nextDeadlineMs(),
       this.#tokenSweeper.nextDeadlineMs(),

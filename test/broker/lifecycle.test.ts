@@ -7,6 +7,8 @@ import { TimerWheel } from '../../src/base/timer-wheel.ts';
 import type { ControllerChannel } from '../../src/metadata/channel/controller-channel.ts';
 import { BrokerLifecycle } from '../../src/broker/cluster/broker-lifecycle.ts';
 import { ProducerIdManager } from '../../src/broker/cluster/producer-id-manager.ts';
+import { ControllerHarness } from '../../src/controller/testing/controller-harness.ts';
+import { MetadataDelta } from '../../src/metadata/metadata-delta.ts';
 import { ManualClock } from './helpers/manual-clock.ts';
 
 type HeartbeatRequest = Parameters<ControllerChannel['heartbeat']>[0];
@@ -96,6 +98,29 @@ test('a broker becomes active once it is registered and unfenced', () => {
   );
   clock.advance(2);
   assert.equal(controller.heartbeats.length, 1);
+});
+
+test("the registration deadline moves only while the controller changes this broker's partitions", () => {
+  for (const [demotedId, state] of [
+    [1, 'starting'],
+    [2, 'stopped'],
+  ] as const) {
+    const cluster = new ControllerHarness();
+    for (const id of [1, 2]) cluster.startBroker(id);
+    cluster.createTopic('t', [[1], [2]]);
+    const { image, nextOffset } = cluster.controller;
+    cluster.heartbeat(demotedId, { wantFence: true });
+    const delta = new MetadataDelta(image);
+    for (const record of cluster.log.slice(nextOffset)) delta.replay(record);
+
+    const { clock, controller, lifecycle } = createFixture();
+    controller.respondToRegistration(ErrorCode.REQUEST_TIMED_OUT);
+    clock.advance(50_000);
+    lifecycle.onMetadata(delta, cluster.controller.image);
+    clock.advance(50_000);
+    controller.respondToRegistration(ErrorCode.REQUEST_TIMED_OUT);
+    assert.equal(lifecycle.state, state);
+  }
 });
 
 test('the session counts as current for 1.5 heartbeat intervals after an acknowledged heartbeat was sent', () => {

@@ -24,6 +24,7 @@ import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/featu
 import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 
 /** Backoff after a retriable failure. */
 const RETRY_MS = 100;
@@ -201,7 +202,12 @@ export class BrokerLifecycle implements MetadataPublisher {
     done?.(isApproved);
   }
 
-  onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    const { brokerId, monotonicMs, registrationTimeoutMs } = this.#options;
+    // The controller first removes the previous incarnation from all its partitions, however long that takes.
+    const isWaiting = this.#state === 'starting' && this.#lastError === ErrorCode.REQUEST_TIMED_OUT;
+    if (isWaiting && demotes(delta, brokerId))
+      this.#registrationDeadlineMs = monotonicMs() + registrationTimeoutMs;
     this.#refreshRegistration(image);
     this.#canReportCordonedDirs = hasCordonedLogDirs(image.features.metadataVersion);
     if (!isSameDirectories(this.#cordonedDirs() ?? this.#sentCordonedDirs, this.#sentCordonedDirs))
@@ -437,4 +443,15 @@ export class BrokerLifecycle implements MetadataPublisher {
   #scheduleTick(delayMs: number): void {
     this.#options.timerWheel.schedule(this.#timer, this.#options.monotonicMs() + delayMs);
   }
+}
+
+/** Whether the delta removes the broker from the leadership, ISR or ELR of a partition. */
+function demotes({ topics }: MetadataDelta, brokerId: number): boolean {
+  const rank = (partition: PartitionRegistration | undefined): number =>
+    [partition?.elr, partition?.isr, [partition?.leader]].findLastIndex((ids) => ids?.includes(brokerId));
+  for (const { before, changedPartitions } of topics?.changedTopics.values() ?? []) {
+    for (const [index, after] of changedPartitions)
+      if (rank(after) < rank(before?.partition(index))) return true;
+  }
+  return false;
 }

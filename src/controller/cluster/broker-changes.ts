@@ -1,4 +1,3 @@
-import { assert } from '../../base/assert.ts';
 import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerRegistration } from '../../metadata/cluster/broker-registration.ts';
@@ -8,10 +7,20 @@ import {
   isSameDirectories,
 } from '../../metadata/cluster/directory-id.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { directoryOf, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
+import {
+  directoryOf,
+  NO_LEADER,
+  type PartitionRegistration,
+} from '../../metadata/topics/partition-registration.ts';
 import { hasCordonedLogDirs } from '../../metadata/features/metadata-version.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
+import {
+  type ChangeBatch,
+  MAX_STARTUP_CHANGES,
+  nextBatch,
+  type PartitionUpdater,
+} from '../partitions/change-batches.ts';
 import { changePartition, bumpLeaderEpoch } from '../partitions/partition-change.ts';
 import type { TopicIdPartition } from '../partitions/replica-index.ts';
 import { machineCount } from '../../metadata/cluster/machines.ts';
@@ -30,44 +39,31 @@ interface BrokerChange {
 
 const NO_BROKER_CHANGE: BrokerChange = { removed: null, added: null, unclean: null };
 
-/**
- * Maximum partition changes per batch for the transitions that run incrementally, so that they do not block
- * the event loop.
- */
-const MAX_CHANGES_PER_BATCH = 512;
-
-/** One batch of partition changes. `isComplete` is false if more batches may be needed. */
-export interface ChangeBatch {
-  readonly records: MetadataRecord[];
-  readonly isComplete: boolean;
-}
-
 /** Generates the next batch of records for fencing a broker. The last batch contains the fencing record. */
 export function fenceBrokerIncrementally(
   context: ControllerContext,
   broker: BrokerRegistration,
 ): ChangeBatch {
-  const partitions = context.state.index.iterateWithIsrMember(broker.id);
-  const records = leaderAndIsrUpdates(
-    context,
-    partitions,
-    { ...NO_BROKER_CHANGE, removed: broker.id },
-    MAX_CHANGES_PER_BATCH,
-  );
-  if (records.length === MAX_CHANGES_PER_BATCH) return { records, isComplete: false };
-  return { records: [...records, registrationChange(broker, { fenced: 1 })], isComplete: true };
+  const { records, isComplete } = leaveIsrs(context, broker);
+  return {
+    records: isComplete ? [...records, registrationChange(broker, { fenced: 1 })] : records,
+    isComplete,
+  };
 }
 
-/**
- * Generates all records that fence a broker at once, moving its leaderships first. In controlled shutdown,
- * a broker on the only machine retains leadership of its single-replica partitions (see `retainsLeadership`).
- */
+/** @param isRetaining whether to skip the partitions of which the broker is the leader and only replica */
+function leaveIsrs(context: ControllerContext, broker: BrokerRegistration, isRetaining = false): ChangeBatch {
+  const remove = partitionUpdater(context, { ...NO_BROKER_CHANGE, removed: broker.id });
+  return context.heartbeats
+    .scansOf(broker.id, broker.epoch)
+    .removal.nextBatch(context.state.index.iterateWithIsrMember(broker.id), (id) =>
+      isRetaining && soleReplicaPartition(context, broker, id) !== null ? null : remove(id),
+    );
+}
+
+/** Generates all records that fence a broker that has asked for it, moving its leaderships first. */
 export function fenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
-  const isrPartitions = context.state.index.withIsrMember(broker.id);
-  const isRetaining = broker.inControlledShutdown && retainsLeadership(context, broker.id);
-  const partitions = isRetaining
-    ? isrPartitions.filter((topicPartition) => soleReplicaPartition(context, broker, topicPartition) === null)
-    : isrPartitions;
+  const partitions = context.state.index.iterateWithIsrMember(broker.id);
   return [
     ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
     registrationChange(broker, { fenced: 1 }),
@@ -75,35 +71,56 @@ export function fenceBroker(context: ControllerContext, broker: BrokerRegistrati
 }
 
 /**
+ * Fences a broker that is about to exit. If it is still in too many ISRs for one batch, it enters or remains
+ * in controlled shutdown instead. See also `retainsLeadership`.
+ */
+export function completeShutdown(context: ControllerContext, broker: BrokerRegistration): ChangeBatch {
+  const isRetaining = broker.inControlledShutdown && retainsLeadership(context, broker.id);
+  const { records, isComplete } = leaveIsrs(context, broker, isRetaining);
+  if (!isComplete) return inControlledShutdown(broker, { records, isComplete });
+  return { records: [...records, registrationChange(broker, { fenced: 1 })], isComplete };
+}
+
+/**
  * Generates the records that unfence a broker and elect it for the leaderless partitions it is eligible to
- * lead.
+ * lead. If there are many, `continueElections` generates the remaining elections.
  */
 export function unfenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
-  return [
-    registrationChange(broker, { fenced: -1 }),
-    ...leaderAndIsrUpdates(context, context.state.index.withoutLeader(), {
-      ...NO_BROKER_CHANGE,
-      added: broker.id,
-    }),
-  ];
+  context.pendingElections.set(broker.id, context.state.index.iterateWithoutLeader());
+  return [registrationChange(broker, { fenced: -1 }), ...nextElections(context, broker.id)];
+}
+
+/** Generates the next batch of `pendingElections`, which may be empty. */
+export function continueElections(context: ControllerContext): MetadataRecord[] {
+  for (const brokerId of context.pendingElections.keys()) {
+    if (brokerId === null || isActive(context, brokerId)) return nextElections(context, brokerId);
+    context.pendingElections.delete(brokerId);
+  }
+  return [];
+}
+
+function nextElections(context: ControllerContext, added: number | null): MetadataRecord[] {
+  const { pendingElections, state } = context;
+  const elect = partitionUpdater(context, { ...NO_BROKER_CHANGE, added });
+  const isCandidate = ({ topicId, partitionId }: TopicIdPartition): boolean => {
+    const partition = state.image.topics.partition(topicId, partitionId);
+    return partition?.leader === NO_LEADER && (added === null || partition.replicas.includes(added));
+  };
+  const pending = pendingElections.get(added) as Iterator<TopicIdPartition>;
+  const batch = nextBatch(pending, (id) => (isCandidate(id) ? elect(id) : null), MAX_STARTUP_CHANGES);
+  if (batch.isComplete) pendingElections.delete(added);
+  return batch.records;
 }
 
 /** Generates the next batch of records for a broker's controlled shutdown. */
 export function shutDownBroker(context: ControllerContext, broker: BrokerRegistration): ChangeBatch {
-  const shutdownRecords = broker.inControlledShutdown
-    ? []
-    : [registrationChange(broker, { inControlledShutdown: 1 })];
-  const partitions = context.state.index.iterateWithIsrMember(broker.id);
-  const partitionChanges = leaderAndIsrUpdates(
-    context,
-    partitions,
-    { ...NO_BROKER_CHANGE, removed: broker.id },
-    MAX_CHANGES_PER_BATCH,
-  );
-  return {
-    records: [...shutdownRecords, ...partitionChanges],
-    isComplete: partitionChanges.length < MAX_CHANGES_PER_BATCH,
-  };
+  return inControlledShutdown(broker, leaveIsrs(context, broker));
+}
+
+/** Prepends the record that starts the controlled shutdown, unless it has already started. */
+function inControlledShutdown(broker: BrokerRegistration, batch: ChangeBatch): ChangeBatch {
+  if (broker.inControlledShutdown) return batch;
+  return { ...batch, records: [registrationChange(broker, { inControlledShutdown: 1 }), ...batch.records] };
 }
 
 /**
@@ -139,22 +156,16 @@ export function releaseRetainedLeadership(
  * epochs.
  */
 export function bumpLeaderEpochs(context: ControllerContext, broker: BrokerRegistration): ChangeBatch {
-  const records = broker.inControlledShutdown
-    ? []
-    : [registrationChange(broker, { inControlledShutdown: 1 })];
   const { image, index } = context.state;
-  const pending = context.heartbeats.pendingEpochBumps(broker.id, broker.epoch, () =>
-    index.iterateWithIsrMember(broker.id),
-  );
-  for (let count = 0; count < MAX_CHANGES_PER_BATCH; count++) {
-    const next = pending.next();
-    if (next.done === true) return { records, isComplete: true };
-    const { topicId, partitionId } = next.value;
-    const partition = soleReplicaPartition(context, broker, next.value);
-    if (partition !== null)
-      records.push(bumpLeaderEpoch(topicId, partitionId, partition, image.features.metadataVersion));
-  }
-  return { records, isComplete: false };
+  const scans = context.heartbeats.scansOf(broker.id, broker.epoch);
+  scans.epochBumps ??= index.iterateWithIsrMember(broker.id);
+  const batch = nextBatch(scans.epochBumps, (id) => {
+    const partition = soleReplicaPartition(context, broker, id);
+    return (
+      partition && bumpLeaderEpoch(id.topicId, id.partitionId, partition, image.features.metadataVersion)
+    );
+  });
+  return inControlledShutdown(broker, batch);
 }
 
 /** Returns the partition if the broker is its leader and only replica, or null otherwise. */
@@ -164,45 +175,37 @@ function soleReplicaPartition(
   { topicId, partitionId }: TopicIdPartition,
 ): PartitionRegistration | null {
   const partition = context.state.image.topics.partition(topicId, partitionId);
-  return partition?.leader === broker.id && partition.replicas.length === 1 ? partition : null;
+  return partition !== undefined && isSoleLeader(partition, broker.id) ? partition : null;
+}
+
+function isSoleLeader({ leader, replicas }: PartitionRegistration, brokerId: number): boolean {
+  return leader === brokerId && replicas.length === 1;
 }
 
 /**
  * Elects leaders for leaderless partitions that have an eligible replica. These can exist if the previous
- * controller failed partway through a multi-batch change.
+ * controller failed partway through a multi-batch change. `continueElections` generates any further batches.
  */
 export function electMissingLeaders(context: ControllerContext): MetadataRecord[] {
   // Avoid scanning every partition in vain, for example when a single node restarts after a clean shutdown.
   if (!hasActiveBroker(context)) return [];
-  return leaderAndIsrUpdates(context, context.state.index.withoutLeader(), NO_BROKER_CHANGE);
+  context.pendingElections.set(null, context.state.index.iterateWithoutLeader());
+  return nextElections(context, null);
 }
 
 /**
  * Generates the next batch of elections for leaderless partitions whose topic allows unclean leader election.
  */
-export function electUncleanLeaders(context: ControllerContext): ChangeBatch {
+export function electUncleanLeaders(
+  context: ControllerContext,
+  leaderless: Iterator<TopicIdPartition>,
+): ChangeBatch {
   if (!hasActiveBroker(context)) return { records: [], isComplete: true };
-  const records = leaderAndIsrUpdates(
-    context,
-    uncleanCandidates(context),
-    NO_BROKER_CHANGE,
-    MAX_CHANGES_PER_BATCH,
+  const topicOf = topicLookup(context);
+  const elect = partitionUpdater(context, NO_BROKER_CHANGE);
+  return nextBatch(leaderless, (id) =>
+    topicOf(id.topicId)?.rules.election === 'unclean' ? elect(id) : null,
   );
-  return { records, isComplete: records.length < MAX_CHANGES_PER_BATCH };
-}
-
-function* uncleanCandidates(context: ControllerContext): IterableIterator<TopicIdPartition> {
-  const { image, index } = context.state;
-  let topicId: Uuid | null = null;
-  let isAllowed = false;
-  for (const topicPartition of index.withoutLeader()) {
-    if (topicId !== topicPartition.topicId) {
-      const { id, name } = image.topics.byId(topicPartition.topicId) as TopicImage;
-      topicId = id;
-      isAllowed = topicRules(context, name).election === 'unclean';
-    }
-    if (isAllowed) yield topicPartition;
-  }
 }
 
 function hasActiveBroker(context: ControllerContext): boolean {
@@ -214,7 +217,7 @@ function hasActiveBroker(context: ControllerContext): boolean {
 /** Generates the records that remove a broker from every ISR and unregister it. */
 export function removeBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const { index } = context.state;
-  const partitions = distinct([...index.withIsrMember(broker.id), ...index.withElrMember(broker.id)]);
+  const partitions = distinct([...index.withIsrMember(broker.id), ...index.iterateWithElrMember(broker.id)]);
   return [
     ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
     metadataRecord('UnregisterBrokerRecord', { brokerId: broker.id, brokerEpoch: broker.epoch }),
@@ -222,41 +225,40 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
 }
 
 /**
- * Generates the partition changes for a new incarnation of a broker, which is removed from every ISR. After a
- * clean shutdown, it keeps any retained leadership whose log directory is still online. Replicas in a missing
- * directory may be recreated empty, so they count as having lost their records.
+ * Generates the next batch of partition changes for a new incarnation of a broker, which is removed from
+ * every ISR. After a clean shutdown, it keeps any retained leadership whose log directory is still online.
+ * Replicas in a missing directory may be recreated empty, so they count as having lost their records.
  */
 export function replaceIncarnation(
   context: ControllerContext,
   broker: BrokerRegistration,
   wasClean: boolean,
-): MetadataRecord[] {
+): ChangeBatch {
   const { index, image } = context.state;
   const brokerId = broker.id;
-  const isRetained = (topicPartition: TopicIdPartition): boolean => {
-    const partition = soleReplicaPartition(context, broker, topicPartition);
-    return partition !== null && isOnlineDirectory(directoryOf(partition, brokerId), broker.logDirs);
-  };
   const isRetaining = wasClean && retainsLeadership(context, brokerId);
-  const isrPartitions = index
-    .withIsrMember(brokerId)
-    .filter((topicPartition) => !isRetaining || !isRetained(topicPartition));
-  const partitions = distinct([...isrPartitions, ...index.withElrMember(brokerId)]);
-  const isInMissingDirectory = ({ topicId, partitionId }: TopicIdPartition): boolean => {
-    const partition = image.topics.partition(topicId, partitionId) as PartitionRegistration;
+  const change = wasClean ? { removed: brokerId } : { unclean: brokerId };
+  const removeIntact = partitionUpdater(context, { ...NO_BROKER_CHANGE, ...change });
+  const removeLost = partitionUpdater(context, lostRecords(brokerId));
+  const update: PartitionUpdater = (id) => {
+    const partition = image.topics.partition(id.topicId, id.partitionId);
+    if (partition === undefined) return null;
+    const isInIsr = partition.isr.includes(brokerId);
+    if (!isInIsr && !partition.elr.includes(brokerId)) return null;
     const directoryId = directoryOf(partition, brokerId);
-    return !isOnlineDirectory(directoryId, broker.logDirs) && !isReservedDirectory(directoryId);
+    const isOnline = isOnlineDirectory(directoryId, broker.logDirs);
+    if (!isOnline && !isReservedDirectory(directoryId)) return removeLost(id);
+    if (isRetaining && isOnline && isSoleLeader(partition, brokerId)) return null;
+    return isInIsr || !wasClean ? removeIntact(id) : null;
   };
-  return [
-    ...removeIncompleteReplicas(context, brokerId, partitions.filter(isInMissingDirectory)),
-    ...leaderAndIsrUpdates(
-      context,
-      (wasClean ? isrPartitions : partitions).filter(
-        (topicPartition) => !isInMissingDirectory(topicPartition),
-      ),
-      wasClean ? { ...NO_BROKER_CHANGE, removed: brokerId } : { ...NO_BROKER_CHANGE, unclean: brokerId },
-    ),
-  ];
+  // Both snapshots are from the same image, so no partition is listed twice.
+  const eligible = [index.iterateWithIsrMember(brokerId), index.iterateWithElrMember(brokerId)];
+  const { replacement } = context.heartbeats.scansOf(brokerId, image.cluster.broker(brokerId)?.epoch ?? -1);
+  return replacement.nextBatch(concat(eligible), update, MAX_STARTUP_CHANGES);
+}
+
+function* concat<T>(iterables: readonly Iterable<T>[]): Generator<T> {
+  for (const iterable of iterables) yield* iterable;
 }
 
 /** Removes a broker from the ISR and ELR of partitions whose records it has lost. */
@@ -265,11 +267,11 @@ export function removeIncompleteReplicas(
   brokerId: number,
   partitions: readonly TopicIdPartition[],
 ): MetadataRecord[] {
-  return leaderAndIsrUpdates(context, partitions, {
-    ...NO_BROKER_CHANGE,
-    unclean: brokerId,
-    hasLostRecords: true,
-  });
+  return leaderAndIsrUpdates(context, partitions, lostRecords(brokerId));
+}
+
+function lostRecords(brokerId: number): BrokerChange {
+  return { ...NO_BROKER_CHANGE, unclean: brokerId, hasLostRecords: true };
 }
 
 /**
@@ -309,32 +311,30 @@ export function handleCordonedDirectories(
   return [registrationChange(broker, { cordonedLogDirs: [...cordoned] })];
 }
 
-/**
- * Generates up to `maxRecords` records that update the ISR and leader of `partitions` after a broker change.
- */
 function leaderAndIsrUpdates(
   context: ControllerContext,
   partitions: Iterable<TopicIdPartition>,
-  { removed, added, unclean, hasLostRecords = false }: BrokerChange,
-  maxRecords = Number.POSITIVE_INFINITY,
+  change: BrokerChange,
 ): MetadataRecord[] {
-  const records: MetadataRecord[] = [];
+  return Array.from(partitions, partitionUpdater(context, change)).filter((record) => record !== null);
+}
+
+/** Updates the ISR and leader of partitions after a broker change. Valid until the image changes. */
+function partitionUpdater(
+  context: ControllerContext,
+  { removed, added, unclean, hasLostRecords = false }: BrokerChange,
+): PartitionUpdater {
   // The image still shows `added` as fenced, because its unfence record has not been replayed yet.
   const willBeActive = (brokerId: number): boolean =>
     brokerId !== removed && brokerId !== unclean && (brokerId === added || isActive(context, brokerId));
-  let topic: TopicImage | null = null;
-  let rules: ReturnType<typeof topicRules> | null = null;
-  for (const { topicId, partitionId } of partitions) {
-    if (records.length >= maxRecords) break;
-    // Partitions are grouped by topic, so the rules are looked up once per topic.
-    if (topic?.id !== topicId || rules === null) {
-      topic = context.state.image.topics.byId(topicId) as TopicImage;
-      rules = topicRules(context, topic.name);
-    }
-    const partition = topic.partition(partitionId);
-    assert(partition !== undefined, `replica index refers to unknown partition ${topic.name}-${partitionId}`);
+  const topicOf = topicLookup(context);
+  return ({ topicId, partitionId }) => {
+    const topic = topicOf(topicId);
+    const partition = topic?.image.partition(partitionId);
+    if (topic === null || partition === undefined) return null;
+    const { rules } = topic;
     if (unclean !== null) context.recovery.removeReport({ topicId, partitionId }, unclean);
-    const record = changePartition(
+    return changePartition(
       topicId,
       partitionId,
       partition,
@@ -351,9 +351,23 @@ function leaderAndIsrUpdates(
           willBeActive(brokerId) && isDirectoryOnline(context, partition, brokerId),
       },
     );
-    if (record !== null) records.push(record);
-  }
-  return records;
+  };
+}
+
+interface TopicWithRules {
+  readonly image: TopicImage;
+  readonly rules: ReturnType<typeof topicRules>;
+}
+
+/** Caches the last topic, since partitions are grouped by topic. A deleted topic yields null. */
+function topicLookup(context: ControllerContext): (topicId: Uuid) => TopicWithRules | null {
+  let last: TopicWithRules | null = null;
+  return (topicId) => {
+    if (last?.image.id === topicId) return last;
+    const image = context.state.image.topics.byId(topicId);
+    last = image === undefined ? null : { image, rules: topicRules(context, image.name) };
+    return last;
+  };
 }
 
 /**

@@ -1,5 +1,16 @@
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { ExhaustiveScan } from '../partitions/change-batches.ts';
 import type { TopicIdPartition } from '../partitions/replica-index.ts';
+
+/** The progress of the multi-batch changes to the partitions of one broker incarnation. */
+export interface BrokerScans {
+  /** Removal from the ISRs, for fencing or controlled shutdown. */
+  readonly removal: ExhaustiveScan;
+  /** Cleanup before the next incarnation registers. */
+  readonly replacement: ExhaustiveScan;
+  /** Partitions that still need a leader epoch bump (see `retainsLeadership`); null until the first bump. */
+  epochBumps: Iterator<TopicIdPartition> | null;
+}
 
 /** A broker's heartbeat state. It is not persisted, so a new active controller starts from scratch. */
 interface HeartbeatState {
@@ -20,11 +31,7 @@ interface HeartbeatState {
    * resume.
    */
   pendingTransition: 'none' | 'shutdown' | 'fence';
-  /**
-   * Partitions whose leadership the broker retains while shut down (see `retainsLeadership`) and that still
-   * need a leader epoch bump; null until the first bump.
-   */
-  pendingEpochBumps: Iterator<TopicIdPartition> | null;
+  readonly scans: BrokerScans;
   /** Whether the leader epochs of all retained partitions have been bumped. */
   hasBumpedEpochs: boolean;
 }
@@ -112,16 +119,8 @@ export class BrokerHeartbeats {
     this.#getOrCreate(brokerId, epoch).controlledShutdownOffset = offset;
   }
 
-  /**
-   * Returns the shared iterator over the retained partitions that still need a leader epoch bump. The caller
-   * must bump every partition it consumes. The first call creates the iterator with `listPartitions`.
-   */
-  pendingEpochBumps(
-    brokerId: number,
-    epoch: number,
-    listPartitions: () => Iterator<TopicIdPartition>,
-  ): Iterator<TopicIdPartition> {
-    return (this.#getOrCreate(brokerId, epoch).pendingEpochBumps ??= listPartitions());
+  scansOf(brokerId: number, epoch: number): BrokerScans {
+    return this.#getOrCreate(brokerId, epoch).scans;
   }
 
   /** Whether the leader epochs of all retained partitions have been bumped. */
@@ -251,7 +250,7 @@ function newHeartbeatState(
     metadataOffset: -1,
     controlledShutdownOffset: -1,
     pendingTransition: 'none',
-    pendingEpochBumps: null,
+    scans: { removal: new ExhaustiveScan(), replacement: new ExhaustiveScan(), epochBumps: null },
     hasBumpedEpochs: false,
   };
 }

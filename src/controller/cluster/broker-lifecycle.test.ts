@@ -505,7 +505,7 @@ test('fencing, re-registration and leadership release handle 150,000 partitions,
     { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
     nowMs + 60_000,
   );
-  assert.ok(reregistration.records.length > 150_000);
+  assert.deepEqual([reregistration.records.length, reregistration.isPartial], [2048, true]);
   // Simulate a clean shutdown, after which the broker is fenced but remains leader until another broker
   // registers.
   const change = {

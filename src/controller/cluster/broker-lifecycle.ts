@@ -9,6 +9,7 @@ import {
 } from '../../metadata/features/metadata-version.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import {
+  completeShutdown,
   fenceBroker,
   fenceBrokerIncrementally,
   releaseRetainedLeadership,
@@ -65,10 +66,20 @@ export function registerBroker(
   });
   // After a clean shutdown, the broker reports its previous epoch. The field exists only from v3.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
+  const cleanup = isSameIncarnation
+    ? null
+    : replaceIncarnation(context, registrationAt(nextOffset), wasClean);
   const cleanupRecords: MetadataRecord[] = [
     ...(existing === undefined ? releaseRetainedLeadership(context, worker.machineId) : []),
-    ...(isSameIncarnation ? [] : replaceIncarnation(context, registrationAt(nextOffset), wasClean)),
+    ...(cleanup?.records ?? []),
   ];
+  if (cleanup?.isComplete === false) {
+    // The previous incarnation may resume its heartbeats, and only unfencing would return its partitions.
+    if (existing?.fenced === false)
+      context.heartbeats.setPendingTransition(existing.id, existing.epoch, 'fence');
+    const response = { throttleTimeMs: 0, errorCode: ErrorCode.REQUEST_TIMED_OUT, brokerEpoch: -1 };
+    return { records: cleanupRecords, isPartial: true, response };
+  }
   // A new epoch is the offset of the registration record, which follows the cleanup records.
   const broker = registrationAt(isSameIncarnation ? existing.epoch : nextOffset + cleanupRecords.length);
   // Write the registration last. The records may span several batches, and if the controller fails partway
@@ -104,12 +115,14 @@ export function processBrokerHeartbeat(
   const current = stateOf(broker);
   // Offline directories affect which partitions the broker may lead, so handle them first and defer any
   // transition to the next heartbeat.
-  const next = directoryRecords.length > 0 ? current : nextState(context, broker, request);
+  const target = directoryRecords.length > 0 ? current : nextState(context, broker, request);
   // A broker that is already in controlled shutdown may still lead partitions, for example if the shutdown
   // started under the previous controller. Continue it even though the state does not change.
-  const hasLeadershipsToMove = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
-  const needsTransition = next !== current || (hasLeadershipsToMove && directoryRecords.length === 0);
-  const records = needsTransition ? transition(context, broker, next) : directoryRecords;
+  const hasLeadershipsToMove = target === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
+  const needsTransition = target !== current || (hasLeadershipsToMove && directoryRecords.length === 0);
+  const { records, next } = needsTransition
+    ? transition(context, broker, target)
+    : { records: directoryRecords, next: current };
   records.push(...handleCordonedDirectories(context, broker, request.cordonedLogDirs));
   context.heartbeats.touch(broker.id, broker.epoch, request.currentMetadataOffset, nowMs);
   return {
@@ -230,19 +243,20 @@ function hasBumpedRetainedEpochs(context: ControllerContext, { id, epoch }: Brok
   return retainsLeadership(context, id) && context.heartbeats.hasBumpedLeaderEpochs(id, epoch);
 }
 
+/** Returns the records for a transition, and the state that they lead to. */
 function transition(
   context: ControllerContext,
   broker: BrokerRegistration,
   next: BrokerState,
-): MetadataRecord[] {
-  switch (next) {
-    case 'unfenced':
-      return unfenceBroker(context, broker);
-    case 'controlled-shutdown':
-      return advanceShutdown(context, broker);
-    default:
-      return broker.fenced ? [] : fenceBroker(context, broker);
-  }
+): { readonly records: MetadataRecord[]; readonly next: BrokerState } {
+  if (next === 'unfenced') return { records: unfenceBroker(context, broker), next };
+  if (next === 'controlled-shutdown') return { records: advanceShutdown(context, broker), next };
+  if (broker.fenced) return { records: [], next };
+  if (next === 'fenced') return { records: fenceBroker(context, broker), next };
+  const { records, isComplete } = completeShutdown(context, broker);
+  if (isComplete) return { records, next };
+  context.heartbeats.setPendingTransition(broker.id, broker.epoch, 'shutdown');
+  return { records, next: 'controlled-shutdown' };
 }
 
 function validateRegistration(

@@ -1,15 +1,12 @@
 import type { ClusterImage } from '../../metadata/cluster/cluster-image.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
-import { type ChangeBatch, electUncleanLeaders } from '../cluster/broker-changes.ts';
+import { electUncleanLeaders } from '../cluster/broker-changes.ts';
 import { type ControllerContext, acceptableLeaderPredicate, topicRules } from '../controller-context.ts';
+import { nextBatch } from './change-batches.ts';
 import { electFromReports } from './log-reports.ts';
 import { changePartition } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
-
-const MAX_ELECTIONS_PER_BATCH = 512;
-/** Maximum number of partitions that one batch of elections examines. */
-const MAX_PARTITIONS_SCANNED = 4096;
 
 /**
  * Elections that the active controller runs periodically:
@@ -24,6 +21,8 @@ export class PeriodicElections {
   #nextUncleanElectionMs = 0;
   /** Monotonic time of the next preferred election round; Infinity if disabled. */
   #nextPreferredElectionMs = Infinity;
+  /** Leaderless partitions remaining in the current round; null between rounds. */
+  #leaderless: Iterator<TopicIdPartition> | null = null;
   /** Imbalanced partitions remaining in the current round; null between rounds. */
   #imbalanced: Iterator<TopicIdPartition> | null = null;
   /** Partitions with log reports remaining in the current round; null between rounds. */
@@ -40,6 +39,7 @@ export class PeriodicElections {
     const { uncleanElectionIntervalMs, leaderImbalanceIntervalMs } = this.#context.configRules;
     this.#nextUncleanElectionMs = nowMs + uncleanElectionIntervalMs;
     this.#nextPreferredElectionMs = nowMs + (leaderImbalanceIntervalMs ?? Infinity);
+    this.#leaderless = null;
     this.#imbalanced = null;
     this.#reported = null;
   }
@@ -57,7 +57,9 @@ export class PeriodicElections {
   run(nowMs: number): MetadataRecord[] | null {
     if (this.#isRecoveryDue) return this.#electFromReports();
     if (this.#context.state.index.hasLeaderlessPartitions && this.#nextUncleanElectionMs <= nowMs) {
-      const { records, isComplete } = electUncleanLeaders(this.#context);
+      this.#leaderless ??= this.#context.state.index.iterateWithoutLeader();
+      const { records, isComplete } = electUncleanLeaders(this.#context, this.#leaderless);
+      if (isComplete) this.#leaderless = null;
       // An incomplete round stays due, so that the next call continues it.
       this.#nextUncleanElectionMs = isComplete
         ? nowMs + this.#context.configRules.uncleanElectionIntervalMs
@@ -77,14 +79,14 @@ export class PeriodicElections {
       this.#reported = this.#context.recovery.reportedPartitions();
       this.#checkedCluster = this.#context.state.image.cluster;
     }
-    const { records, isComplete } = electBatch(this.#reported, (id) => electFromReports(this.#context, id));
+    const { records, isComplete } = nextBatch(this.#reported, (id) => electFromReports(this.#context, id));
     if (isComplete) this.#reported = null;
     return records;
   }
 
   #electPreferredLeaders(nowMs: number): MetadataRecord[] {
     this.#imbalanced ??= this.#context.state.index.iterateImbalanced();
-    const { records, isComplete } = electBatch(this.#imbalanced, (id) => this.#electPreferredLeader(id));
+    const { records, isComplete } = nextBatch(this.#imbalanced, (id) => this.#electPreferredLeader(id));
     if (isComplete) {
       this.#imbalanced = null;
       this.#nextPreferredElectionMs =
@@ -112,22 +114,4 @@ export class PeriodicElections {
     } as const;
     return changePartition(topicId, partitionId, partition, {}, rules);
   }
-}
-
-function electBatch(
-  partitions: Iterator<TopicIdPartition>,
-  elect: (partition: TopicIdPartition) => MetadataRecord | null,
-): ChangeBatch {
-  const records: MetadataRecord[] = [];
-  for (
-    let scanned = 0;
-    scanned < MAX_PARTITIONS_SCANNED && records.length < MAX_ELECTIONS_PER_BATCH;
-    scanned++
-  ) {
-    const next = partitions.next();
-    if (next.done === true) return { records, isComplete: true };
-    const record = elect(next.value);
-    if (record !== null) records.push(record);
-  }
-  return { records, isComplete: false };
 }

@@ -55,12 +55,12 @@ export class ReplicaIndex {
     return iteratePartitions(this.#isr.get(brokerId));
   }
 
-  withElrMember(brokerId: number): TopicIdPartition[] {
-    return [...iteratePartitions(this.#elr.get(brokerId))];
+  iterateWithElrMember(brokerId: number): IterableIterator<TopicIdPartition> {
+    return iteratePartitions(this.#elr.get(brokerId));
   }
 
-  withoutLeader(): TopicIdPartition[] {
-    return [...iteratePartitions(this.#isr.get(NO_LEADER))];
+  iterateWithoutLeader(): IterableIterator<TopicIdPartition> {
+    return iteratePartitions(this.#isr.get(NO_LEADER));
   }
 
   get hasLeaderlessPartitions(): boolean {
