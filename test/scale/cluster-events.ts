@@ -62,6 +62,7 @@ export class ClusterEvents {
       ...(followsTotalOutage ? [] : lines)
         .filter(isEvent('controller.unclean_leader_elected'))
         .map((line) => `unclean election: ${line}`),
+      ...lines.filter(isEvent('broker.controlled_shutdown_failed')),
       ...lines.filter((line) => line.includes('"level":"error"')).map((line) => `error: ${line}`),
     ];
   }

@@ -9,7 +9,7 @@
 //     npm run scale -- --workers 4 [--partitions 1000000] [--active 10000]
 //
 // With --workers, a single node hosts the partitions with one replica each. A random --active of them are
-// written, and read back after all processes were killed and restarted.
+// written, and read back after all processes were killed and restarted, and again after a clean restart.
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { ClusterNode } from '../harness/cluster/cluster-node.ts';

@@ -61,16 +61,24 @@ class SingleNodeTest {
     await this.#step('create the topics', quiet, () => this.#forEachTopic((topic) => this.#create(topic)));
     await this.#step('write the records', quiet, () => this.#forEachTopic((topic) => this.#write(topic)));
     await node.kill();
-    await this.#step('restart after kill -9', { elections: 1, followsTotalOutage: true }, async () => {
+    await this.#restartAndRead('kill -9', { elections: 1, followsTotalOutage: true });
+    await this.#step('shut down', quiet, () => node.stop());
+    await this.#restartAndRead('the shutdown', { elections: 1 });
+    return this.#events.printVerdict();
+  }
+
+  async #restartAndRead(cause: string, expected: ExpectedEvents): Promise<void> {
+    await this.#step(`restart after ${cause}`, expected, async () => {
       const startedMs = performance.now();
-      await node.start();
+      await this.#node.start();
       console.log(`  ready after ${seconds(performance.now() - startedMs)}; checking every log end offset`);
       await this.#forEachTopic((topic) =>
         this.#withAdmin((admin) => checkEndOffsets(admin, topic, topic.values)),
       );
     });
-    await this.#step('read the records back', quiet, () => this.#forEachTopic((topic) => this.#read(topic)));
-    return this.#events.printVerdict();
+    await this.#step('read the records back', { elections: 0 }, () =>
+      this.#forEachTopic((topic) => this.#read(topic)),
+    );
   }
 
   async #create(topic: Topic): Promise<void> {

@@ -63,6 +63,11 @@ export class WorkerNode {
     if (!supervisor.running) throw new Error(`the node exited:\n${supervisor.lines.slice(-20).join('\n')}`);
   }
 
+  async stop(): Promise<void> {
+    const { code, signal } = await this.node.process.stop(WAIT.timeoutMs);
+    if (code !== 0) throw new Error(`the node exited with ${signal ?? code}`);
+  }
+
   /** Sends SIGKILL to every process. The supervisor is stopped first, so that it restarts no worker. */
   async kill(): Promise<void> {
     if (!this.node.process.running) return;
@@ -78,15 +83,16 @@ export class WorkerNode {
     const pids = this.#workerPids();
     const end = this.#lines().length;
     const haveReported = (): boolean => pids.every((pid) => this.#reports(end, [pid]).length > 0);
-    await eventually('every worker has reported', haveReported, { ...WAIT, timeoutMs: 120_000 });
+    const { running } = this.node.process;
+    if (running) await eventually('every worker has reported', haveReported, { ...WAIT, timeoutMs: 120_000 });
     const max = (field: keyof Report, of: readonly number[]): number =>
       this.#reports(this.#usageStart, of).reduce((value, report) => Math.max(value, report[field]), 0);
     const { inodes, bytes } = volumeUsage(this.node.spec.directory);
-    const residentMegabytes = [...new Set([...pids, this.node.process.pid])].map(peakMegabytes);
+    const allPids = [...new Set([...pids, this.node.process.pid])];
     const figures = [
       `longest stall ${max('stallMs', pids.slice(0, 1))} ms on the controller`,
       `${max('stallMs', pids)} ms on any worker`,
-      `peak RSS ${residentMegabytes.reduce((a, b) => a + b)} MB in total`,
+      ...(running ? [`peak RSS ${allPids.map(peakMegabytes).reduce((a, b) => a + b)} MB in total`] : []),
       `largest heap ${Math.round(max('heapBytes', pids) / 1e6)} MB`,
       `${inodes - this.#emptyVolume.inodes} inodes`,
       `${Math.round((bytes - this.#emptyVolume.bytes) / 1e6)} MB of disk`,
