@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { CheckpointEntries, type CheckpointField } from './checkpoint-entries.ts';
 import { formatCleanShutdown } from './clean-shutdown.ts';
@@ -82,6 +83,16 @@ export class DirectoryCheckpoints {
       if (log.directory === directory)
         this.#entries.markChanged(partitionDirectoryName(log.topic, log.partition));
     });
+  }
+
+  /** Queues all writes until `resumeWrites`. */
+  pauseWrites(): void {
+    assert(!this.#running, 'checkpoint writes must be paused before the first one starts');
+    this.#running = true;
+  }
+
+  resumeWrites(): void {
+    this.#runNextJob();
   }
 
   /** Lists `log` in the files from now on, in place of any lazy log with its partition directory name. */

@@ -88,9 +88,10 @@ export class LogRegistry {
   addLazy(log: LazyLog): BrokerError | null {
     const name = intern(partitionDirectoryName(log.topic, log.partition));
     const otherPath = this.#pathOf(name);
+    // Even a duplicate keeps its entries, since it may be the copy that the operator retains.
+    this.checkpointsOf(log.directory).addLazy(name, log);
     if (otherPath !== undefined) return duplicateLogError(otherPath, log.location.path);
     this.lazyLogs.add(log);
-    this.checkpointsOf(log.directory).addLazy(name, log);
     return null;
   }
 

@@ -14,7 +14,6 @@ import { isOutOfDescriptors, tooManyFilesError } from '../disk-errors.ts';
 import { renameStaleDuplicates } from '../directory/stale-duplicates.ts';
 import type { DirectoryDeleter } from '../directory/directory-deleter.ts';
 import { LOGS_PER_STEP } from './log-changes.ts';
-import type { PartitionLog } from '../partition-log.ts';
 
 export interface LogStartupOptions {
   /** The data log directories, already opened and locked. */
@@ -107,19 +106,18 @@ export class LogStartup {
     for (const name of loaded.orphans) checkpoints.addOrphan(name);
     // Registration continues after a duplicate, so that the failed startup closes the remaining logs.
     const keepFirst = (error: BrokerError | null): void => void (this.#duplicateError ??= error);
-    const inconsistent: PartitionLog[] = [];
+    // A log that is behind its checkpoints causes a rewrite, which must list every log.
+    checkpoints.pauseWrites();
     let count = 0;
     for (const log of loaded.logs) {
-      if (checkpoints.isConsistentWith(log)) keepFirst(this.#registry.add(log));
-      else inconsistent.push(log);
+      keepFirst(this.#registry.add(log));
       if (++count % LOGS_PER_STEP === 0) yield;
     }
     for (const log of loaded.lazyLogs) {
       keepFirst(this.#registry.addLazy(log));
       if (++count % LOGS_PER_STEP === 0) yield;
     }
-    // These go last and in one step: they cause a rewrite of the checkpoints, which must list every log.
-    for (const log of inconsistent) keepFirst(this.#registry.add(log));
+    checkpoints.resumeWrites();
   }
 
   /** Writes the boot ID file, which lets the next startup detect a system crash. */
