@@ -40,8 +40,9 @@ export class NodeStorage {
       },
     });
     const configuredBytes = config.get('odradek.disk.headroom.bytes');
+    const { workerCount } = config;
     for (const path of new Set([...config.logDirs, config.metadataLogDir]))
-      this.headrooms.set(path, new DiskHeadroom({ disk, clock, logger, path, configuredBytes }));
+      this.headrooms.set(path, new DiskHeadroom({ disk, clock, logger, path, configuredBytes, workerCount }));
     this.disk = new MonitoredDisk(disk, this.watchdog, this.headrooms);
     this.#clock = clock;
     if (config.get('odradek.disk.timeout.ms') > 0)

@@ -45,6 +45,8 @@ export interface DiskHeadroomOptions {
   readonly path: string;
   /** `odradek.disk.headroom.bytes`. */
   readonly configuredBytes: number;
+  /** The number of workers that write to the volume, each unaware of the others' writes. 1 by default. */
+  readonly workerCount?: number;
 }
 
 export class DiskHeadroom {
@@ -187,7 +189,8 @@ export class DiskHeadroom {
     const availableBytes = this.#freeBytes() - Math.max(0, this.#missingReserveBytes);
     const surplusBytes = availableBytes - this.headroomBytes;
     // Half, because block rounding and other directories on the volume use space too.
-    this.#creditBytes = Math.min(Math.floor(surplusBytes / 2), MAX_CREDIT_BYTES);
+    const nodeCreditBytes = Math.min(surplusBytes / 2, MAX_CREDIT_BYTES);
+    this.#creditBytes = Math.floor(nodeCreditBytes / (this.#options.workerCount ?? 1));
     if (surplusBytes < 0) this.#setFull(true, availableBytes);
     else if (surplusBytes >= Math.max(this.#stepBytes, Math.min(this.#lastRejectedBytes, MIB)))
       this.#setFull(false, availableBytes);
