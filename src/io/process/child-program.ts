@@ -25,21 +25,18 @@ export interface ChildOptions<Incoming> {
 
 /** Messages are copied as by `structuredClone`. */
 export class ChildProgram<Incoming = string, Outgoing extends string | object = string> {
-  readonly #child: ChildProcess;
+  readonly #child: ChildProcess | null;
 
   /**
    * Spawns the child. It is detached from the terminal, so Ctrl-C reaches only the parent,
    * which then instructs the child.
    */
   constructor({ args, environment, onMessage, onOutputLine, onExit }: ChildOptions<Incoming>) {
-    const program = IS_SINGLE_EXECUTABLE ? args : [...process.execArgv, process.argv[1] ?? '', ...args];
-    this.#child = childProcess.spawn(process.execPath, program, {
-      // Under `node --watch`, the child would send a message for each module that it loads.
-      env: { ...environment, WATCH_REPORT_DEPENDENCIES: undefined },
-      stdio: ['ignore', onOutputLine === undefined ? 'inherit' : 'pipe', 'inherit', 'ipc'],
-      serialization: 'advanced',
-      detached: true,
-    });
+    this.#child = trySpawn(args, environment, onOutputLine === undefined ? 'inherit' : 'pipe');
+    if (this.#child === null) {
+      setImmediate(onExit, { code: null, signal: null });
+      return;
+    }
     let exited = false;
     const reportExit = (code: number | null, signal: string | null): void => {
       if (!exited) onExit({ code, signal });
@@ -55,16 +52,37 @@ export class ChildProgram<Incoming = string, Outgoing extends string | object = 
 
   /** 0 if the process failed to start. */
   get pid(): number {
-    return this.#child.pid ?? 0;
+    return this.#child?.pid ?? 0;
   }
 
   /** Has no effect if the child has exited. */
   send(message: Outgoing): void {
-    if (this.#child.connected) this.#child.send(message, () => undefined);
+    if (this.#child?.connected === true) this.#child.send(message, () => undefined);
   }
 
   kill(): void {
-    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
+    if (this.#child?.pid !== undefined) this.#child.kill('SIGKILL');
+  }
+}
+
+/** Node reports a few errors with an event, but throws the others, such as ENOMEM. Returns null for those. */
+function trySpawn(
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv,
+  stdout: 'inherit' | 'pipe',
+): ChildProcess | null {
+  const program = IS_SINGLE_EXECUTABLE ? args : [...process.execArgv, process.argv[1] ?? '', ...args];
+  try {
+    return childProcess.spawn(process.execPath, program, {
+      // Under `node --watch`, the child would send a message for each module that it loads.
+      env: { ...environment, WATCH_REPORT_DEPENDENCIES: undefined },
+      stdio: ['ignore', stdout, 'inherit', 'ipc'],
+      serialization: 'advanced',
+      detached: true,
+    });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === 'spawn') return null;
+    throw error;
   }
 }
 
