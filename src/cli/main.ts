@@ -3,13 +3,12 @@
  * quickly.
  */
 import { Command, CommanderError } from 'commander';
-import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import { VERSION } from '../base/version.ts';
 import { nearestName } from '../base/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import { commandArguments } from '../io/process/process.ts';
-import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
+import { EXIT_USAGE, exitCodeFor } from './exit-codes.ts';
 import { findKafkaTool } from './kafka-tools/names.ts';
 import { configureOutput } from './output/command-output.ts';
 import { formatError } from './output/format-error.ts';
@@ -49,9 +48,6 @@ Exit codes:
   1         failure
   2         invalid options or configuration
   130, 143  forced shutdown by a second signal`;
-
-/** Error codes that indicate invalid user input. */
-const USAGE_ERROR_CODES: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID', 'CONFIG_UNREADABLE']);
 
 /** Runs the command line. Resolves when the command has finished or the broker is starting. */
 async function main(): Promise<void> {
@@ -101,9 +97,7 @@ async function main(): Promise<void> {
     // Commander has already printed its message. It also throws, with code 0, for --help and --version.
     if (error instanceof CommanderError) await exitAfterOutput(error.exitCode === 0 ? 0 : EXIT_USAGE);
     for (const line of formatError(error)) err(line);
-    await exitAfterOutput(
-      error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE,
-    );
+    await exitAfterOutput(exitCodeFor(error));
   }
 }
 

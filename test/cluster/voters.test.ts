@@ -91,7 +91,7 @@ test('the only controller refuses to start as a broker-only node and explains ho
     const settings = readFileSync(node.propertiesFile, 'utf8');
     writeFileSync(node.propertiesFile, settings.replace(/^controller\.quorum\.voters=.*\n/m, ''));
     node.process.launch();
-    assert.equal((await node.process.waitForExit(15_000)).code, 1);
+    assert.equal((await node.process.waitForExit(15_000)).code, 2);
     const [line = '', ...otherLines] = node.process.lines.filter((text) => text.includes('process.roles'));
     assert.match(
       line,

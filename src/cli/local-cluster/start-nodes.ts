@@ -40,6 +40,7 @@ import { createProcessLogger } from '../start/process-logger.ts';
 import { loadSecureMode } from '../start/load-secure-mode.ts';
 import type { SecureMode } from '../start/secure-mode.ts';
 import type { StartFlags } from '../start/flags.ts';
+import { planWorkers } from '../workers/plan.ts';
 import { type NodeEvents, NodeSupervisor } from './supervisor.ts';
 
 interface ClusterPlan {
@@ -201,6 +202,8 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
   for (const nodeSettings of nodeSettingsList) {
     const config = await resolveConfig(nodeSettings);
     secureMode?.checkListeners(config);
+    // Only validates: each node plans its own workers.
+    if (config.needsSupervisor) await planWorkers(config);
     nodes.push({ settings: nodeSettings, config });
   }
   return { shared, nodes, directory: shared.logDirs[0] ?? '', secureMode };

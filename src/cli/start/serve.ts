@@ -7,7 +7,7 @@ import { formatAddress, type ListenerEndpoint } from '../../config/endpoints.ts'
 import type { GatewayUrls } from '../../gateway/config.ts';
 import { type TerminationSignal, SIGNAL_NUMBERS } from '../../io/process/process.ts';
 import { START_ABANDONED } from '../../node/startup/startup-abort.ts';
-import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from '../exit-codes.ts';
+import { EXIT_FAILURE, EXIT_SIGNAL_BASE, exitCodeFor } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { gatewayHints } from './gateway-hints.ts';
 import type { SecureMode } from './secure-mode.ts';
@@ -118,7 +118,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
       return;
     }
     for (const line of formatError(error)) system.err(line);
-    system.exit(EXIT_FAILURE);
+    system.exit(exitCodeFor(error));
     return;
   }
   exitOnStorageLoss(broker, logger, system);
