@@ -43,6 +43,11 @@ export interface BrokerOptions {
   readonly isOwnerReady?: (() => boolean) | undefined;
   /** Called when the node's directories are locked, and those of its other workers are formatted. */
   readonly onDirectoriesOpened?: (() => void) | undefined;
+  /**
+   * Set for a worker that starts after `onDirectoriesOpened`. It creates and formats nothing, which would hide
+   * the loss of a disk from itself and from the running workers.
+   */
+  readonly wereFormatted?: boolean | undefined;
   /** Aborts a startup that is waiting for the controllers. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -177,21 +182,22 @@ export class Broker {
   }
 
   async #start(options: BrokerOptions): Promise<void> {
-    const { groupAssignmentStepSize, onStorageLost, signal } = options;
+    const { groupAssignmentStepSize, onStorageLost, signal, wereFormatted = false } = options;
     const context = this.#context;
     const parts = this.#parts;
     parts.storage = context.storage;
-    parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
-    await prepareWorkerDirectories(context.environment, context.config, parts.directories);
+    const { environment, config } = context;
+    parts.directories = await openNodeDirectories(environment, context.ports.disk, config, wereFormatted);
+    if (!wereFormatted) await prepareWorkerDirectories(environment, config, parts.directories);
     options.onDirectoriesOpened?.();
     context.storage.start(parts.directories);
     parts.admin = await openAdminServer(context, parts, options.isOwnerReady);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);
     const quorumMember = await this.#joinQuorum(options);
     checkNodeId(context, quorumMember);
-    if (context.config.workerIndex > 0) await checkMachinesEnforced(context, quorumMember, signal);
+    if (config.workerIndex > 0) await checkMachinesEnforced(context, quorumMember, signal);
     quorumMember.source.subscribe(threadPools);
-    if (context.config.isBroker)
+    if (config.isBroker)
       await new BrokerStartup(context, parts, { quorumMember, groupAssignmentStepSize, signal }).run();
     else parts.state = 'serving';
     if (onStorageLost !== undefined) this.#watchStorage(quorumMember, onStorageLost);

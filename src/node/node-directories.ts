@@ -14,23 +14,26 @@ import {
 
 /**
  * Opens and locks a node's log directories and its metadata directory.
+ * @param wereFormatted see `BrokerOptions`
  * @throws BrokerError
  */
 export async function openNodeDirectories(
   environment: LogEnvironment,
   disk: Disk,
   config: BrokerConfig,
+  wereFormatted: boolean,
 ): Promise<LogDirectory[]> {
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;
   const { id, isRequired } = clusterId;
   rejectLocalCluster(disk, config);
-  checkWorkerDirectories(disk, config);
+  if (!wereFormatted) checkWorkerDirectories(disk, config);
   const options = {
     paths: [...new Set([...logDirs, metadataLogDir])],
     nodeId,
     clusterId: isRequired ? id : null,
     newClusterId: id,
     formatIfBlank: config.get('odradek.auto.format'),
+    wereFormatted,
     essentialPath: metadataLogDir,
   };
   const directories = await new Promise<LogDirectory[]>((resolve, reject) => {

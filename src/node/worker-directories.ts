@@ -59,7 +59,8 @@ export function* updateWorkerDirectories(
   const existing = workerCountIn(disk, path);
   for (let index = 1; index < workerCount; index++) {
     const directory = workerDirectory(path, index);
-    if (readMetaProperties(disk, directory) !== null) continue;
+    // Not read, because an I/O error must only take the directory offline, when its worker opens it.
+    if (disk.exists(`${directory}/${META_PROPERTIES_FILE}`)) continue;
     yield* createDirectoryDurably(disk, directory);
     if (containsLogs(disk, directory)) throw missingMetaPropertiesError(directory);
     const meta = formatMetaProperties({

@@ -1,6 +1,6 @@
 // Tests `odradek start --workers`, which runs several broker processes as one node.
 import assert from 'node:assert/strict';
-import { readdirSync, renameSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -10,9 +10,11 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { AcknowledgedLoad } from '../harness/cluster/acknowledged-load.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { loseDirectory } from '../harness/faults/lost-directory.ts';
 import { isRunning, NEEDS_PROC } from '../harness/gateway/processes.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { fetchMetrics, parseMetrics, seriesOf } from '../harness/metrics-page.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -24,6 +26,8 @@ class Node {
   readonly port: number;
   readonly directory: string;
   readonly cli: Cli;
+  /** Relative to `directory`. */
+  logDirs: readonly string[] = [''];
   process!: BrokerProcess;
 
   constructor(t: TestContext, [port = 0]: readonly number[]) {
@@ -46,7 +50,7 @@ class Node {
         ODRADEK_PROGRAM,
         `--workers=${workers}`,
         `--port=${port}`,
-        `--data-dir=${directory}`,
+        `--data-dir=${this.logDirs.map((name) => join(directory, name)).join()}`,
         '--admin-port=0',
         '--set=odradek.worker.port.step=1',
         ...args,
@@ -63,11 +67,11 @@ class Node {
     assert.ok(this.process.running, this.process.lines.join('\n'));
   }
 
-  /** Returns the error message. */
+  /** Returns the exit code and the error message. */
   async failToStart(workers: number, ...args: string[]): Promise<string> {
     this.launch(workers, args);
-    assert.equal((await this.process.waitForExit(WAIT.timeoutMs)).code, 1);
-    return this.process.lines.filter((line) => line.startsWith('odradek:')).join('\n');
+    const { code } = await this.process.waitForExit(WAIT.timeoutMs);
+    return `${code} ${this.process.lines.filter((line) => line.startsWith('odradek:')).join('\n')}`;
   }
 
   async stop(): Promise<void> {
@@ -112,7 +116,8 @@ test('a node grows from one worker to three and back without losing records or o
   const { stderr } = await cli.failure(['topics', 'create', 'unsafe', '--replication-factor', '2']);
   assert.match(stderr, /machine/);
   await node.stop();
-  assert.match(await node.failToStart(1), /worker 2 still has .*--workers 3.*decommission 10001 20001/);
+  assert.match(await node.failToStart(1), /^2 .*worker 2 still has .*--workers 3.*decommission 10001 20001/);
+  assert.match(await node.failToStart(2), /^2 .*worker 2 still has .*decommission 20001/);
 
   await node.start(3);
   await cli.text(['cluster', 'decommission', '10001', '20001', '--yes']);
@@ -156,11 +161,44 @@ test('the supervisor reports and restarts failed workers, and none outlives it',
   await eventually('the workers have exited', () => !isRunning(node.pid(0)) && !isRunning(node.pid(1)), WAIT);
 });
 
+test('the node exits instead of restarting empty when its only disk is lost', async (t) => {
+  expectErrors('worker.exited', /ENOENT/);
+  const node = new Node(t, await reservePorts(2));
+  node.logDirs = ['a'];
+  await node.start(2);
+  loseDirectory(join(node.directory, 'a'));
+  assert.equal((await node.process.waitForExit(WAIT.timeoutMs)).code, 1);
+  assert.match(node.events('node.storage_failed').at(-1).reason, /^worker \d: .*meta.properties/);
+  assert.deepEqual(node.list('', /./), []);
+});
+
+test('workers start and restart with a failed log directory offline', { skip: !IS_FULL }, async (t) => {
+  expectErrors('worker.exited', /ENOENT|EISDIR/);
+  const node = new Node(t, await reservePorts(2));
+  node.logDirs = ['a', 'b'];
+  const offline = async () => (await node.cli.text(['log-dirs', '--summary'])).match(/OFFLINE/g)?.length;
+  // Reading it fails.
+  mkdirSync(join(node.directory, 'b/worker1/meta.properties'), { recursive: true });
+  await node.start(2);
+  assert.equal(await offline(), 1);
+  loseDirectory(join(node.directory, 'b'));
+  for (const index of [0, 1]) process.kill(node.pid(index), 'SIGKILL');
+  await eventually('both workers have restarted', () => node.events('worker.ready').length === 4, WAIT);
+  assert.equal(await offline(), 2);
+  assert.deepEqual(node.list('', /./), ['a']);
+});
+
+test('--nodes validates the settings of the workers', async (t) => {
+  const node = new Node(t, await reservePorts(2));
+  const result = await node.failToStart(2, '--nodes=3', '--check', '--set=odradek.worker.id.step=1');
+  assert.match(result, /^2 .*ID 2, which belongs to a controller/);
+});
+
 test("startup fails if a worker's port is in use, its ID has changed or its directory is lost", async (t) => {
   const node = new Node(t, await reservePorts(2));
   const blocker = createServer().listen(node.port + 1, '127.0.0.1');
   t.after(() => blocker.close());
-  assert.match(await node.failToStart(2), new RegExp(`worker 1: .*${node.port + 1}.*worker.port.step`));
+  assert.match(await node.failToStart(2), new RegExp(`^1 .*worker 1: .*${node.port + 1}.*worker.port.step`));
   assert.match(
     await node.failToStart(2, '--set=odradek.worker.id.step=7'),
     /belongs to broker 10001, but worker 1 has ID 8/,

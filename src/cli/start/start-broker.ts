@@ -12,7 +12,10 @@ import { Broker, type BrokerOptions } from '../../node/broker.ts';
 import type { RunningBroker } from './serve.ts';
 
 export interface StartOptions
-  extends Pick<BrokerOptions, 'config' | 'logger' | 'isOwnerReady' | 'onDirectoriesOpened'> {
+  extends Pick<
+    BrokerOptions,
+    'config' | 'logger' | 'isOwnerReady' | 'onDirectoriesOpened' | 'wereFormatted'
+  > {
   readonly signal: AbortSignal;
 }
 

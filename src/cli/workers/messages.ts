@@ -6,6 +6,8 @@ import type { TerminalInfo } from '../start/process-logger.ts';
 export interface StartMessage {
   readonly type: 'start';
   readonly settings: Settings;
+  /** See `BrokerOptions`. */
+  readonly wereFormatted: boolean;
   /** Describes the supervisor's output, to which the worker's is copied. */
   readonly terminal: TerminalInfo;
 }

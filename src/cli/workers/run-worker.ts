@@ -28,7 +28,7 @@ class Worker {
   #adminHandler: HttpHandler = (_request, respond) => respond(probeResponse('starting'));
 
   async run(): Promise<void> {
-    const { settings, terminal } = await this.#started.promise;
+    const { settings, terminal, wereFormatted } = await this.#started.promise;
     const config = await resolveConfig(settings);
     setProcessTitle(`odradek worker ${config.workerIndex}`);
     setProcessMemoryShare(config.get('odradek.memory.limit.bytes'));
@@ -43,6 +43,7 @@ class Worker {
       this.#broker = await startBroker(ports, {
         config,
         logger,
+        wereFormatted,
         signal: this.#startupAbort.signal,
         onDirectoriesOpened: () => this.#parent.send({ type: 'opened' }),
       });

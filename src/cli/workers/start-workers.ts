@@ -23,8 +23,7 @@ export async function startWorkers(
     addresses: listeners.broker,
     controllerAddresses: listeners.controller,
     adminAddress: admin,
-    // A worker that loses its storage exits, and is restarted.
-    storageLost: new Promise(() => undefined),
+    storageLost: supervisor.storageLost,
     prepareShutdown: () => supervisor.leave(true),
     close: () => supervisor.close(),
   };

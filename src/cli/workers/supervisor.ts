@@ -25,12 +25,21 @@ export class WorkerSupervisor {
   readonly workers: readonly SupervisedWorker[];
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #storageLoss = Promise.withResolvers<Error>();
+  /** The workers whose last attempt to open their directories failed. */
+  readonly #withoutStorage = new Set<SupervisedWorker>();
+  #wereFormatted = false;
   #isStopping = false;
 
   constructor(plan: readonly BrokerConfig[], clock: Clock, logger: Logger) {
     this.workers = plan.map((config) => ({ config, child: null, restarts: 0 }));
     this.#clock = clock;
     this.#logger = logger;
+  }
+
+  /** Resolves when no worker can reopen its directories. */
+  get storageLost(): Promise<Error> {
+    return this.#storageLoss.promise;
   }
 
   /**
@@ -90,7 +99,8 @@ export class WorkerSupervisor {
     let hasBeenReady = false;
     for (let delayMs = 0; !this.#isStopping; worker.restarts++) {
       const startedMs = clock.monotonicMs();
-      const child = new WorkerProcess(clock, start, config.get('odradek.worker.timeout.ms'));
+      const message = { ...start, wereFormatted: this.#wereFormatted };
+      const child = new WorkerProcess(clock, message, config.get('odradek.worker.timeout.ms'));
       const logger = this.#logger.child({
         worker: config.workerIndex,
         nodeId: config.nodeId,
@@ -98,7 +108,11 @@ export class WorkerSupervisor {
       });
       worker.child = child;
       logger.info('Starting worker', { event: 'worker.starting' });
-      if (await child.reaches('opened')) onOpened();
+      if (await child.reaches('opened')) {
+        this.#wereFormatted = true;
+        this.#withoutStorage.delete(worker);
+        onOpened();
+      }
       if (await child.reaches('ready')) {
         hasBeenReady = true;
         logger.info('Worker is serving', { event: 'worker.ready' });
@@ -108,6 +122,9 @@ export class WorkerSupervisor {
       if (this.#isStopping) return;
       const mayRetry = error?.code === WORKER_KILLED && worker.restarts < MAX_STARTUP_RESTARTS;
       if (!hasBeenReady && !mayRetry) throw workerError(config.workerIndex, error);
+      if (error?.code === 'DIRECTORY_UNREADABLE') this.#withoutStorage.add(worker);
+      if (this.#withoutStorage.size === this.workers.length)
+        return this.#storageLoss.resolve(workerError(config.workerIndex, error));
       const wasStable = clock.monotonicMs() - startedMs >= STABLE_RUN_MS;
       delayMs = nextBackoffMs(wasStable ? 0 : delayMs, RESTART_DELAY_MS, MAX_RESTART_DELAY_MS);
       logger.error('Worker stopped unexpectedly; restarting it', { event: 'worker.exited', delayMs, error });

@@ -208,8 +208,6 @@ function brokerSettings(config: BrokerConfig, index: number): Record<string, str
     'log.dirs': nested(config.logDirs),
     'metadata.log.dir': nested([config.metadataLogDir]),
     ...(config.cordonedLogDirs.length > 0 && { 'cordoned.log.dirs': nested(config.cordonedLogDirs) }),
-    // Otherwise a worker that restarts after its disk was unmounted would start empty.
-    'odradek.auto.format': 'false',
   };
 }
 

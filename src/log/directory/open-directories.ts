@@ -35,6 +35,8 @@ export interface OpenDirectoriesOptions {
   readonly newClusterId?: string | null;
   /** Whether to format unformatted directories (development profile) instead of rejecting them. */
   readonly formatIfBlank: boolean;
+  /** Whether all directories have been formatted, so that a missing or blank one means a failed disk. */
+  readonly wereFormatted?: boolean;
   /**
    * The only directory in which a disk error is fatal; others are opened offline instead, unless file
    * descriptors ran out. If omitted, every disk error is fatal.
@@ -81,6 +83,9 @@ function* openAll(
   const metas = new Map<string, MetaProperties | null>();
   for (const path of options.paths) {
     try {
+      const metaFile = `${path}/${META_PROPERTIES_FILE}`;
+      if (options.wereFormatted === true && !disk.exists(metaFile))
+        throw new DiskError('ENOENT', metaFile, 'find');
       yield* createDirectoryDurably(disk, path);
       locks.set(path, lockDirectory(disk, path));
       const meta = readMetaProperties(disk, path);
