@@ -1,6 +1,9 @@
 /** Registry of all benchmarks, in execution order. */
+import { CAPACITY_OPTIONS, capacityRows } from './capacity/capacity.ts';
+import { WORKER_OPTIONS, workerRows } from './capacity/workers.ts';
 import { fixtureRows } from './fixtures/fixtures.ts';
 import type { Row } from './harness.ts';
+import { KAFKA_NAME } from './kafka-peer.ts';
 import type { Report } from './report.ts';
 import { ACTIVE_PARTITION_OPTIONS, activePartitionRows } from './rows/active-partitions.ts';
 import { clusterRows } from './rows/cluster.ts';
@@ -67,7 +70,7 @@ export const BENCHES: readonly Bench[] = [
   },
   {
     name: 'fixtures',
-    title: 'Test fixture startup, compared with Apache Kafka',
+    title: `Test fixture startup, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: fixtureRows,
   },
@@ -124,51 +127,66 @@ export const BENCHES: readonly Bench[] = [
   { name: 'quorum', title: 'Metadata log commits', run: quorumRows },
   {
     name: 'cluster',
-    title: 'Three nodes, compared with Apache Kafka',
+    title: `Three nodes, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: clusterRows,
   },
   {
     name: 'workloads',
-    title: 'Java client workloads, compared with Apache Kafka',
+    title: `Java client workloads, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     comparesCommits: true,
     options: WORKLOAD_OPTIONS,
     run: workloadRows,
   },
   {
+    name: 'capacity',
+    title: `Capacity of one core, compared with ${KAFKA_NAME}`,
+    measuresWallClock: true,
+    comparesCommits: true,
+    options: CAPACITY_OPTIONS,
+    run: capacityRows,
+  },
+  {
+    name: 'workers',
+    title: 'Several workers, compared with one',
+    measuresWallClock: true,
+    options: WORKER_OPTIONS,
+    run: workerRows,
+  },
+  {
     name: 'kafka',
-    title: 'One node under librdkafka’s performance client, compared with Apache Kafka',
+    title: `One node under librdkafka’s performance client, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: kafkaRows,
   },
   {
     name: 'share',
-    title: 'Java share consumers on one node, compared with Apache Kafka',
+    title: `Java share consumers on one node, compared with ${KAFKA_NAME}`,
     options: SHARE_OPTIONS,
     run: shareRows,
   },
   {
     name: 'security',
-    title: 'TLS compared with Apache Kafka; overhead of ACLs and quotas',
+    title: `TLS compared with ${KAFKA_NAME}; overhead of ACLs and quotas`,
     measuresWallClock: true,
     run: securityRows,
   },
   {
     name: 'replication',
-    title: 'Follower CPU time, and failover compared with Apache Kafka',
+    title: `Follower CPU time, and failover compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: replicationRows,
   },
   {
     name: 'transactions',
-    title: 'Transactions, compared with Apache Kafka',
+    title: `Transactions, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: transactionRows,
   },
   {
     name: 'outages',
-    title: 'Longest write outage of three nodes, compared with Apache Kafka',
+    title: `Longest write outage of three nodes, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: outageRows,
   },
@@ -222,7 +240,7 @@ export const BENCHES: readonly Bench[] = [
   },
   {
     name: 'scale',
-    title: 'Three nodes with many partitions, compared with Apache Kafka',
+    title: `Three nodes with many partitions, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     options: SCALE_OPTIONS,
     run: scaleRows,

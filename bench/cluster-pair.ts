@@ -16,7 +16,7 @@ import { cpuSeconds } from './harness.ts';
 import { provideKafka } from './kafka-peer.ts';
 import { profilerArguments } from './profiling.ts';
 
-const SETTINGS = {
+export const BENCH_SETTINGS = {
   // Remove the files of a deleted topic promptly, not a minute later during another measurement.
   'log.segment.delete.delay.ms': '500',
   'log.initial.task.delay.ms': '500',
@@ -154,7 +154,7 @@ export async function withCluster<T>(
       program,
     }));
     const settings = {
-      ...SETTINGS,
+      ...BENCH_SETTINGS,
       'default.replication.factor': String(nodeCount),
       'min.insync.replicas': String(Math.min(2, nodeCount)),
       ...overrides,

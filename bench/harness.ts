@@ -6,6 +6,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import {
   appendFileSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -18,6 +19,7 @@ import {
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Duplex } from 'node:stream';
 import { createInterface } from 'node:readline';
 import { profilerArguments, recordNative } from './profiling.ts';
 import { apiVersionsFrame, framed } from './requests.ts';
@@ -92,9 +94,10 @@ export function residentBytes(pid: number): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024;
 }
 
-/** Sources that a bare program needs in addition to its own file and `frames.h`. */
+/** Sources that a bare program needs in addition to its own file and the headers. */
 const EXTRA_SOURCES: Readonly<Record<string, readonly string[]>> = {
   ingest: ['native/records/checksum.c'],
+  load: ['bench/limits/clients.c', 'native/records/checksum.c'],
   recover: ['native/records/checksum.c'],
 };
 
@@ -105,7 +108,8 @@ const EXTRA_FLAGS: Readonly<Record<string, readonly string[]>> = { copy: ['-shar
 export function bareProgram(name: string): string {
   const sources = [`bench/limits/${name}.c`, ...(EXTRA_SOURCES[name] ?? [])].map((path) => join(ROOT, path));
   const binary = join(ROOT, '.build/bench', name);
-  const modifiedMs = [...sources, join(ROOT, 'bench/limits/frames.h')].map((path) => statSync(path).mtimeMs);
+  const headers = globSync(join(ROOT, 'bench/limits/*.h'));
+  const modifiedMs = [...sources, ...headers].map((path) => statSync(path).mtimeMs);
   if (!existsSync(binary) || statSync(binary).mtimeMs < Math.max(...modifiedMs)) {
     mkdirSync(join(ROOT, '.build/bench'), { recursive: true });
     const flags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', ...(EXTRA_FLAGS[name] ?? [])];
@@ -209,10 +213,19 @@ export async function startBaseline(checkout: string): Promise<Server> {
 
 /** Starts a bare server (a program in `limits/`) and reads its port from stdout. */
 export async function startBare(name: string, args: readonly string[] = []): Promise<Server> {
-  const child = spawn(bareProgram(name), args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  return await startServer(bareProgram(name), args);
+}
+
+/** Starts a server that prints its port. */
+export async function startServer(command: string, args: readonly string[]): Promise<Server> {
+  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  brokers.add(child);
+  child.once('exit', () => brokers.delete(child));
   const port = await new Promise<number>((done, failed) => {
     child.stdout.once('data', (nextLine: Buffer) => done(Number(nextLine.toString())));
-    child.once('exit', () => failed(new Error(`${name} exited before it started listening`)));
+    child.once('exit', () =>
+      failed(new Error(`${child.spawnargs.join(' ')} exited before it started listening`)),
+    );
   });
   return server(child, port, 0);
 }
@@ -227,7 +240,7 @@ export interface LoadOptions {
   /** Stops after this many responses, unless the time limit is reached first. */
   readonly responses?: number;
   /**
-   * Open-loop request rate per second, across all connections. Unless `idle` is set, the client runs at
+   * Open-loop request rate per second, across all connections. Without `idle` or `cpu`, the client runs at
    * real-time priority where the system permits it.
    */
   readonly rate?: number;
@@ -235,6 +248,10 @@ export interface LoadOptions {
   readonly discard?: 1;
   /** Runs the client at idle priority (SCHED_IDLE). */
   readonly idle?: 1;
+  /** Pins the client to this CPU, where it polls its sockets at fixed ticks. */
+  readonly cpu?: number;
+  /** Called just before and just after the load, while the connections are open and the client waits. */
+  readonly onBoundary?: () => void;
 }
 
 /** JSON output of the load generator. */
@@ -249,6 +266,13 @@ export interface LoadReport {
   readonly p50Us: number;
   readonly p99Us: number;
   readonly maxUs: number;
+  /** These three are 0 unless the generator runs Kafka clients. */
+  readonly records: number;
+  readonly fetches: number;
+  readonly endToEndP99Us: number;
+  /** The generator's spare time and longest pause. Both are 0 without `cpu`. */
+  readonly idleSeconds: number;
+  readonly longestTickUs: number;
 }
 
 /** Load generator warnings already printed, so that each appears only once. */
@@ -256,26 +280,39 @@ const warnings = new Set<string>();
 
 /** Runs the load generator against a port in a child process. */
 export async function runLoad(port: number, options: LoadOptions): Promise<LoadReport> {
-  const { frames, seconds, ...rest } = options;
+  const { frames, onBoundary, ...rest } = options;
   return await withDirectory(async (directory) => {
     const path = join(directory, 'frames');
     writeFileSync(path, Buffer.concat(frames));
-    const numericArgs = Object.entries({ port, seconds, ...rest }).map(([name, value]) => `${name}=${value}`);
-    const child = spawn(bareProgram('load'), [`frames=${path}`, ...numericArgs], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      // A safety net: the load generator normally stops by itself after `seconds`.
-      timeout: (seconds + 20) * 1000,
-    });
-    let output = '';
-    let errors = '';
-    child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
-    await new Promise((done) => child.once('close', done));
-    if (child.exitCode !== 0) throw new Error(`load failed: ${errors}`);
-    if (errors !== '' && !warnings.has(errors)) console.error(errors.trimEnd());
-    warnings.add(errors);
-    return JSON.parse(output) as LoadReport;
+    return await runGenerator({ ...rest, port, frames: path }, onBoundary);
   });
+}
+
+/** Runs `limits/load.c` with the given command-line options. */
+export async function runGenerator(
+  options: Readonly<Record<string, string | number>> & { readonly seconds: number },
+  onBoundary?: LoadOptions['onBoundary'],
+): Promise<LoadReport> {
+  const args = Object.entries(options).map(([name, value]) => `${name}=${value}`);
+  const child = spawn(bareProgram('load'), onBoundary === undefined ? args : [...args, 'meter=3'], {
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+    // A safety net: the load generator normally stops by itself after `seconds`.
+    timeout: (options.seconds + 30) * 1000,
+  });
+  const meter = child.stdio[3] as Duplex;
+  meter.on('data', (byte: Buffer) => {
+    onBoundary?.();
+    meter.write(byte);
+  });
+  let output = '';
+  let errors = '';
+  child.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  await new Promise((done) => child.once('close', done));
+  if (child.exitCode !== 0) throw new Error(`load failed: ${errors}`);
+  if (errors !== '' && !warnings.has(errors)) console.error(errors.trimEnd());
+  warnings.add(errors);
+  return JSON.parse(output) as LoadReport;
 }
 
 /** A set of connections held open by a child process. */

@@ -28,5 +28,6 @@ export function formatRatio({ median: ratio, min, max }: Spread, target?: Target
 
 /** Formats a target as `target ≤ 0.4×`. */
 export function formatTarget(target: Target): string {
-  return `target ${'atMost' in target ? `≤ ${target.atMost.toFixed(1)}` : `≥ ${target.atLeast.toFixed(1)}`}×`;
+  const [sign, limit] = 'atMost' in target ? ['≤', target.atMost] : ['≥', target.atLeast];
+  return `target ${sign} ${limit.toLocaleString('en', { minimumFractionDigits: 1 })}×`;
 }

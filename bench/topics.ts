@@ -9,7 +9,7 @@ import { batchOfSize, produceFrame } from './requests.ts';
 
 /** Creates a topic and returns its ID. */
 export async function createTopic(
-  broker: Server,
+  broker: Pick<Server, 'port'>,
   name: string,
   numPartitions: number,
   configs: Readonly<Record<string, string>> = {},
@@ -22,14 +22,21 @@ export async function createTopic(
 }
 
 /** Deletes a topic and waits until its files have been removed from the log directory. */
-export async function deleteTopic(broker: Server, name: string, directory: string): Promise<void> {
+export async function deleteTopic(
+  broker: Pick<Server, 'port'>,
+  name: string,
+  directory: string,
+): Promise<void> {
   const [outcome] = await withAdmin(broker, (admin) => admin.deleteTopics([name]));
   if (outcome?.error) throw outcome.error;
   const isRemoved = (): boolean => !readdirSync(directory).some((entry) => entry.startsWith(`${name}-`));
   await eventually(`the files of ${name} are removed`, isRemoved, { timeoutMs: 30_000 });
 }
 
-async function withAdmin<T>(broker: Server, use: (admin: Admin) => Promise<T>): Promise<T> {
+export async function withAdmin<T>(
+  broker: Pick<Server, 'port'>,
+  use: (admin: Admin) => Promise<T>,
+): Promise<T> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {
@@ -46,7 +53,7 @@ async function withAdmin<T>(broker: Server, use: (admin: Admin) => Promise<T>): 
  * records per batch.
  */
 export async function fillTopic(
-  broker: Server,
+  broker: Pick<Server, 'port'>,
   topic: string,
   batchBytes: number,
   totalBytes: number,

@@ -29,6 +29,7 @@ const SYSTEM = [
   'src/io/node/network-limits.test.ts',
   'src/io/node/addon/tls/*.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
+  'bench/capacity/replay.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];
 
