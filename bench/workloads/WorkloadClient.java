@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -30,9 +31,9 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * with tab-separated arguments, and prints one line of JSON for each. Exits with code 1 on any error.
  *
  * <pre>
- * open SESSION TOPIC PARTITIONS KEYED [NAME=VALUE]...   creates a producer and a consumer
- * gc                                                    collects garbage, so that a round rarely has to
- * run SESSION RECORDS_PER_SECOND MILLISECONDS           runs a round; a rate of 0 is unlimited
+ * open SESSION TOPIC PARTITIONS KEYS PRODUCERS CONSUMERS [NAME=VALUE]...
+ * gc                                             collects garbage, so that a round rarely has to
+ * run SESSION RECORDS_PER_SECOND MILLISECONDS    runs a round; a rate of 0 is unlimited
  * close SESSION
  * </pre>
  */
@@ -41,7 +42,8 @@ public class WorkloadClient {
   /** Every value starts with this prefix, followed by its sequence number within the round. */
   static final String PREFIX = "{\"sequence\":\"";
   static final int SEQUENCE_DIGITS = 8;
-  static final int MAX_ROUND_RECORDS = 10_000_000;
+  static final int MAX_ROUND_DELIVERIES = 10_000_000;
+  static final int RECURRING_KEYS = 20_000;
   static final int DRAIN_TIMEOUT_SECONDS = 60;
   /** Far more data than fits in a batch, so that compression never sees the same value twice. */
   static final byte[][] VALUES = jsonValues(4096);
@@ -49,8 +51,11 @@ public class WorkloadClient {
     if (error != null) fail(error);
   };
 
-  /** Per record: the time at which it was due, replaced by its latency when it is consumed. */
-  static final long[] NANOS = new long[MAX_ROUND_RECORDS];
+  /** Per delivery of a record to a consumer: the time at which the record was due, then its latency. */
+  static final long[] NANOS = new long[MAX_ROUND_DELIVERIES];
+
+  /** See `Keys` in catalog.ts. */
+  enum Keys { NONE, RANDOM, RECURRING }
 
   public static void main(String[] args) throws Exception {
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
@@ -76,34 +81,43 @@ public class WorkloadClient {
     Runtime.getRuntime().halt(1);
   }
 
-  /** A producer and a consumer of one topic. */
+  /** The producers and consumers of one topic. */
   static class Session {
     final String topic;
-    final boolean isKeyed;
-    final KafkaProducer<byte[], byte[]> producer;
-    final KafkaConsumer<byte[], byte[]> consumer;
-    final Thread consumerThread = new Thread(this::consume);
+    final Keys keys;
+    final List<Integer> recurringKeys = new ArrayList<>();
+    final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
+    final List<KafkaConsumer<byte[], byte[]>> consumers = new ArrayList<>();
+    final List<Thread> consumerThreads = new ArrayList<>();
     final Random random = new Random(1);
     volatile Round round;
 
     Session(String[] words) {
       topic = words[2];
-      isKeyed = Boolean.parseBoolean(words[4]);
+      keys = Keys.valueOf(words[4]);
+      if (keys == Keys.RECURRING) for (int i = 0; i < RECURRING_KEYS; i++) recurringKeys.add(i);
       Map<String, Object> settings = new HashMap<>();
-      for (int i = 5; i < words.length; i++) settings.put(words[i].split("=")[0], words[i].split("=", 2)[1]);
-      producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
-      consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+      for (int i = 7; i < words.length; i++) settings.put(words[i].split("=")[0], words[i].split("=", 2)[1]);
+      for (int i = 0; i < Integer.parseInt(words[5]); i++)
+        producers.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
       List<TopicPartition> partitions = new ArrayList<>();
       for (int i = 0; i < Integer.parseInt(words[3]); i++) partitions.add(new TopicPartition(topic, i));
       // A leader that is still creating a partition may reject a producer's first batch and accept its
       // second. The first would then be out of order forever, so send one record to each partition and wait
       // for it.
+      KafkaProducer<byte[], byte[]> first = producers.get(0);
       for (TopicPartition partition : partitions)
-        producer.send(new ProducerRecord<>(topic, partition.partition(), null, VALUES[0]), FAIL_ON_ERROR);
-      producer.flush();
-      consumer.assign(partitions);
-      for (TopicPartition partition : partitions) consumer.seek(partition, 1);
-      consumerThread.start();
+        first.send(new ProducerRecord<>(topic, partition.partition(), keyOf(0), VALUES[0]), FAIL_ON_ERROR);
+      first.flush();
+      for (int i = 0; i < Integer.parseInt(words[6]); i++) {
+        var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        consumer.assign(partitions);
+        for (TopicPartition partition : partitions) consumer.seek(partition, 1);
+        consumers.add(consumer);
+        int index = i;
+        consumerThreads.add(new Thread(() -> consume(index)));
+      }
+      consumerThreads.forEach(Thread::start);
     }
 
     /**
@@ -111,40 +125,52 @@ public class WorkloadClient {
      * blocks the producer therefore counts against every record it delays (no coordinated omission).
      */
     String run(int recordsPerSecond, long durationMs) throws InterruptedException {
-      Round current = new Round();
+      Collections.shuffle(recurringKeys, random);
+      int fanOut = consumers.size();
+      Round current = new Round(fanOut);
       round = current;
       long start = System.nanoTime();
       int sent = 0;
-      for (; sent < MAX_ROUND_RECORDS; sent++) {
+      for (; sent < MAX_ROUND_DELIVERIES / fanOut; sent++) {
         long due = recordsPerSecond == 0 ? System.nanoTime() : start + sent * 1_000_000_000L / recordsPerSecond;
         if (due - start >= durationMs * 1_000_000) break;
         for (long wait; (wait = due - System.nanoTime()) > 0; ) LockSupport.parkNanos(wait);
-        NANOS[sent] = due;
+        Arrays.fill(NANOS, sent * fanOut, (sent + 1) * fanOut, due);
         send(sent);
       }
-      current.awaitConsumed(sent);
+      int deliveries = sent * fanOut;
+      current.awaitConsumed(deliveries);
       double seconds = (System.nanoTime() - start) / 1e9;
-      producer.flush();
-      Arrays.sort(NANOS, 0, sent);
+      producers.forEach(KafkaProducer::flush);
+      Arrays.sort(NANOS, 0, deliveries);
       return String.format(
           Locale.ROOT,
           "{\"records\":%d,\"seconds\":%f,\"p50Ms\":%f,\"p99Ms\":%f}",
-          sent, seconds, NANOS[sent / 2] / 1e6, NANOS[(int) (sent * 0.99)] / 1e6);
+          sent, seconds, NANOS[deliveries / 2] / 1e6, NANOS[(int) (deliveries * 0.99)] / 1e6);
     }
 
     void send(int sequence) {
       byte[] value = VALUES[sequence % VALUES.length].clone();
       for (int i = SEQUENCE_DIGITS - 1, rest = sequence; i >= 0; i--, rest /= 10)
         value[PREFIX.length() + i] = (byte) ('0' + rest % 10);
-      byte[] key = isKeyed ? ("user-" + random.nextInt(1_000_000)).getBytes(StandardCharsets.UTF_8) : null;
-      producer.send(new ProducerRecord<>(topic, key, value), FAIL_ON_ERROR);
+      ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(topic, keyOf(sequence), value);
+      producers.get(sequence % producers.size()).send(record, FAIL_ON_ERROR);
     }
 
-    void consume() {
+    byte[] keyOf(int sequence) {
+      if (keys == Keys.NONE) return null;
+      int user = sequence;
+      if (keys == Keys.RANDOM) user = random.nextInt(1_000_000);
+      else if (sequence < RECURRING_KEYS) user = recurringKeys.get(sequence);
+      return ("user-" + user).getBytes(StandardCharsets.UTF_8);
+    }
+
+    void consume(int index) {
+      KafkaConsumer<byte[], byte[]> consumer = consumers.get(index);
       try {
         while (true) {
           ConsumerRecords<byte[], byte[]> records = consumer.poll(Duration.ofSeconds(1));
-          if (!records.isEmpty()) round.onConsumed(records);
+          if (!records.isEmpty()) round.onConsumed(index, records);
         }
       } catch (WakeupException closed) {
         consumer.close();
@@ -152,20 +178,25 @@ public class WorkloadClient {
     }
 
     void close() throws InterruptedException {
-      producer.close();
-      consumer.wakeup();
-      consumerThread.join();
+      producers.forEach(KafkaProducer::close);
+      consumers.forEach(KafkaConsumer::wakeup);
+      for (Thread thread : consumerThreads) thread.join();
     }
   }
 
-  /** Checks that every record of a round is consumed exactly once and unchanged. */
+  /** Checks that every consumer reads every record of a round exactly once and unchanged. */
   static class Round {
+    final int fanOut;
     final BitSet seen = new BitSet();
     final CountDownLatch done = new CountDownLatch(1);
     int consumed = 0;
     int expected = -1;
 
-    synchronized void onConsumed(ConsumerRecords<byte[], byte[]> records) {
+    Round(int fanOut) {
+      this.fanOut = fanOut;
+    }
+
+    synchronized void onConsumed(int consumer, ConsumerRecords<byte[], byte[]> records) {
       long now = System.nanoTime();
       int body = PREFIX.length() + SEQUENCE_DIGITS;
       for (ConsumerRecord<byte[], byte[]> record : records) {
@@ -174,23 +205,24 @@ public class WorkloadClient {
         for (int i = PREFIX.length(); i < body; i++) sequence = sequence * 10 + value[i] - '0';
         if (!Arrays.equals(value, body, value.length, VALUES[sequence % VALUES.length], body, RECORD_BYTES))
           throw new IllegalStateException("Record " + sequence + " is corrupt");
-        if (seen.get(sequence)) throw new IllegalStateException("Record " + sequence + " was consumed twice");
-        seen.set(sequence);
-        NANOS[sequence] = now - NANOS[sequence];
+        int delivery = sequence * fanOut + consumer;
+        if (seen.get(delivery)) throw new IllegalStateException("Record " + sequence + " was consumed twice");
+        seen.set(delivery);
+        NANOS[delivery] = now - NANOS[delivery];
         consumed++;
       }
       if (consumed == expected) done.countDown();
     }
 
-    void awaitConsumed(int sent) throws InterruptedException {
+    void awaitConsumed(int deliveries) throws InterruptedException {
       synchronized (this) {
-        expected = sent;
+        expected = deliveries;
         if (consumed == expected) done.countDown();
       }
       done.await(DRAIN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
       synchronized (this) {
-        if (consumed != sent || seen.nextClearBit(0) != sent)
-          throw new IllegalStateException("Produced " + sent + " records but consumed " + consumed);
+        if (consumed != expected || seen.nextClearBit(0) != expected)
+          throw new IllegalStateException("Expected " + expected + " records but consumed " + consumed);
       }
     }
   }

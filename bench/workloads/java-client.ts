@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import type { Keys } from './catalog.ts';
 
 /** The client would warn about every retry while a topic is being created. */
 const LOG_LEVEL_FLAG = '-Dodradek.level=error';
@@ -15,12 +16,14 @@ const JVM_FLAGS = ['-Xms2g', '-Xmx2g', '-Xmn1600m', '-XX:+UseSerialGC', '-XX:+Al
 export interface SessionOptions {
   readonly topic: string;
   readonly partitions: number;
-  readonly isKeyed: boolean;
-  /** Settings of both the producer and the consumer. */
+  readonly keys: Keys;
+  readonly producers: number;
+  readonly consumers: number;
+  /** Settings of both the producers and the consumers. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
-/** The result of a round in which every record was consumed exactly once. */
+/** The result of a round in which every consumer read every record exactly once. */
 export interface ClientReport {
   readonly records: number;
   /** Time until the last record was consumed. */
@@ -29,7 +32,7 @@ export interface ClientReport {
   readonly p99Ms: number;
 }
 
-/** A producer and a tailing consumer of one topic. */
+/** The producers and tailing consumers of one topic. */
 export interface Session {
   /** @param recordsPerSecond 0 for as many as possible */
   run(recordsPerSecond: number, seconds: number): Promise<ClientReport>;
@@ -54,10 +57,10 @@ export class JavaClient {
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
 
-  async open({ topic, partitions, isKeyed, settings }: SessionOptions): Promise<Session> {
+  async open({ topic, partitions, keys, producers, consumers, settings }: SessionOptions): Promise<Session> {
     const id = this.#sessionCount++;
     const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-    await this.#send('open', id, topic, partitions, String(isKeyed), ...pairs);
+    await this.#send('open', id, topic, partitions, keys.toUpperCase(), producers, consumers, ...pairs);
     return {
       run: async (recordsPerSecond, seconds) =>
         JSON.parse(await this.#send('run', id, recordsPerSecond, Math.round(seconds * 1000))) as ClientReport,

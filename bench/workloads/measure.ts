@@ -1,11 +1,13 @@
 /** Measures one workload on each of several running clusters, in alternating rounds. */
 import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchMetrics } from '../../test/harness/metrics-page.ts';
 import type { BenchCluster } from '../cluster-pair.ts';
 import { prefaultMemory } from '../harness.ts';
 import { recordNative } from '../profiling.ts';
-import { servingCpuSeconds, waitUntilIdle, warmUp } from '../warm-up.ts';
+import { startCpuMeter, waitUntilIdle, warmUp } from '../warm-up.ts';
 import type { Workload } from './catalog.ts';
 import type { JavaClient, Session } from './java-client.ts';
 
@@ -24,6 +26,8 @@ export interface Schedule {
 export interface RoundResult {
   /** CPU time of all nodes per record, in microseconds. */
   readonly cpuUs: number;
+  /** The busiest thread's share of that time. */
+  readonly busiestThreadPercent: number;
   readonly recordsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -67,18 +71,29 @@ export async function measureWorkload(
       rounds.push(await load.run(schedule.roundSeconds));
     }
   for (const { load } of sides) await load.session.close();
+  if (workload.topicConfigs?.['cleanup.policy'] === 'compact')
+    for (const cluster of clusters) checkCleaned(cluster, workload.name);
   await Promise.all(clusters.map((cluster) => cluster.deleteTopic(workload.name)));
   return sides.map(({ isWarm, rounds }) => ({ isWarm, rounds }));
 }
 
 async function openSession(client: JavaClient, cluster: BenchCluster, workload: Workload): Promise<Session> {
-  const { name: topic, partitions, isKeyed, compression, usesTls } = workload;
-  await cluster.createTopic({ name: topic, numPartitions: partitions });
+  const { name: topic, partitions, keys, compression, usesTls, producers = 1, consumers = 1 } = workload;
+  await cluster.createTopic({ name: topic, numPartitions: partitions, configs: workload.topicConfigs ?? {} });
   const settings = {
     ...(usesTls ? cluster.tlsClientSettings : { 'bootstrap.servers': cluster.bootstrap.join(',') }),
     ...(compression === undefined ? {} : { 'compression.type': compression }),
   };
-  return await client.open({ topic, partitions, isKeyed, settings });
+  return await client.open({ topic, partitions, keys, producers, consumers, settings });
+}
+
+/** A broker whose cleaner is not running would look cheap. */
+function checkCleaned({ name, nodes }: BenchCluster, topic: string): void {
+  for (const { dataDirectory } of nodes) {
+    const path = join(dataDirectory, 'cleaner-offset-checkpoint');
+    if (!existsSync(path) || !new RegExp(`^${topic} \\d+ [1-9]`, 'm').test(readFileSync(path, 'utf8')))
+      throw new Error(`${name} has not cleaned any partition of ${topic}`);
+  }
 }
 
 /** A workload running against one cluster. */
@@ -104,14 +119,20 @@ class Load {
     // Pre-fault 1.5 times the bytes that the round writes.
     const replicaBytes = Math.max(1, this.#recordsPerSecond) * seconds * RECORD_BYTES;
     prefaultMemory(1.5 * replicaBytes * this.cluster.nodes.length);
-    const before = servingCpuSeconds(...this.cluster.pids);
+    const readCpu = startCpuMeter(this.cluster.pids);
     const [report] = await Promise.all([
       this.session.run(this.#workload.recordsPerSecond, seconds),
       this.#scrapeFor(seconds),
     ]);
-    const cpuUs = ((servingCpuSeconds(...this.cluster.pids) - before) * 1e6) / report.records;
+    const { totalSeconds, busiestThreadSeconds } = readCpu();
     this.#recordsPerSecond = report.records / report.seconds;
-    return { cpuUs, recordsPerSecond: this.#recordsPerSecond, p50Ms: report.p50Ms, p99Ms: report.p99Ms };
+    return {
+      cpuUs: (totalSeconds * 1e6) / report.records,
+      busiestThreadPercent: (100 * busiestThreadSeconds) / totalSeconds,
+      recordsPerSecond: this.#recordsPerSecond,
+      p50Ms: report.p50Ms,
+      p99Ms: report.p99Ms,
+    };
   }
 
   async #scrapeFor(seconds: number): Promise<void> {

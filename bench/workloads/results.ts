@@ -6,10 +6,16 @@ import type { Workload } from './catalog.ts';
 import { type ChartPanel, ratioChart } from './chart.ts';
 import type { Measurement, RoundResult } from './measure.ts';
 
-const CPU_TARGET = { atMost: 0.4 };
+const CPU_TARGET = { atMost: 0.35 };
 /** Applies to fixed rates only. At maximum throughput, latency is the time spent in the producer's buffer. */
 const P99_TARGET = { atMost: 0.5 };
-const DIGITS: Readonly<Record<Metric, number>> = { cpuUs: 1, recordsPerSecond: 0, p50Ms: 1, p99Ms: 1 };
+const DIGITS: Readonly<Record<Metric, number>> = {
+  cpuUs: 1,
+  busiestThreadPercent: 0,
+  recordsPerSecond: 0,
+  p50Ms: 1,
+  p99Ms: 1,
+};
 
 type Metric = keyof RoundResult;
 
@@ -70,11 +76,19 @@ function captionOf(referenceName: string): string {
 }
 
 function odradekCells(results: readonly Result[]): string[][] {
-  const header = ['Workload', 'Nodes', 'CPU per record (µs)', 'Records/s', 'p50 (ms)', 'p99 (ms)'];
+  const header = [
+    'Workload',
+    'Nodes',
+    'CPU per record (µs)',
+    'Busiest thread (%)',
+    'Records/s',
+    'p50 (ms)',
+    'p99 (ms)',
+  ];
   const rows = results.map(({ workload, nodes, odradek }) => [
     `${workload.label}${warmUpNote({ Odradek: odradek.isWarm })}`,
     String(nodes),
-    ...(['cpuUs', 'recordsPerSecond', 'p50Ms', 'p99Ms'] as const).map((metric) => {
+    ...(['cpuUs', 'busiestThreadPercent', 'recordsPerSecond', 'p50Ms', 'p99Ms'] as const).map((metric) => {
       const { median, min, max } = spreadOf(valuesOf(odradek, metric));
       return `${format(median, metric)} (${format(min, metric)} to ${format(max, metric)})`;
     }),
@@ -94,6 +108,7 @@ function comparisonCells(
     'Nodes',
     'CPU per record (µs)',
     titled('CPU ratio', targets.cpu),
+    'Busiest thread (%)',
     'Records/s',
     'p50 (ms)',
     'p99 (ms)',
@@ -106,11 +121,15 @@ function comparisonCells(
     const ratio = (metric: Metric, target?: Target): string =>
       formatRatio(ratioOf(comparison, metric), target);
     const isFixed = hasFixedRate(comparison);
+    const { label, maxCpuRatio } = workload;
+    const ownTarget =
+      targets.cpu === undefined || maxCpuRatio === undefined ? undefined : { atMost: maxCpuRatio };
     return [
-      `${workload.label}${warmUpNote({ Odradek: odradek.isWarm, [referenceName]: reference.isWarm })}`,
+      `${titled(label, ownTarget)}${warmUpNote({ Odradek: odradek.isWarm, [referenceName]: reference.isWarm })}`,
       String(nodes),
       pair('cpuUs'),
-      ratio('cpuUs', targets.cpu),
+      ratio('cpuUs', ownTarget ?? targets.cpu),
+      pair('busiestThreadPercent'),
       isFixed ? pair('recordsPerSecond') : `${pair('recordsPerSecond')}, ${ratio('recordsPerSecond')}`,
       pair('p50Ms'),
       pair('p99Ms'),
