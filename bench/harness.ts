@@ -297,7 +297,7 @@ export async function runGenerator(
   const child = spawn(bareProgram('load'), onBoundary === undefined ? args : [...args, 'meter=3'], {
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     // A safety net: the load generator normally stops by itself after `seconds`.
-    timeout: (options.seconds + 30) * 1000,
+    timeout: Math.ceil(options.seconds + 30) * 1000,
   });
   const meter = child.stdio[3] as Duplex;
   meter.on('data', (byte: Buffer) => {

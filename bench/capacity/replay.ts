@@ -1,4 +1,4 @@
-/** Prepares the requests of idempotent producers and tailing consumers, and has `limits/load.c` replay them. */
+/** Prepares the requests of idempotent producers and tailing consumers for `limits/load.c` to replay. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Uuid, ZERO_UUID } from '../../src/base/uuid.ts';
