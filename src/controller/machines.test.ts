@@ -86,6 +86,17 @@ test('partitions that are added during a move keep the replication factor', () =
   assert.equal(replicasOf(harness, 1)?.length, 3);
 });
 
+test('new partitions keep the replication factor of a topic whose replicas share a machine', () => {
+  const harness = cluster([1, 2]);
+  harness.startBroker(101);
+  harness.createTopic('t', [[1, 101]]);
+  harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 101 });
+  restart(harness, 101, 3);
+  const topics = [{ name: 't', count: 2, assignments: null }];
+  harness.send(ApiKey.CREATE_PARTITIONS, { topics, timeoutMs: 1000, validateOnly: false });
+  assert.equal(replicasOf(harness, 1)?.length, 2);
+});
+
 test('the registration of a fenced broker cannot move to another machine', () => {
   const harness = cluster([1, 101]);
   harness.startBroker(201);

@@ -19,6 +19,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateManualAssignment, newPartitionRecords, placePartitions } from './partition-records.ts';
 import { canCollide, normalizeTopicName, validateTopicName } from '../../metadata/topics/topic-names.ts';
+import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
 import { machineOf } from '../../metadata/cluster/machines.ts';
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
@@ -305,9 +306,8 @@ function* addPartitions(
   if (additional > maxNewPartitions) {
     return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.');
   }
-  // A replica that is moving between two workers of a machine counts once.
-  const machines = topic.partition(0)?.replicas.map((id) => machineOf(context.state.image.cluster, id));
-  const replicationFactor = machines === undefined ? 1 : new Set(machines).size;
+  const first = topic.partition(0);
+  const replicationFactor = first === undefined ? 1 : replicationFactorOf(context, first);
   let placements: (readonly number[])[] | ApiError;
   if (requested.assignments === null) {
     placements = yield* placePartitions(context, additional, replicationFactor);
@@ -379,4 +379,13 @@ function validateDeletion(
   return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
     : apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.');
+}
+
+/**
+ * A replica that is moving between two workers of a machine counts once. Replicas that another controller
+ * placed on one machine all count.
+ */
+function replicationFactorOf({ state }: ControllerContext, partition: Assignment): number {
+  const machines = new Set(partition.replicas.map((id) => machineOf(state.image.cluster, id)));
+  return Math.max(machines.size, targetReplicas(partition).length);
 }
