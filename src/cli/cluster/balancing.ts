@@ -23,6 +23,7 @@ import {
 import { formatReassignmentFile } from '../reassignment/reassignment-file.ts';
 import { revertLeftoverThrottle } from '../reassignment/throttle.ts';
 import { confirm, type Session, withSession } from '../session.ts';
+import { checkLeavingWorkers, remainingWorkerCount, waitUntilEmpty } from './leaving-workers.ts';
 import { PreconditionError } from './precondition-error.ts';
 import { isFetching } from './unregister.ts';
 import { countMachines, formatMachineCount, machineNoun, machineOf } from '../../client/machines.ts';
@@ -47,6 +48,7 @@ export async function decommission(args: readonly string[], flags: BalancingFlag
   await withSession(flags, async (session) => {
     const registered = await describeBrokers(session.admin);
     const leaving = parseBrokerIds('broker', args.join(), registered);
+    checkLeavingWorkers(registered, leaving);
     const moved = await balance(session, flags, registered, leaving);
     if (moved === null) return;
     // The moved partitions have been verified, and a lagging broker may still report their old replicas.
@@ -63,8 +65,10 @@ export async function decommission(args: readonly string[], flags: BalancingFlag
         throw new PreconditionError(
           `broker ${id} still has ${pluralize(count, 'replica')} that the plan did not cover; run this command again`,
         );
-      await finishDecommission(session, id);
     }
+    const drained = registered.filter(({ nodeId }) => leaving.includes(nodeId));
+    for (const [nodeId, workers] of Map.groupBy(drained, machineOf))
+      await finishDecommission(session, nodeId, workers);
   });
 }
 
@@ -183,31 +187,47 @@ async function electRemainingLeaders(session: Session, moved: readonly Partition
   );
 }
 
-/** Unregisters a broker that has no replicas, or says what has to happen first. */
-async function finishDecommission(session: Session, id: number): Promise<void> {
+/** Unregisters the drained brokers of one node, or says what has to happen first. */
+async function finishDecommission(
+  session: Session,
+  nodeId: number,
+  drained: readonly BrokerDescription[],
+): Promise<void> {
   const { admin } = session;
+  const ids = drained.map((broker) => broker.nodeId);
+  const workerCount = remainingWorkerCount(drained, ids);
   const { replicas } = await describeQuorum(admin);
-  const broker = (await describeBrokers(admin)).find(({ nodeId }) => nodeId === id);
-  if (broker?.isFenced === false || (await isFetching(session, id)))
-    session.note(`Broker ${id} has no replicas. ${adviceForRunning(broker)}`);
-  else {
-    await unregisterBroker(admin, id).catch((error: unknown) => {
-      // The controller itself unregisters a removed worker as soon as it is empty.
-      if (!(error instanceof ClientError && error.errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED))
-        throw error;
-    });
-    session.note(`Unregistered broker ${id}.`);
+  const registered = await describeBrokers(admin);
+  let isRunning = false;
+  for (const id of ids) {
+    const isActive = registered.some((broker) => broker.nodeId === id && !broker.isFenced);
+    if (isActive && workerCount > 0) await waitUntilEmpty(session, session.ports.clock, id);
+    if (isActive || (await isFetching(session, id))) isRunning = true;
+    else await unregisterDrained(session, id);
   }
-  if (replicas.some(({ nodeId, role }) => nodeId === id && role !== 'observer'))
+  const status =
+    ids.length === 1 ? `Broker ${ids[0]} has no replicas.` : `Brokers ${ids.join(', ')} have no replicas.`;
+  if (workerCount > 0) {
+    if (isRunning) session.note(`${status} Restart node ${nodeId} with --workers ${workerCount}.`);
+    return;
+  }
+  if (isRunning)
     session.note(
-      `Node ${id} is also a voter. If the node is leaving, run "odradek cluster remove-controller ${id}".`,
+      `${status} Stop ${ids.length === 1 ? 'it' : `node ${nodeId}`}, then run this command again to unregister it.`,
+    );
+  if (replicas.some((replica) => replica.nodeId === nodeId && replica.role !== 'observer'))
+    session.note(
+      `Node ${nodeId} is also a voter. If the node is leaving, run "odradek cluster remove-controller ${nodeId}".`,
     );
 }
 
-function adviceForRunning(broker: BrokerDescription | undefined): string {
-  const { machineId, workerIndex = 0 } = broker ?? {};
-  if (workerIndex === 0) return 'Stop it, then run this command again to unregister it.';
-  return `To remove it, restart node ${machineId} with at most ${pluralize(workerIndex, 'worker')}.`;
+async function unregisterDrained(session: Session, id: number): Promise<void> {
+  await unregisterBroker(session.admin, id).catch((error: unknown) => {
+    // The controller itself unregisters a removed worker as soon as it is empty.
+    if (!(error instanceof ClientError && error.errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED))
+      throw error;
+  });
+  session.note(`Unregistered broker ${id}.`);
 }
 
 /** Returns the IDs of the fenced brokers on the machine of `broker`. */

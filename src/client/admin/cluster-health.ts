@@ -266,7 +266,7 @@ async function checkSharedMachines(
   );
   const matches = suspects.filter(({ topic, partition }) => {
     const { replicas = [], isr = [] } = latest.get(topic)?.[partition] ?? {};
-    const removing = reassignments?.get(partitionKey(topic, partition))?.removing ?? [];
+    const removing = reassignments.get(partitionKey(topic, partition))?.removing ?? [];
     return sharesMachine(isr) || sharesMachine(replicas.filter((id) => !removing.includes(id)));
   });
   if (matches.length === 0) return [];
