@@ -32,7 +32,7 @@ export class Follower {
   /** Set by the fetcher. Called when the epoch ends. */
   onEnded: ((follower: Follower) => void) | null = null;
   readonly #log: PartitionLog;
-  readonly #replica: { notifyWatchers(): void } | null;
+  readonly #replica: { readonly isSoleTargetReplica: boolean; notifyWatchers(): void } | null;
   #ended = false;
   #busy = false;
   #gapRefetches = 0;
@@ -49,7 +49,7 @@ export class Follower {
   constructor(
     log: PartitionLog,
     leader: { readonly leaderId: number; readonly leaderEpoch: number; readonly beganInSync: boolean },
-    replica: { notifyWatchers(): void } | null = null,
+    replica: { readonly isSoleTargetReplica: boolean; notifyWatchers(): void } | null = null,
   ) {
     this.#log = log;
     this.#replica = replica;
@@ -332,8 +332,12 @@ export class Follower {
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
     const log = this.#log;
     return this.#applyLeaderOffsets(fetched, () => {
-      // The next fetch acknowledges these records, so flush them first if the topic requires it.
-      if (log.acknowledgedEndOffset >= log.logEndOffset) return done(ErrorCode.NONE, null);
+      // The next fetch acknowledges these records, so flush them first if the topic requires it. Do the same
+      // if it may complete a reassignment that deletes every other copy of the log.
+      const mayBecomeOnlyCopy =
+        this.#replica?.isSoleTargetReplica === true && log.logEndOffset >= fetched.highWatermark;
+      if (!mayBecomeOnlyCopy && log.acknowledgedEndOffset >= log.logEndOffset)
+        return done(ErrorCode.NONE, null);
       return log.flush((error) =>
         done(error === null ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR, error?.message ?? null),
       );

@@ -130,6 +130,13 @@ export class Partition {
     return this.#assignment?.leaderId ?? -1;
   }
 
+  /** Whether no other replica remains once any reassignment is complete. */
+  get isSoleTargetReplica(): boolean {
+    if (this.#assignment?.removingReplicas === undefined) return false;
+    const { replicas, removingReplicas } = this.#assignment;
+    return replicas.length - removingReplicas.length === 1 && !removingReplicas.includes(this.localId);
+  }
+
   /** The committed ISR. Empty before the first assignment. */
   get isr(): readonly number[] {
     return this.#assignment?.isr ?? [];

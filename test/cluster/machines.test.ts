@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { checkLeavingWorkers, waitUntilEmpty } from '../../src/cli/cluster/leaving-workers.ts';
 import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { unregisterBroker } from '../../src/client/admin/quorum-admin.ts';
@@ -54,6 +55,16 @@ test('the workers of a killed machine are fenced early, and two copies on anothe
   assert.ok(!(await findingCodes(cluster)).includes('replicas_share_machine'));
 });
 
+test('a worker stays unfenced when only the active controller on its machine crashes', async () => {
+  const cluster = await machines([1, 2, 3, 101, 102, 103], [1, 2, 3]).startAll();
+  const { id } = await cluster.activeController();
+  await cluster.createTopic('t', [[id + 100]]);
+  cluster.node(id).kill();
+  await cluster.runFor(8_000);
+  assert.ok(!cluster.image.cluster.isUnfenced(id));
+  assert.partialDeepStrictEqual(cluster.partition('t'), { leader: id + 100, leaderEpoch: 0 });
+});
+
 test('the only machine restarts promptly after a kill, and reports no leader for a stopped worker', async () => {
   const cluster = await machines([1, 101], [1]).startAll();
   await cluster.createTopic('t', [[101]]);
@@ -63,6 +74,19 @@ test('the only machine restarts promptly after a kill, and reports no leader for
   const [topic] = await cluster.wait(cluster.admin.describeTopics(['t']));
   assert.equal(topic?.partitions[0]?.leader, -1);
   assert.ok((await findingCodes(cluster)).includes('offline_partitions'));
+});
+
+test('a decommission must include the higher workers, and waits for their logs to be deleted', async () => {
+  const cluster = await machines([1, 101], [1]).startAll();
+  const { admin, clock } = cluster;
+  await cluster.createTopic('t', [[101]]);
+  const registered = await cluster.wait(describeBrokers(admin));
+  assert.throws(() => checkLeavingWorkers(registered, [1]), /"odradek cluster decommission 1 101"/);
+  for (const leaving of [[101], [1, 101]]) checkLeavingWorkers(registered, leaving);
+  const wait = (): Promise<void> => cluster.wait(waitUntilEmpty({ admin, timeoutMs: 2_000 }, clock, 101));
+  await assert.rejects(wait(), /broker 101 still has 1 replica on disk/);
+  await cluster.wait(alterReassignments(admin, [{ topic: 't', partition: 0, replicas: [1] }]));
+  await wait();
 });
 
 test('an ID changes machines only after it is unregistered, and health reports the replicas that then share one', async () => {
@@ -92,4 +116,38 @@ test('a worker needs a rack if the controllers are not known to respect machines
   cluster.node(101).kill();
   cluster.node(101).settings['broker.rack'] = 'a';
   await cluster.startNode(101);
+});
+
+test('flushed records survive a power loss right after their only replica has moved', async () => {
+  const cluster = await machines([1, 101], [1]).startAll();
+  const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 't', partition }));
+  await cluster.createTopic(
+    't',
+    partitions.map(() => [101]),
+  );
+  const producer = cluster.producer();
+  await cluster.wait(
+    Promise.all(partitions.map((entry) => producer.send({ ...entry, value: 'v'.repeat(20_000) }))),
+  );
+  // A clean shutdown flushes the logs.
+  await cluster.stopNode(101);
+  await cluster.startNode(101);
+  await cluster.wait(
+    alterReassignments(
+      cluster.admin,
+      partitions.map((entry) => ({ ...entry, replicas: [1] })),
+    ),
+  );
+  await cluster.waitUntil('the partitions have moved', () =>
+    partitions.every(({ partition }) => cluster.partition('t', partition).leader === 1),
+  );
+  cluster.node(1).kill('power');
+  await cluster.startNode(1);
+  const ends = await cluster.wait(
+    cluster.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 }))),
+  );
+  assert.deepEqual(
+    ends.map(({ offset }) => offset),
+    [1, 1, 1, 1],
+  );
 });

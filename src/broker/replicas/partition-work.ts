@@ -59,6 +59,7 @@ export function applyRole({ partition, registration }: Pick<Assignment, 'partiti
     leaderEpoch: registration.leaderEpoch,
     partitionEpoch: registration.partitionEpoch,
     replicas: registration.replicas,
+    removingReplicas: registration.removingReplicas,
     isr: registration.isr,
   });
 }
