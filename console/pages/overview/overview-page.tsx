@@ -32,6 +32,8 @@ export function OverviewPage(): VNode {
   const health = useQuery<ClusterHealth>('cluster/health', REFRESH);
   const disks = useQuery<LogDirList>('cluster/log-dirs', REFRESH);
   const clusterId = cluster.data?.clusterId;
+  // The machine column needs the full width.
+  const hasWorkers = cluster.data?.brokers.some(({ machineId }) => machineId !== undefined);
   const identity = clusterId && (
     <span class="row muted">
       Cluster ID <code>{clusterId}</code>
@@ -43,7 +45,7 @@ export function OverviewPage(): VNode {
       <Summary cluster={cluster.data} health={health} disks={disks.data} />
       <Findings health={health} />
       <ThroughputCards />
-      <div class="columns">
+      <div class={hasWorkers ? 'stack' : 'columns'}>
         <BrokersCard query={cluster} />
         <QuorumCard />
       </div>
