@@ -1,4 +1,6 @@
 # Prometheus alert rules for Odradek. They assume one scrape job per cluster.
+# On a node with several workers, every series has a worker label. Worker K uses the subdirectory workerK of
+# each log directory, which the disk alerts remove from the path so that they fire once per disk.
 groups:
   - name: odradek
     rules:
@@ -8,6 +10,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} does not respond to scrapes.'
+      # Excludes a worker that responds during the node's startup, because log recovery can take minutes.
+      - alert: OdradekWorkerDown
+        expr: |
+          odradek_worker_up == 0
+          unless (odradek_worker_restarts_total == 0 and on (job, instance, worker) odradek_build_info)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} worker {{ $labels.worker }} is down. The log of the node gives the cause.'
+      - alert: OdradekWorkerRestarting
+        expr: increase(odradek_worker_restarts_total[15m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} worker {{ $labels.worker }} keeps restarting. The log of the node gives the cause.'
       - alert: OdradekBrokerFenced
         expr: max by (job) (odradek_fenced_broker_count) > 0
         for: 2m
@@ -25,7 +41,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} cannot reach the active controller. Its /readyz gives the cause.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} cannot reach the active controller. Its /readyz gives the cause.'
       - alert: OdradekOfflinePartitions
         expr: max by (job) (odradek_offline_partitions_count) > 0
         for: 1m
@@ -56,35 +72,49 @@ groups:
         annotations:
           summary: 'An out-of-sync replica became leader, so records may be lost.'
       - alert: OdradekOfflineLogDirectory
-        expr: odradek_offline_log_directories > 0
+        expr: max without (worker) (odradek_offline_log_directories) > 0
         labels: { severity: critical }
         annotations:
-          summary: 'A log directory of {{ $labels.instance }} has failed. Replace the disk and restart the broker.'
+          summary: 'A log directory of {{ $labels.instance }} has failed. Replace the disk and restart the node.'
       - alert: OdradekOfflineReplicas
         expr: odradek_offline_replica_count > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has {{ $value }} offline replicas. Its log gives the cause.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} has {{ $value }} offline replicas. Its log gives the cause.'
       - alert: OdradekCorruptReplicas
         expr: increase(odradek_corrupt_replicas_total[30m]) > 0 or odradek_corrupt_replicas > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} found corrupt batches. Check its disks.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} found corrupt batches. Check its disks.'
       - alert: OdradekUnrepairableReplicas
         expr: odradek_unrepairable_replicas > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has lost records that no in-sync replica can supply.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} has lost records that no in-sync replica can supply.'
       - alert: OdradekLowDiskSpace
-        expr: odradek_log_directory_free_bytes / odradek_log_directory_capacity_bytes < 0.1
+        expr: |
+          min without (worker) (
+            odradek_log_directory_free_bytes{worker=~"|0"} / odradek_log_directory_capacity_bytes
+            or label_replace(
+              odradek_log_directory_free_bytes{worker!~"|0"} / odradek_log_directory_capacity_bytes,
+              "path", "$1", "path", "(.*)/worker[0-9]+"
+            )
+          ) < 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
       - alert: OdradekLogDirectoryFull
-        expr: odradek_log_directory_full > 0
+        expr: |
+          max without (worker) (
+            odradek_log_directory_full{worker=~"|0"}
+            or label_replace(
+              odradek_log_directory_full{worker!~"|0"},
+              "path", "$1", "path", "(.*)/worker[0-9]+"
+            )
+          ) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -94,9 +124,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.component }}.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.component }}.'
       - alert: OdradekDiskStalled
-        expr: max_over_time(odradek_log_directory_stalled_seconds[5m]) > 0
+        expr: |
+          max without (worker) (
+            max_over_time(odradek_log_directory_stalled_seconds{worker=~"|0"}[5m])
+            or label_replace(
+              max_over_time(odradek_log_directory_stalled_seconds{worker!~"|0"}[5m]),
+              "path", "$1", "path", "(.*)/worker[0-9]+"
+            )
+          ) > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.path }} on {{ $labels.instance }} did not respond for {{ $value }} seconds.'
@@ -105,13 +142,13 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} cannot compact {{ $value }} partitions. See its cleaner.uncleanable events.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} cannot compact {{ $value }} partitions. See its cleaner.uncleanable events.'
       - alert: OdradekQuarantinedLogTasks
         expr: odradek_log_quarantined_tasks > odradek_log_cleaner_uncleanable_partitions
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has stopped {{ $value }} log tasks. See its log.task_failed events.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} has stopped {{ $value }} log tasks. See its log.task_failed events.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m
@@ -119,7 +156,7 @@ groups:
         annotations:
           summary: 'A transaction blocks read_committed consumers. Run odradek transactions find-hanging.'
       - alert: OdradekCertificateExpiresSoon
-        expr: (odradek_certificate_expiry_timestamp_seconds - time()) / 86400 < 14
+        expr: (min without (worker) (odradek_certificate_expiry_timestamp_seconds) - time()) / 86400 < 14
         labels: { severity: warning }
         annotations:
           summary: 'The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanize }} days.'
@@ -134,13 +171,13 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'The main thread of {{ $labels.instance }} is saturated. Add nodes or rebalance.'
+          summary: 'The main thread of {{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} is saturated. Add workers or nodes, or rebalance.'
       - alert: OdradekHeapNearlyFull
         expr: odradek_heap_used_bytes / odradek_heap_limit_bytes > 0.85
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} is close to its heap limit. Raise --max-old-space-size.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} is close to its heap limit. Raise --max-old-space-size.'
       # A transaction marker at the end of a partition can leave a consumer with a permanent lag of 1.
       - alert: OdradekConsumerStalled
         expr: |

@@ -20,19 +20,14 @@ import { run } from '../../harness/run.ts';
 import { certificateFor } from '../../harness/security/tls.ts';
 import { freePort } from '../../harness/temporary.ts';
 import { eventually, retryUntilPasses, sleep } from '../../harness/wait.ts';
-import { JOB, MONITORING_DIRECTORY, Prometheus } from './prometheus.ts';
+import { dashboardQueries } from './dashboard.ts';
+import { MONITORING_DIRECTORY, Prometheus } from './prometheus.ts';
 
 const WAIT = { timeoutMs: 20_000, intervalMs: 500 };
 const GROUP_COMMAND = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
 const CERTIFICATE = certificateFor('broker', undefined, 90);
-const VARIABLES = { __rate_interval: '10s', job: JOB, instance: '.*', topic: '.*', group: '.*' };
 /** Depends on the machine that runs the test. */
 const IGNORED_ALERT = 'OdradekLowDiskSpace';
-
-interface Dashboard {
-  readonly templating: { readonly list: readonly { readonly type: string; readonly query: string }[] };
-  readonly panels: readonly { readonly title: string; readonly targets?: readonly { expr: string }[] }[];
-}
 
 test('Prometheus monitors a cluster with the shipped dashboard and alerts', async (t) => {
   const tools = await KafkaTools.orSkip(t);
@@ -70,7 +65,8 @@ test('Prometheus monitors a cluster with the shipped dashboard and alerts', asyn
         (await prometheus.query('{job="odradek"}')).map(({ metric }) => metric['__name__']),
       );
       const missing = [...names, ...(rules.match(/\bodradek_\w+/g) ?? []), 'kafka_client_sent'].filter(
-        (name) => !exported.has(name),
+        // Only a supervisor has these; deployment/helm/workers.test.ts covers them.
+        (name) => !exported.has(name) && !name.startsWith('odradek_worker_'),
       );
       assert.deepEqual(missing, []);
     }, WAIT);
@@ -121,31 +117,6 @@ test('Prometheus monitors a cluster with the shipped dashboard and alerts', asyn
     await alertFires('OdradekQuorumLost');
   });
 });
-
-/** Returns the title and query of every panel and variable, with the variables filled in. */
-function dashboardQueries(): [string, string][] {
-  const text = readFileSync(join(MONITORING_DIRECTORY, 'dashboard.json'), 'utf8');
-  const filled = text.replaceAll(
-    /\$(\w+)/g,
-    (match, name) => VARIABLES[name as keyof typeof VARIABLES] ?? match,
-  );
-  const { templating, panels } = JSON.parse(filled) as Dashboard;
-  const variables = templating.list
-    .filter(({ type }) => type === 'query')
-    .map(({ query }): [string, string] => {
-      const [, selector, label] = /^label_values\((.+), (\w+)\)$/.exec(query) ?? assert.fail(query);
-      return [
-        query,
-        `label_replace(${selector}, "found", "yes", "${label}", ".+") and on (found) label_replace(vector(1), "found", "yes", "", "")`,
-      ];
-    });
-  return [
-    ...variables,
-    ...panels.flatMap(({ title, targets = [] }) =>
-      targets.map(({ expr }): [string, string] => [title, expr]),
-    ),
-  ];
-}
 
 /** The nodes authenticate to each other with SASL, and node 1 also has a TLS listener. */
 async function startCluster(t: TestContext) {
