@@ -174,6 +174,15 @@ export class Container {
     t.after(() => void proxy.close());
   }
 
+  /** Returns the PID, inside the container, of a worker's latest process. */
+  workerPid(index: number): number {
+    const starts = this.output
+      .split('\n')
+      .filter((line) => line.includes('"worker.starting"'))
+      .map((line) => JSON.parse(line) as { worker: number; pid: number });
+    return starts.findLast(({ worker }) => worker === index)?.pid ?? assert.fail(this.output);
+  }
+
   async probe(path: string): Promise<boolean> {
     return (await fetch(`http://${this.spec.hostName}:9644${path}`)).ok;
   }

@@ -8,6 +8,7 @@ import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { copyCheckout } from '../../harness/system/checkout-copy.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { buildImage, containerCommand } from '../../harness/system/image-build.ts';
+import { reservePorts } from '../../harness/system/port-reservation.ts';
 import { run } from '../../harness/run.ts';
 import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
@@ -63,28 +64,43 @@ test('the Dockerfile builds an image that serves clients', async (t) => {
   assert.match(readFileSync(join(image.upper, 'var/lib/odradek/meta.properties'), 'utf8'), /cluster\.id=/);
 });
 
-test('the broker notifies systemd when it is ready, and the unit file is valid', async (t) => {
-  for (const tool of ['systemd-notify', 'systemd-analyze', 'python3'])
-    if (toolOrSkip(t, tool) === null) return;
-  const work = temporaryDirectory('service');
-  t.after(work.remove);
-  const socket = join(work.path, 'notify');
-  const received = run('python3', ['-c', RECEIVER, socket], { timeoutMs: TIMEOUT_MS });
-  await eventually('the notification socket exists', async () => existsSync(socket), {
-    timeoutMs: TIMEOUT_MS,
+for (const workers of [1, 2])
+  test(`with ${workers} worker(s), the node notifies systemd once all serve, and stops on SIGTERM`, async (t) => {
+    if (toolOrSkip(t, 'systemd-notify') === null || toolOrSkip(t, 'python3') === null) return;
+    const work = temporaryDirectory('service');
+    t.after(work.remove);
+    const socket = join(work.path, 'notify');
+    const received = run('python3', ['-c', RECEIVER, socket], { timeoutMs: TIMEOUT_MS });
+    await eventually('the notification socket exists', async () => existsSync(socket), {
+      timeoutMs: TIMEOUT_MS,
+    });
+    const [adminPort, port = 0] = await reservePorts(1 + workers);
+    const broker = new BrokerProcess({
+      name: 'the service',
+      command: process.execPath,
+      args: [
+        PROGRAM,
+        `--config=${join(ROOT_DIRECTORY, 'deploy/server.properties')}`,
+        `--data-dir=${join(work.path, 'data')}`,
+        `--admin-port=${adminPort}`,
+        `--set=listeners=PLAINTEXT://127.0.0.1:${port}`,
+        `--set=odradek.workers=${workers}`,
+        '--set=odradek.worker.port.step=1',
+      ],
+      env: { NOTIFY_SOCKET: socket },
+      port,
+      startTimeoutMs: TIMEOUT_MS,
+    });
+    broker.launch();
+    t.after(() => broker.kill());
+    assert.match((await received).stdout, /^READY=1$/m);
+    assert.equal(await (await fetch(`http://127.0.0.1:${adminPort}/healthz`)).text(), 'ok\n');
+    // As with KillMode=mixed, only the main process gets the signal.
+    assert.equal((await broker.stop()).code, 0);
   });
-  const port = await freePort();
-  const broker = new BrokerProcess({
-    name: 'the service',
-    command: process.execPath,
-    args: [PROGRAM, '--port', String(port), '--data-dir', join(work.path, 'data')],
-    env: { NOTIFY_SOCKET: socket },
-    port,
-    startTimeoutMs: TIMEOUT_MS,
-  });
-  await broker.start();
-  t.after(() => broker.stop());
-  assert.match((await received).stdout, /^READY=1$/m);
+
+test('the unit file is valid', async (t) => {
+  if (toolOrSkip(t, 'systemd-analyze') === null) return;
   const unit = join(ROOT_DIRECTORY, 'deploy/odradek.service');
   const { stderr } = await run('systemd-analyze', ['verify', unit], { timeoutMs: TIMEOUT_MS });
   assert.doesNotMatch(stderr, /odradek/);
