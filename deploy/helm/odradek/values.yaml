@@ -6,9 +6,13 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Number of brokers. Before lowering it, decommission the brokers with the highest IDs.
+# Number of pods. Before lowering it, decommission all workers of the pods with the highest ordinals.
 replicas: 3
-# How many of the brokers are also controllers, at most `replicas`. It cannot change after the installation.
+# Broker processes per pod, up to 64. They share its volume and `resources`; allow a core and 1Gi for each.
+# `auto` requires resources.limits, and cannot be combined with external access.
+# Before lowering it, decommission the last workers of every pod.
+workers: 1
+# How many of the pods are also controllers, at most `replicas`. It cannot change after the installation.
 # It also sets the default replication factor, up to 3.
 controllers: 3
 # Defaults to an ID derived from the namespace and the release name. Used only to format empty volumes.
@@ -55,13 +59,14 @@ racks:
 
 external:
   # NodePort or LoadBalancer (port 9095). Creates the bootstrap Service NAME-external and a Service NAME-ext-ID
-  # for each broker, with the same TLS and SASL settings as inside Kubernetes.
+  # for each pod, with the same TLS and SASL settings as inside Kubernetes.
   type: ''
   # The host that brokers advertise, such as kafka-{id}.example.com, where {id} is the node ID. TLS requires
   # it. By default a new pod looks up the address of its load balancer, or its node's external or else internal
   # IP address, which needs a ClusterRole that can get nodes.
   host: ''
-  # Fixes the node ports: broker ID uses this port + 1 + ID. With 0, Kubernetes allocates them.
+  # Fixes the node ports: node ID uses this port + 1 + ID, and each further worker 100 more. With 0,
+  # Kubernetes allocates them, which works only with one worker.
   bootstrapNodePort: 0
   # Annotations of the Services. In a value, {id} stands for the node ID, or for `bootstrap`.
   annotations: {}
@@ -74,7 +79,7 @@ external:
   allowUnauthenticated: false
 
 console:
-  # Serves the console from every broker, behind the Service NAME-console on port 8080. A session belongs to
+  # Serves the console from every pod, behind the Service NAME-console on port 8080. A session belongs to
   # one pod, so an Ingress needs sticky sessions.
   enabled: false
   readOnly: false
@@ -82,7 +87,7 @@ console:
   allowedHosts: []
 
 schemaRegistry:
-  # Serves the registry from every broker, behind the Service NAME-registry on port 8081.
+  # Serves the registry from every pod, behind the Service NAME-registry on port 8081.
   enabled: false
   # Host names besides the Service's.
   allowedHosts: []
@@ -110,5 +115,5 @@ podAnnotations:
   prometheus.io/port: '9644'
 nodeSelector: {}
 tolerations: []
-# Defaults to preferring one broker per Kubernetes node.
+# Defaults to preferring one pod per Kubernetes node.
 affinity: {}

@@ -63,6 +63,21 @@ restart the others.
 {{- $superUsers := list "User:node" "User:admin" (get $config "super.users" | join ";") -}}
 {{- $_ := set $config "super.users" (compact $superUsers | join ";") -}}
 {{- end -}}
+{{- if include "odradek.workers" . -}}
+{{- $config = mergeOverwrite $config (include "odradek.workerConfig" . | fromYaml) -}}
+{{- end -}}
+{{- toJson $config -}}
+{{- end -}}
+
+{{/* The configs of the given StatefulSet, as JSON. */}}
+{{- define "odradek.installedConfig" -}}
+{{- $config := dict -}}
+{{- range .spec.template.spec.containers -}}
+  {{- range ternary .args list (eq .name "odradek") -}}
+    {{- $parts := splitn "=" 3 . -}}
+    {{- $_ := set $config $parts._1 $parts._2 -}}
+  {{- end -}}
+{{- end -}}
 {{- toJson $config -}}
 {{- end -}}
 

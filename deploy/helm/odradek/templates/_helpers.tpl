@@ -64,6 +64,26 @@ securityContext:
     drop: [ALL]
 {{- end -}}
 
+{{- define "odradek.containerPorts" -}}
+- { name: client, containerPort: 9092 }
+- { name: controller, containerPort: 9093 }
+- { name: internal, containerPort: 9094 }
+- { name: admin, containerPort: 9644 }
+{{- if (.Values.external).type }}
+- { name: external, containerPort: 9095 }
+{{- end }}
+{{- range $name, $service := include "odradek.webServices" . | fromYaml }}
+- { name: {{ $name }}, containerPort: {{ $service.port }} }
+{{- end }}
+{{- range include "odradek.additionalWorkers" . | fromYamlArray }}
+- { name: client-{{ .index }}, containerPort: {{ add 9092 .portOffset }} }
+- { name: internal-{{ .index }}, containerPort: {{ add 9094 .portOffset }} }
+{{- if ($.Values.external).type }}
+- { name: external-{{ .index }}, containerPort: {{ add 9095 .portOffset }} }
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* Formats a value as text: a list with commas, and a large number without an exponent. */}}
 {{- define "odradek.text" -}}
 {{- if kindIs "slice" . -}}

@@ -35,6 +35,7 @@
   {{- end -}}
   {{- include "odradek.validateExternal" . -}}
 {{- end -}}
+{{- include "odradek.validateWorkers" . -}}
 {{- end -}}
 
 {{- define "odradek.validateExternal" -}}
@@ -71,11 +72,11 @@ that the chart creates, so it needs no additional permissions.
 {{- $new := include "odradek.config" . | fromJson -}}
 {{- $steps := printf "Stop the cluster with `kubectl --namespace %s delete statefulset %s --cascade=foreground`, which keeps the volumes, and upgrade again" $namespace $name -}}
 {{- with lookup "apps/v1" "StatefulSet" $namespace $name -}}
-  {{- $old := dict -}}
-  {{- range .spec.template.spec.containers -}}
-    {{- range ternary .args list (eq .name "odradek") -}}
-      {{- $parts := splitn "=" 3 . -}}
-      {{- $_ := set $old $parts._1 $parts._2 -}}
+  {{- $old := include "odradek.installedConfig" . | fromJson -}}
+  {{- if and (hasKey $old "odradek.workers") (include "odradek.workers" $) -}}
+    {{- $oldStep := get $old "odradek.worker.id.step" | int -}}
+    {{- if ne $oldStep (get $new "odradek.worker.id.step" | int) -}}
+      {{- fail (printf "odradek.worker.id.step cannot change while workers exist; set it to %d" $oldStep) -}}
     {{- end -}}
   {{- end -}}
   {{- $oldVoters := regexFindAll "@" (get $old "controller.quorum.voters") -1 | len -}}

@@ -38,5 +38,15 @@ spec:
       {{- with $external.bootstrapNodePort }}
       nodePort: {{ add . $index }}
       {{- end }}
+    {{- if $isBroker }}
+    {{- range $worker := include "odradek.additionalWorkers" $ | fromYamlArray }}
+    - name: external-{{ $worker.index }}
+      port: {{ add 9095 $worker.portOffset }}
+      targetPort: external-{{ $worker.index }}
+      {{- with $external.bootstrapNodePort }}
+      nodePort: {{ add . $index $worker.portOffset }}
+      {{- end }}
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

@@ -26,6 +26,10 @@ spec:
     - { name: controller, port: 9093, targetPort: controller }
     - { name: internal, port: 9094, targetPort: internal }
     - { name: admin, port: 9644, targetPort: admin }
+    {{- range include "odradek.additionalWorkers" . | fromYamlArray }}
+    - { name: client-{{ .index }}, port: {{ add 9092 .portOffset }}, targetPort: client-{{ .index }} }
+    - { name: internal-{{ .index }}, port: {{ add 9094 .portOffset }}, targetPort: internal-{{ .index }} }
+    {{- end }}
 {{- range $suffix, $service := include "odradek.webServices" . | fromYaml }}
 ---
 apiVersion: v1

@@ -146,17 +146,7 @@ spec:
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          ports:
-            - { name: client, containerPort: 9092 }
-            - { name: controller, containerPort: 9093 }
-            - { name: internal, containerPort: 9094 }
-            - { name: admin, containerPort: 9644 }
-            {{- if (.Values.external).type }}
-            - { name: external, containerPort: 9095 }
-            {{- end }}
-            {{- range $name, $service := include "odradek.webServices" . | fromYaml }}
-            - { name: {{ $name }}, containerPort: {{ $service.port }} }
-            {{- end }}
+          ports: {{- include "odradek.containerPorts" . | nindent 12 }}
           # /livez responds during log recovery, so no startup probe is needed.
           livenessProbe:
             httpGet: { path: /livez, port: admin }

@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { Cli } from '../../../harness/clients/cli.ts';
 import { AcknowledgedLoad } from '../../../harness/cluster/acknowledged-load.ts';
-import { run } from '../../../harness/run.ts';
-import { certificateFor, testCa } from '../../../harness/security/tls.ts';
 import { retryUntilPasses } from '../../../harness/wait.ts';
 import { isolatedTest, volume } from '../containers.ts';
 import { CHART, NAME, NAMESPACE, POD_DOMAIN, RELEASE, releasedChart } from './charts.ts';
+import { asAdmin, createTlsSecret, kcat, PASSWORD, plainUser, type TlsSettings } from './clients.ts';
 import { Cluster, nodeOf, POD_COUNT, ZONE_LABEL } from './cluster.ts';
 import { CONTROL_PLANE_TOOLS } from './control-plane.ts';
 import type { Strings } from './resources.ts';
@@ -17,8 +16,6 @@ const TOOLS = [...CONTROL_PLANE_TOOLS, 'kcat'];
 const FIRST_HOST = `${NAME}-0.${POD_DOMAIN}`;
 const CONSOLE_HOST = `${NAME}-console.${NAMESPACE}.svc.cluster.local`;
 const REGISTRY_HOST = `${NAME}-registry.${NAMESPACE}.svc.cluster.local`;
-/** Has the special characters of the shell, JAAS, properties files and config providers. */
-const PASSWORD = `it's "ä" \\n; $HOME \${dir:/mnt/tls:ca.crt}`;
 const PRODUCE = ['-P', '-t', 'orders', '-p', '0'];
 const CONSUME = ['-C', '-t', 'orders', '-e', '-q'];
 const LIST = ['-L', '-m', '2'];
@@ -300,52 +297,4 @@ async function scaleDownWithoutDecommissioning(cluster: Cluster): Promise<void> 
   await cluster.deploy({ replicas: 2 });
   await lastPod.start();
   assert.equal(await kcat(bootstrap, {}, ['-C', '-t', 'spread', '-c', '2', '-q']), 'x\nx\n');
-}
-
-/** librdkafka properties. */
-interface TlsSettings {
-  readonly trust: Strings;
-  readonly identity: Strings;
-}
-
-async function createTlsSecret(cluster: Cluster, hosts: readonly string[]): Promise<TlsSettings> {
-  const { key, certificate } = certificateFor('nodes', [`*.${POD_DOMAIN}`, ...hosts]);
-  await cluster.createSecret('tls', {
-    'tls.key': key,
-    'tls.crt': certificate,
-    'ca.crt': testCa.certificate,
-    'tls-combined.pem': key + certificate,
-  });
-  return {
-    trust: {
-      'security.protocol': 'SASL_SSL',
-      'ssl.ca.pem': testCa.certificate,
-      'ssl.endpoint.identification.algorithm': 'https',
-    },
-    identity: { 'ssl.key.pem': key, 'ssl.certificate.pem': certificate },
-  };
-}
-
-function plainUser(name: string): Strings {
-  return {
-    'security.protocol': 'SASL_PLAINTEXT',
-    'sasl.mechanisms': 'PLAIN',
-    'sasl.username': name,
-    'sasl.password': PASSWORD,
-  };
-}
-
-async function kcat(
-  bootstrap: string,
-  settings: Strings,
-  args: readonly string[],
-  input = '',
-): Promise<string> {
-  const options = Object.entries(settings).flatMap((setting) => ['-X', setting.join('=')]);
-  return (await run('kcat', ['-b', bootstrap, ...options, ...args], { timeoutMs: 20_000, input })).stdout;
-}
-
-async function asAdmin({ firstPod }: Cluster, command: string): Promise<string> {
-  const args = [...command.split(' '), '--command-config', '/mnt/pod/admin.properties'];
-  return (await firstPod.container.exec(['odradek', ...args])).stdout;
 }

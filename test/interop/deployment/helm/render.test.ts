@@ -14,6 +14,9 @@ const sasl = { enabled: true };
 const tls = { secretName: 'tls', combinedKey: 'tls-combined.pem' };
 const mutualTls = { ...tls, clientAuth: 'required' };
 const nodePort = { type: 'NodePort' };
+const fixedNodePorts = { ...nodePort, bootstrapNodePort: 31000 };
+const autoWorkers = { workers: 'auto', resources: { limits: { cpu: 4 } } };
+const PORT_STEP = 'odradek.worker.port.step';
 
 function helmTest(title: string, body: (t: TestContext) => Promise<void>): void {
   test(title, async (t) => {
@@ -54,6 +57,7 @@ helmTest(
     const config = { password: 'pa$$word$(POD_NAME)', sizes: [1_000_000, 2], 'min.insync.replicas': null };
     for (const values of [
       {},
+      { workers: null, config: { 'default.replication.factor': 5 } },
       { tls: { secretName: 'tls' }, config, image: { tag: 20261226 }, env: [{ name: 'A', value: 'b' }] },
       { tls: mutualTls, replicas: '1', controllers: 1, storage: { className: 'fast' }, config: null },
     ])
@@ -93,6 +97,42 @@ helmTest('the longest release name yields valid Service names', async () => {
     if (kind === 'Service') assert.ok(metadata.name.length <= 63, metadata.name);
 });
 
+helmTest("the Services of a pod route to each worker's ports", async () => {
+  const values = { sasl, workers: 3, external: fixedNodePorts, config: { [PORT_STEP]: 10 } };
+  const services = (await render(values)).filter(({ kind }) => kind === 'Service') as Service[];
+  const { ports } = (await renderPod(values)).spec.containers[0];
+  for (const { port, targetPort } of services.flatMap(({ spec }) => spec.ports))
+    assert.equal(ports.find(({ name }) => name === targetPort)?.containerPort, port);
+  const exposed = services.map(({ metadata, spec }) => [
+    metadata.name,
+    spec.ports.map((each) => each.nodePort || each.port),
+  ]);
+  assert.deepEqual(Object.fromEntries(exposed), {
+    [NAME]: [9092],
+    [`${NAME}-nodes`]: [9092, 9093, 9094, 9644, 9102, 9104, 9112, 9114],
+    [`${NAME}-external`]: [31000],
+    [`${NAME}-ext-0`]: [31001, 31011, 31021],
+    [`${NAME}-ext-1`]: [31002, 31012, 31022],
+    [`${NAME}-ext-2`]: [31003, 31013, 31023],
+  });
+});
+
+helmTest('pods get the number of workers and both steps', async () => {
+  const config = { 'odradek.worker.id.step': 1_000_000, [PORT_STEP]: null };
+  for (const values of [autoWorkers, { workers: '64', sasl, external: { type: 'LoadBalancer' } }])
+    assert.partialDeepStrictEqual((await renderPod({ ...values, config })).spec.containers[0].args, [
+      '--set=odradek.worker.id.step=1000000',
+      `--set=${PORT_STEP}=100`,
+      `--set=odradek.workers=${values.workers}`,
+    ]);
+});
+
+helmTest('the replication factor may exceed the pods of a release that joins another cluster', async () => {
+  const config = { 'controller.quorum.voters': '100@controller.test:9093', 'default.replication.factor': 4 };
+  const { args } = (await renderPod({ workers: 2, config })).spec.containers[0];
+  assert.partialDeepStrictEqual(args, ['--set=default.replication.factor=4']);
+});
+
 const INVALID_VALUES: readonly [values: object, message: RegExp][] = [
   [{ replicas: 2 }, /controllers must be between 1 and replicas/],
   [{ config: { num: { partitions: 3 } } }, /escape the dots/],
@@ -110,6 +150,21 @@ const INVALID_VALUES: readonly [values: object, message: RegExp][] = [
   [{ console: { enabled: true }, tls: { secretName: 'tls' } }, /require tls.combinedKey/],
   [{ console: { enabled: true }, sasl, tls: mutualTls }, /both a password and a certificate/],
   [{ schemaRegistry: { enabled: true }, tls: mutualTls }, /cannot authenticate with a certificate/],
+  [{ workers: 0 }, /between 1 and 64, or auto/],
+  [{ workers: 65 }, /between 1 and 64, or auto/],
+  [{ config: { 'odradek.workers': 2 } }, /set workers instead/],
+  [{ env: [{ name: 'KAFKA_ODRADEK_WORKERS', value: '2' }] }, /set workers instead/],
+  [{ workers: 'auto' }, /set resources.limits/],
+  [{ ...autoWorkers, sasl, external: { type: 'LoadBalancer' } }, /a number instead of auto/],
+  [{ workers: 2, config: { 'process.roles': 'controller' } }, /only controllers/],
+  [{ workers: 2, config: { 'default.replication.factor': 4 } }, /factor \(4\) exceeds replicas \(3\)/],
+  [{ workers: 2, config: { 'odradek.worker.id.step': 2 } }, /the ID of a pod/],
+  [{ workers: 2, config: { [PORT_STEP]: 0 } }, /must be a positive integer/],
+  [{ workers: 12, config: { [PORT_STEP]: 50 } }, /admin and internal-11 would both be 9644/],
+  [{ workers: 2, config: { [PORT_STEP]: 60000 } }, /client-1 would be 69092/],
+  [{ workers: 2, sasl, external: nodePort }, /set external.bootstrapNodePort/],
+  [{ workers: 2, sasl, external: fixedNodePorts, replicas: 101 }, /node port of another pod/],
+  [{ workers: 2, sasl, external: fixedNodePorts, config: { [PORT_STEP]: 40000 } }, /would be 71003/],
 ];
 
 for (const [values, message] of INVALID_VALUES)

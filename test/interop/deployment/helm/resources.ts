@@ -58,7 +58,13 @@ export interface PodSpec {
 
 export type Pod = Resource<PodSpec>;
 
+interface ServicePort {
+  readonly port: number;
+  readonly nodePort: number;
+  readonly targetPort: string;
+}
+
 export type Service = Resource<{
   readonly selector: Strings;
-  readonly ports: readonly [{ port: number; nodePort: number; targetPort: string }];
+  readonly ports: readonly [ServicePort, ...ServicePort[]];
 }>;

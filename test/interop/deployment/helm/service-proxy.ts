@@ -23,7 +23,7 @@ export async function forward(from: Address, to: Address): Promise<void> {
   await once(server.listen(from).unref(), 'listening');
 }
 
-/** Routes a Service's port on `host` to the first pod that it selects, and returns the port. */
+/** Routes a Service's ports on `host` to the first pod that it selects, and returns the first port. */
 export async function routeService(
   api: ControlPlane,
   name: string,
@@ -34,11 +34,15 @@ export async function routeService(
   const labels = Object.entries(selector).map((label) => label.join('='));
   const { items } = await api.request<{ items: Pod[] }>('GET', `pods?labelSelector=${labels.join()}`);
   const pod = items[0] ?? assert.fail(`${name} selects no pod`);
-  const target = pod.spec.containers[0].ports.find((each) => each.name === ports[0].targetPort);
-  assert.ok(target !== undefined, `${name} has no target port`);
-  const port = ports[0][portField];
-  await forward({ host, port }, { host: `${pod.metadata.name}.${POD_DOMAIN}`, port: target.containerPort });
-  return port;
+  for (const port of ports) {
+    const target = pod.spec.containers[0].ports.find((each) => each.name === port.targetPort);
+    assert.ok(target !== undefined, `${name} has no target port ${port.targetPort}`);
+    await forward(
+      { host, port: port[portField] },
+      { host: `${pod.metadata.name}.${POD_DOMAIN}`, port: target.containerPort },
+    );
+  }
+  return ports[0][portField];
 }
 
 let hostCount = 0;
