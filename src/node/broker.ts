@@ -44,7 +44,7 @@ export interface BrokerOptions {
   /** Called when the node's directories are locked, and those of its other workers are formatted. */
   readonly onDirectoriesOpened?: (() => void) | undefined;
   /**
-   * Set for a worker that starts after `onDirectoriesOpened`. It creates and formats nothing, which would hide
+   * Set for a worker that starts after `onDirectoriesOpened`. It formats nothing, because that would hide
    * the loss of a disk from itself and from the running workers.
    */
   readonly wereFormatted?: boolean | undefined;
