@@ -68,12 +68,25 @@ static bool await_change(struct worker *worker, bool forever) {
 static void await_work(struct worker *worker) {
   bool idle_called = worker->idle == NULL;
   while (!worker->first && !worker->stopping) {
-    if (await_change(worker, idle_called)) continue;
+    worker->waiting_threads++;
+    bool signaled = await_change(worker, idle_called);
+    worker->waiting_threads--;
+    worker->signal_pending = false;
+    if (signaled) continue;
     idle_called = true;
     pthread_mutex_unlock(&worker->mutex);
     worker->idle(worker->idle_data);
     pthread_mutex_lock(&worker->mutex);
   }
+}
+
+// Unlocks the worker, and wakes a thread if a job is queued. That thread wakes the next one if necessary, so
+// a burst of jobs does not cost the JS thread a system call each.
+static void unlock_and_dispatch(struct worker *worker) {
+  bool wake = worker->first && worker->waiting_threads > 0 && !worker->signal_pending;
+  worker->signal_pending |= wake;
+  pthread_mutex_unlock(&worker->mutex);
+  if (wake) pthread_cond_signal(&worker->changed);
 }
 
 static void *worker_main(void *data) {
@@ -84,41 +97,59 @@ static void *worker_main(void *data) {
     await_work(worker);
     struct job *job = worker->first;
     if (job) worker->first = job->next;
-    pthread_mutex_unlock(&worker->mutex);
+    unlock_and_dispatch(worker);
     if (!job) return NULL;
     job->run(job);
+    pthread_mutex_lock(&worker->mutex);
+    worker->job_count--;
+    pthread_mutex_unlock(&worker->mutex);
     completions_add(job);
   }
 }
 
-struct worker *worker_start(int niceness) { return worker_start_with_idle_hook(niceness, NULL, NULL); }
+static bool add_thread(struct worker *worker) {
+  if (!thread_start(&worker->threads[worker->thread_count], worker_main, worker)) return false;
+  worker->thread_count++;
+  return true;
+}
 
-struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data) {
-  struct worker *worker = calloc(1, sizeof *worker);
+static struct worker *worker_new(uint32_t max_threads, int niceness, void (*idle)(void *data), void *data) {
+  struct worker *worker = calloc(1, sizeof *worker + max_threads * sizeof(pthread_t));
   if (!worker) return NULL;
+  worker->max_threads = max_threads;
   worker->niceness = niceness;
   worker->idle = idle;
   worker->idle_data = data;
   pthread_mutex_init(&worker->mutex, NULL);
   pthread_cond_init(&worker->changed, NULL);
-  if (thread_start(&worker->thread, worker_main, worker)) return worker;
+  if (add_thread(worker)) return worker;
   free(worker);
   return NULL;
+}
+
+struct worker *worker_start(int niceness) { return worker_new(1, niceness, NULL, NULL); }
+
+struct worker *worker_start_pool(uint32_t max_threads) { return worker_new(max_threads, 0, NULL, NULL); }
+
+struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data) {
+  return worker_new(1, niceness, idle, data);
 }
 
 void worker_submit(struct worker *worker, struct job *job) {
   pthread_mutex_lock(&worker->mutex);
   job_append(&worker->first, &worker->last, job);
-  pthread_mutex_unlock(&worker->mutex);
-  pthread_cond_signal(&worker->changed);
+  bool all_busy = ++worker->job_count > worker->thread_count;
+  unlock_and_dispatch(worker);
+  // If this fails, the job waits for one of the existing threads.
+  if (all_busy && worker->thread_count < worker->max_threads) add_thread(worker);
 }
 
 void worker_stop(struct worker *worker) {
   pthread_mutex_lock(&worker->mutex);
   worker->stopping = true;
-  pthread_cond_signal(&worker->changed);
+  pthread_cond_broadcast(&worker->changed);
   pthread_mutex_unlock(&worker->mutex);
-  pthread_join(worker->thread, NULL);
+  for (uint32_t i = 0; i < worker->thread_count; i++) pthread_join(worker->threads[i], NULL);
   pthread_mutex_destroy(&worker->mutex);
   pthread_cond_destroy(&worker->changed);
   free(worker);

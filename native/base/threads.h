@@ -1,5 +1,5 @@
-// Worker threads for blocking I/O. Each worker runs its jobs in order. Finished jobs are appended to a
-// `completions` queue, whose hub is woken so that the JS thread can collect them.
+// Worker threads for blocking I/O. A worker starts its jobs in order, on one or more threads. Finished
+// jobs are appended to a `completions` queue, whose hub is woken so that the JS thread can collect them.
 #ifndef ODRADEK_THREADS_H
 #define ODRADEK_THREADS_H
 
@@ -25,14 +25,17 @@ struct completions {
 };
 
 struct worker {
-  pthread_t thread;
   pthread_mutex_t mutex;
   pthread_cond_t changed;
   struct job *first, *last;
+  uint32_t job_count;  // queued or running
+  uint32_t thread_count, max_threads, waiting_threads;
+  bool signal_pending;  // a waiting thread was signaled and has not run yet
   bool stopping;
   int niceness;
   void (*idle)(void *data);
   void *idle_data;
+  pthread_t threads[];
 };
 
 // Appends a job to a singly linked queue, which is empty if `*first` is NULL.
@@ -51,8 +54,10 @@ struct job *completions_take(struct completions *completions);
 struct worker *worker_start(int niceness);
 // Like `worker_start`, but the thread calls `idle` after a second without work.
 struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data);
+// Starts a worker that adds threads, up to `max_threads`, when all of them are busy.
+struct worker *worker_start_pool(uint32_t max_threads);
 void worker_submit(struct worker *worker, struct job *job);
-// Waits for the worker to finish its queued jobs, then joins the thread and frees the worker.
+// Waits for the worker to finish its queued jobs, then joins its threads and frees the worker.
 void worker_stop(struct worker *worker);
 
 #endif

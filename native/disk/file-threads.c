@@ -1,5 +1,5 @@
 // Runs file operations that may block on the device: syncs, reads into the page cache and, on slow disks,
-// writes. Each I/O queue has one lazily started thread per kind of work. JS must keep write buffers alive and
+// writes. Each I/O queue has one lazily started worker per kind of work. JS must keep write buffers alive and
 // unmodified until the write completes. Results are delivered to JS in batches of up to RESULT_ROWS.
 #include <fcntl.h>
 
@@ -11,6 +11,9 @@
 #include "page-cache.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
+// Maximum concurrent syncs per queue. Concurrency keeps a small sync from waiting behind a large segment, and
+// lets the file system commit several syncs together.
+enum { SYNC_THREADS = 8 };
 enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_SCAN, WORK_KINDS };
 
 struct file_threads {
@@ -168,13 +171,13 @@ static bool reserve_queues(struct file_threads *threads, size_t count) {
   return true;
 }
 
-// Submits a job to the thread of its queue and kind. Returns 0 or a negative errno; on error the caller still
+// Submits a job to the worker of its queue and kind. Returns 0 or a negative errno; on error the caller still
 // owns the job.
 static int submit(struct file_threads *threads, int64_t queue, enum work_kind kind, struct file_job *work) {
   if (queue < 0 || queue > INT32_MAX) return -EINVAL;
   if (!reserve_queues(threads, (size_t)queue + 1)) return -ENOMEM;
   struct worker **worker = &threads->workers[queue][kind];
-  if (!*worker) *worker = worker_start(0);
+  if (!*worker) *worker = worker_start_pool(kind == WORK_SYNC ? SYNC_THREADS : 1);
   if (!*worker) return -EAGAIN;
   static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch, run_probe,
                                                              run_scan};

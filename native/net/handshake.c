@@ -58,7 +58,7 @@ static struct handshake_thread *choose_thread(struct reactor *reactor) {
   for (uint32_t i = 1; i < max_threads; i++)
     if (reactor->handshakes.threads[i].load < best->load) best = &reactor->handshakes.threads[i];
   if (!best->worker && (best->worker = worker_start(HANDSHAKE_NICENESS)))
-    pthread_setname_np(best->worker->thread, "odradek-tls");
+    pthread_setname_np(best->worker->threads[0], "odradek-tls");
   if (!best->worker) best = &reactor->handshakes.threads[0];
   return best->worker ? best : NULL;
 }

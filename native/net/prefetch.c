@@ -42,7 +42,7 @@ static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
     if (prefetcher.streams) streams_free(prefetcher.streams);
     return NULL;
   }
-  pthread_setname_np(prefetcher.worker->thread, "odradek-preload");
+  pthread_setname_np(prefetcher.worker->threads[0], "odradek-preload");
   reactor->prefetchers[reactor->prefetcher_count] = prefetcher;
   return &reactor->prefetchers[reactor->prefetcher_count++];
 }

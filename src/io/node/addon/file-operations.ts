@@ -2,7 +2,6 @@ import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.t
 import type { FileLock, FileOperations } from '../disk/file-operations.ts';
 import { totalBytes } from '../../file-writer.ts';
 import { monotonicMs } from '../monotonic.ts';
-import { JobQueue } from '../disk/job-queue.ts';
 import type { FilesBinding, NativeHandle, SchedulingBinding } from './binding.ts';
 import { parseSubdirectoryListing, parseDirectoryListing } from './directory-listing.ts';
 import { errorName, systemError } from './system-error.ts';
@@ -27,12 +26,6 @@ const RESULT_FIELDS = 3;
 const SLOW_WRITE_MS = 4;
 /** How long a throttled queue sends its writes to its thread. Extended while the writes remain slow. */
 const SLOW_QUEUE_MS = 1000;
-
-/**
- * Maximum concurrent syncs per queue, each on its own thread. This keeps a small sync from waiting behind a
- * large segment and lets the file system commit concurrent syncs together.
- */
-const SYNC_THREADS = 8;
 
 /**
  * Approximate size limit of one `listSubdirectories` result, enough for hundreds of thousands of files.
@@ -68,8 +61,6 @@ export class AddonFileOperations implements FileOperations {
   /** Per queue: the time until which writes go to the worker thread, and the time of the last slow write. */
   readonly #slowUntilMs: number[] = [];
   readonly #lastSlowMs: number[] = [];
-  /** Indexed by queue. */
-  readonly #syncs: JobQueue[] = [];
   readonly #writeThreads = new WriteThreads();
   #threads: NativeHandle | null = null;
 
@@ -249,18 +240,9 @@ export class AddonFileOperations implements FileOperations {
   }
 
   sync(descriptor: number, queueId: number, done: (code: string | null) => void): void {
-    const queue = (this.#syncs[queueId] ??= new JobQueue(SYNC_THREADS));
-    queue.run((slot, onSynced) => {
-      const id = this.#addPending({ parts: null, done: onSynced, queueId });
-      // A native queue has only one sync thread, so each concurrent slot maps to a separate native queue.
-      const error = this.#binding.fileSyncLater(
-        this.#threadPool(),
-        queueId * SYNC_THREADS + slot,
-        descriptor,
-        id,
-      );
-      if (error < 0) this.#complete(id, error, 0);
-    }, done);
+    const id = this.#addPending({ parts: null, done, queueId });
+    const error = this.#binding.fileSyncLater(this.#threadPool(), queueId, descriptor, id);
+    if (error < 0) this.#complete(id, error, 0);
   }
 
   lock(path: string): FileLock | null {

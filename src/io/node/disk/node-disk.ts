@@ -110,7 +110,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   makeDirectoryAsync(path: string, done: DiskCallback): void {
-    const start: StartJob = (_slot, onFinished) =>
+    const start: StartJob = (onFinished) =>
       fs.mkdir(path, (error) => onFinished(error === null ? null : systemCode(error)));
     this.#pool.run(this.#deviceQueueIdOf(dirname(path)), start, (code) =>
       done(code === null || code === 'EEXIST' ? null : new DiskError(code, path, 'make directory')),

@@ -32,7 +32,7 @@ export class SpaceReclaimer {
 
   /** Removes a file or a directory tree, if it exists. */
   remove(path: string, done: JobCallback): void {
-    const start: StartJob = (_slot, onFinished) =>
+    const start: StartJob = (onFinished) =>
       fs.rm(path, { recursive: true, force: true }, (error) =>
         onFinished(error === null ? null : systemCode(error)),
       );
@@ -70,10 +70,10 @@ export class SpaceReclaimer {
 
   #closeLater(descriptor: number): void {
     this.#heldCount++;
-    const start: StartJob = (_slot, onFinished) => fs.close(descriptor, () => onFinished(null));
+    const start: StartJob = (onFinished) => fs.close(descriptor, () => onFinished(null));
     const device = attempt(() => fs.fstatSync(descriptor).dev) ?? -1;
     queueOf(this.#closeQueues, device).run(
-      (_slot, onFinished) => this.#run(device, start, onFinished),
+      (onFinished) => this.#run(device, start, onFinished),
       () => void this.#heldCount--,
     );
   }
@@ -88,7 +88,7 @@ export class SpaceReclaimer {
     const queue = queueOf(this.#queues, device);
     this.#jobCount++;
     queue.run(
-      (_slot, onFinished) => this.#runInPool(device, start, onFinished),
+      (onFinished) => this.#runInPool(device, start, onFinished),
       (code) => {
         this.#jobCount--;
         done(code);

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { skipOrFail } from '../../../../test/harness/environment.ts';
 import type { DiskError } from '../../disk.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
-import { addonOrSkip } from '../../testing/network-fixture.ts';
+import { addonOrSkip, hasStrace } from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import { NodeDisk } from './node-disk.ts';
@@ -20,14 +22,10 @@ function isSegment(descriptor: number): boolean {
 }
 
 /**
- * Starts flushing `segments` data files, then checks that a log flush and a file replacement in the metadata
+ * Starts flushing many data files, then checks that a log flush and a file replacement in the metadata
  * directory still complete.
  */
-async function flushMetadataDuringSegmentFlushes(
-  t: TestContext,
-  operations: FileOperations,
-  { segments, isPrioritized }: { segments: number; isPrioritized: boolean },
-): Promise<void> {
+async function flushMetadataDuringSegmentFlushes(t: TestContext, operations: FileOperations): Promise<void> {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-sync-'));
   t.after(() => {
     operations.shutdown();
@@ -36,39 +34,48 @@ async function flushMetadataDuringSegmentFlushes(
   const disk = new NodeDisk({ clock: new NodeClock(), operations, maxDescriptors: SEGMENTS });
   const directory = `${root}/metadata`;
   disk.makeDirectory(directory);
-  if (isPrioritized) disk.prioritize(directory);
+  disk.prioritize(directory);
   const flush = (path: string): Promise<DiskError | null> =>
     new Promise((done) => {
       const file = disk.open(path, 'create');
       file.append([Buffer.from('x')], () => file.flush(done));
     });
-  for (let i = 0; i < segments; i++) void flush(`${root}/${i}.segment`);
+  for (let i = 0; i < SEGMENTS; i++) void flush(`${root}/${i}.segment`);
   assert.equal(await flush(`${directory}/0.log`), null);
   const state = Buffer.from('{}');
   assert.equal(await new Promise((done) => disk.replaceFile(`${directory}/quorum-state`, state, done)), null);
 }
 
-/** Returns addon operations on a device where a segment's fsync blocks its thread forever. */
+/** Returns addon operations on a device where a segment's fsync blocks its queue forever. */
 function stuckAddon(): FileOperations {
   assert.ok(binding);
-  const blockedThreads = new Set<number>();
+  const blockedQueues = new Set<number>();
   return new AddonFileOperations({
     ...binding,
-    fileSyncLater: (handle, thread, descriptor, id) => {
-      if (isSegment(descriptor)) blockedThreads.add(thread);
-      else assert.ok(!blockedThreads.has(thread), 'queued behind a segment');
-      return isSegment(descriptor) ? 0 : binding.fileSyncLater(handle, thread, descriptor, id);
+    fileSyncLater: (handle, queueId, descriptor, id) => {
+      if (isSegment(descriptor)) blockedQueues.add(queueId);
+      else assert.ok(!blockedQueues.has(queueId), 'queued behind a segment');
+      return isSegment(descriptor) ? 0 : binding.fileSyncLater(handle, queueId, descriptor, id);
     },
   });
 }
 
 test('the addon flushes a prioritized directory while all other flushes hang', { skip }, (t) =>
-  flushMetadataDuringSegmentFlushes(t, stuckAddon(), { segments: SEGMENTS, isPrioritized: true }),
+  flushMetadataDuringSegmentFlushes(t, stuckAddon()),
 );
 
-test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, (t) =>
-  flushMetadataDuringSegmentFlushes(t, stuckAddon(), { segments: 1, isPrioritized: false }),
-);
+test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, async (t) => {
+  if (!hasStrace(t)) return;
+  const script = join(import.meta.dirname, '../../testing/sync-pool.strace.ts');
+  const hang = ['-P', '/dev/zero', '-e', 'trace=fdatasync', '-e', 'inject=fdatasync:delay_enter=20s'];
+  const strace = spawn('strace', ['-f', '-o', '/dev/null', ...hang, process.execPath, script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  // This releases the hung syncs, and the script then exits.
+  t.after(() => strace.kill('SIGKILL'));
+  await once(strace.stdout, 'readable');
+  assert.equal(String(strace.stdout.read()), '8 hung');
+});
 
 test('portable flushes and reads together leave one libuv pool thread free', (t) => {
   const started: string[] = [];
@@ -90,10 +97,7 @@ test('portable flushes reserve one libuv pool thread for a prioritized directory
     assert.ok(blockedThreads < 4, 'queued behind segments');
     return fdatasync(descriptor, done);
   });
-  return flushMetadataDuringSegmentFlushes(t, new PortableFileOperations(), {
-    segments: SEGMENTS,
-    isPrioritized: true,
-  });
+  return flushMetadataDuringSegmentFlushes(t, new PortableFileOperations());
 });
 
 for (const name of ['addon', 'portable'])

@@ -15,7 +15,7 @@ test('an unaligned read leaves nothing in the page cache', async (t) => {
   const cachedPages = () => spawnSync('fincore', ['-no', 'PAGES', path], { encoding: 'utf8' }).stdout?.trim();
   if (cachedPages() !== '0') return skipOrFail(t, 'needs fincore and a file system with direct I/O');
   const lengthBytes = await new Promise((resolve) =>
-    new UncachedReader((_path, start, done) => start(0, done)).read(
+    new UncachedReader((_path, start, done) => start(done)).read(
       path,
       4095,
       MAX_UNCACHED_READ_BYTES,

@@ -38,7 +38,7 @@ export class UncachedReader {
       });
     // Where `O_DIRECT` is undefined, it adds no flag.
     const { O_RDONLY, O_DIRECT } = fs.constants;
-    const start: StartJob = (_slot, onFinished) =>
+    const start: StartJob = (onFinished) =>
       readWith(O_RDONLY | O_DIRECT, (code) =>
         code === 'EINVAL' ? readWith(O_RDONLY, onFinished) : onFinished(code),
       );

@@ -97,7 +97,7 @@ export class PortableFileOperations implements FileOperations {
     let readBytes = 0;
     this.pool.run(
       queueId,
-      (_slot, onFinished) =>
+      (onFinished) =>
         fs.read(descriptor, target, 0, target.length, position, (error, count) => {
           readBytes = count;
           onFinished(error === null ? null : systemCode(error));
@@ -155,9 +155,9 @@ export class PortableFileOperations implements FileOperations {
   }
 
   sync(descriptor: number, queueId: number, done: JobCallback): void {
-    const start: StartJob = (_slot, onFinished) => syncInPool(descriptor, onFinished);
+    const start: StartJob = (onFinished) => syncInPool(descriptor, onFinished);
     if (queueId === PRIORITY_QUEUE_ID) syncInPool(descriptor, done);
-    else this.#syncs.run(queueId, (_slot, onFinished) => this.pool.run(queueId, start, onFinished), done);
+    else this.#syncs.run(queueId, (onFinished) => this.pool.run(queueId, start, onFinished), done);
   }
 
   lock(path: string): FileLock | null {
