@@ -296,7 +296,9 @@ void connection_set_credits(struct reactor *reactor, struct connection *connecti
   connection->credits = credits;
   if (credits <= 0) link_remove(&connection->waiting);
   budget_update(reactor, connection);
-  if (connection_can_receive(connection)) connection_schedule(reactor, connection);
+  // The flush is about to send a touched connection's output, and schedules it only if work remains.
+  if (!link_empty(&connection->touched)) return;
+  if (connection_has_work(connection)) connection_schedule(reactor, connection);
 }
 
 void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,

@@ -420,6 +420,15 @@ test('each response with a file range is flushed immediately from a corked socke
   ]);
 });
 
+test('granting credits along with a response causes no further iteration', { skip }, (t) => {
+  if (!hasStrace(t)) return;
+  const trace = runUnderStrace('network-credits.strace.ts', '-e', 'trace=sendto,epoll_wait');
+  // The reactor wakes itself with an event whose tag has all bits set. It does so once after connecting.
+  const wakeup = /=(18446744073709551615|0xffffffffffffffff)/;
+  assert.match(trace.slice(0, trace.indexOf('pong')), wakeup);
+  assert.doesNotMatch(trace.slice(trace.indexOf('pong'), trace.lastIndexOf('pong')), wakeup);
+});
+
 test('sends large ranges with sendfile and copies small ones', { skip }, async (t) => {
   assert.ok(binding);
   if (!hasStrace(t)) return;
