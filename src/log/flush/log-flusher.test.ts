@@ -31,6 +31,16 @@ test('with flush.messages=1, only flushed records are acknowledged and appends s
   assert.equal(flushes, 2);
 });
 
+test('a flush does not write the offset index of the active segment, which recovery rebuilds', () => {
+  const harness = new LogHarness({ config: { flushMessages: 1, indexIntervalBytes: 0 } }).open();
+  for (let i = 0; i < 5; i++) harness.produce(harness.log(), harness.batch(1));
+  harness.waitUntilIdle(harness.log());
+  assert.equal(harness.log().segments[0]?.offsetIndex.table.isPersisted, false);
+  harness.crash('power');
+  const log = harness.open().log();
+  assert.deepEqual([log.logEndOffset, log.segments[0]?.offsetIndex.count], [5, 4]);
+});
+
 test('by default, records are acknowledged before they are flushed', () => {
   const harness = new LogHarness({ disk: SLOW_FLUSHES }).open();
   const log = harness.log();

@@ -1,6 +1,6 @@
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
 import { TXN_CHECKSUM_FILE, formatTxnChecksums } from '../index/txn-checksums.ts';
-import { formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
+import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
 import { LEADER_EPOCH_FILE, METADATA_TOPIC, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
 import { mostSevereError } from '../disk-errors.ts';
 import { GroupFlusher, type FlushHost } from './group-flusher.ts';
@@ -24,6 +24,8 @@ interface Writers {
     'epoch' | 'metadata' | 'txnChecksum' | 'irregularities' | 'gap',
     SmallFileWriter | null
   >;
+  /** The epochs with records as of the last flush, so that the next one need not format them again. */
+  epochs: readonly EpochEntry[] | null;
 }
 
 /** Makes a log durable: its segments, its small metadata files, and their directory entries. */
@@ -56,11 +58,7 @@ export class LogFlusher implements FlushHost, Sweepable {
     const { background, resources, closed } = this.#core;
     if (!closed) resources.sweeper.add(this);
     const files = { epoch: null, metadata: null, txnChecksum: null, irregularities: null, gap: null };
-    return (this.#writers = { group: new GroupFlusher(this, background), files });
-  }
-
-  get #files(): Writers['files'] {
-    return this.#getWriters().files;
+    return (this.#writers = { group: new GroupFlusher(this, background), files, epochs: null });
   }
 
   sweep(): boolean {
@@ -84,41 +82,41 @@ export class LogFlusher implements FlushHost, Sweepable {
   }
 
   #metadataWriter(): SmallFileWriter {
-    this.#files.metadata ??= this.#createWriter(PARTITION_METADATA_FILE, () =>
+    const { files } = this.#getWriters();
+    files.metadata ??= this.#createWriter(PARTITION_METADATA_FILE, () =>
       formatPartitionMetadata(this.#core.topicId),
     );
-    return this.#files.metadata;
+    return files.metadata;
   }
 
   /** Does not wait for a flush: the operating system may write back the irregular batches long before it. */
   saveIrregularities(): void {
-    this.#files.irregularities ??= this.#createWriter(
-      IRREGULARITIES_FILE,
-      () => this.#core.irregularities.text,
-    );
-    this.#files.irregularities.save();
+    const { files } = this.#getWriters();
+    files.irregularities ??= this.#createWriter(IRREGULARITIES_FILE, () => this.#core.irregularities.text);
+    files.irregularities.save();
   }
 
   /** The metadata log has no legal gaps, so it needs no evidence. */
   saveGaps(done: DiskCallback): void {
     const { gaps, segments, compute, topic, closed } = this.#core;
+    const { files } = this.#getWriters();
     if (gaps.isDirty && topic !== METADATA_TOPIC && !closed) {
       gaps.isDirty = false;
-      this.#files.gap ??= this.#createWriter(GAP_EVIDENCE_FILE, () =>
+      files.gap ??= this.#createWriter(GAP_EVIDENCE_FILE, () =>
         gaps.format(
           segments.all().map(({ baseOffset }) => baseOffset),
           compute,
         ),
       );
-      this.#files.gap.save();
-      this.#files.gap.whenSaved((error) => {
+      files.gap.save();
+      files.gap.whenSaved((error) => {
         const { offline, resources, location, headers } = this.#core;
         if (error !== null || offline) return;
         createGapMarker(resources.environment.disk, location.path, headers);
         this.#core.saveHeaderEvidence();
       });
     }
-    whenSaved(this.#files.gap, done);
+    whenSaved(files.gap, done);
   }
 
   /** Makes everything published before the call durable. */
@@ -175,7 +173,7 @@ export class LogFlusher implements FlushHost, Sweepable {
    */
   whenMetadataSaved(done: DiskCallback): void {
     this.#saveMetadata();
-    whenSaved(this.#files.metadata, done);
+    whenSaved(this.#getWriters().files.metadata, done);
   }
 
   /** Cancels the flush timer and stops writing the small files. */
@@ -243,12 +241,13 @@ export class LogFlusher implements FlushHost, Sweepable {
     // Apache Kafka treats a log without a topic ID as a stray.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
-    whenSaved(this.#files.epoch, onPartDone);
+    const { files } = this.#getWriters();
+    whenSaved(files.epoch, onPartDone);
     this.saveTxnChecksums();
-    whenSaved(this.#files.txnChecksum, onPartDone);
-    whenSaved(this.#files.irregularities, onPartDone);
+    whenSaved(files.txnChecksum, onPartDone);
+    whenSaved(files.irregularities, onPartDone);
     this.saveGaps(onPartDone);
-    whenSaved(this.#files.metadata, onPartDone);
+    whenSaved(files.metadata, onPartDone);
   }
 
   /**
@@ -257,16 +256,21 @@ export class LogFlusher implements FlushHost, Sweepable {
    * unflushed records from their batches.
    */
   #saveEpochs(): void {
-    const text = this.#epochContent();
+    const writers = this.#getWriters();
+    const epochs = this.#epochsWithRecords();
+    if (writers.epochs?.length === epochs.length && writers.epochs.every((entry, i) => entry === epochs[i]))
+      return;
+    writers.epochs = epochs;
+    const text = formatEpochCheckpoint(epochs);
     if (text === this.#epochText) return;
     this.#epochText = intern(text);
-    this.#files.epoch ??= this.#createWriter(LEADER_EPOCH_FILE, () => {
+    writers.files.epoch ??= this.#createWriter(LEADER_EPOCH_FILE, () => {
       const content = this.#epochContent();
       this.#core.headers.expectCheckpoint(content, this.#core.compute);
       this.#core.saveHeaderEvidence();
       return content;
     });
-    this.#files.epoch.save();
+    writers.files.epoch.save();
   }
 
   /** Writes the transaction index checksums if they have changed. */
@@ -274,8 +278,9 @@ export class LogFlusher implements FlushHost, Sweepable {
     const text = this.#txnChecksumContent();
     if (text === this.#txnChecksumText) return;
     this.#txnChecksumText = text;
-    this.#files.txnChecksum ??= this.#createWriter(TXN_CHECKSUM_FILE, () => this.#txnChecksumContent());
-    this.#files.txnChecksum.save();
+    const { files } = this.#getWriters();
+    files.txnChecksum ??= this.#createWriter(TXN_CHECKSUM_FILE, () => this.#txnChecksumContent());
+    files.txnChecksum.save();
   }
 
   /**
@@ -288,8 +293,12 @@ export class LogFlusher implements FlushHost, Sweepable {
   }
 
   #epochContent(): string {
+    return formatEpochCheckpoint(this.#epochsWithRecords());
+  }
+
+  #epochsWithRecords(): readonly EpochEntry[] {
     const { epochs, offsets } = this.#core;
-    return formatEpochCheckpoint(epochs.entries.filter(({ startOffset }) => startOffset < offsets.end));
+    return epochs.entries.filter(({ startOffset }) => startOffset < offsets.end);
   }
 
   onFlushSucceeded(endOffset: number): void {

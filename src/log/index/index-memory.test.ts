@@ -229,7 +229,7 @@ test('a promoted future log writes its indexes to its new directory', () => {
   });
   assert.ok(harness.clock.runUntilTrue(() => moved));
   for (let i = 0; i < 5; i++) harness.produce(future, harness.batch(1));
-  harness.flush(future);
+  harness.close();
   // Five batches give four entries, because the first batch of a segment has no index entry.
   assert.equal(harness.disk.readFile(`${other.path}/t-0/${'0'.repeat(20)}.index`).length, 4 * ENTRY_BYTES);
 });

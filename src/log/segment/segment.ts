@@ -411,8 +411,8 @@ export class Segment {
   }
 
   /**
-   * Flushes the file and, if the segment is sealed, its indexes. The active segment's indexes are written
-   * without an fsync and errors are ignored, since recovery rebuilds them.
+   * Flushes the file and, if the segment is sealed, its indexes. Recovery rebuilds those of the active
+   * segment, so only its transaction index is written, without an fsync and ignoring errors.
    */
   flush(sealed: boolean, done: DiskCallback): void {
     this.#flush(sealed, this.#beginFlush(done));
@@ -437,7 +437,8 @@ export class Segment {
     const changes = this.#fileChanges;
     const flushIndexes = (): void => {
       if (sealed) this.#flushIndexes(done);
-      else this.indexes.persist(false, () => done(null));
+      else if (this.indexes.hasAbortedTransactions) this.txnIndex.persist(() => done(null));
+      else done(null);
     };
     if (this.#flushedFileChanges === changes) return flushIndexes();
     return this.file.flush((error) => {
