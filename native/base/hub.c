@@ -150,11 +150,10 @@ void hub_unref(struct hub *hub) {
 
 void hub_call(struct hub *hub, size_t count, const napi_value *arguments) {
   napi_env env = hub->env;
-  napi_value callback, receiver, exception;
-  if (napi_get_reference_value(env, hub->callback, &callback) != napi_ok ||
-      napi_get_global(env, &receiver) != napi_ok)
-    return;
-  if (napi_make_callback(env, hub->context, receiver, callback, count, arguments, NULL) !=
+  napi_value callback, exception;
+  if (napi_get_reference_value(env, hub->callback, &callback) != napi_ok) return;
+  // The receiver is unused but must be an object, and looking up the global one is slow.
+  if (napi_make_callback(env, hub->context, callback, callback, count, arguments, NULL) !=
       napi_pending_exception)
     return;
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);

@@ -1,3 +1,4 @@
+import { appendItem } from '../base/append-item.ts';
 import { assert } from '../base/assert.ts';
 import { type DiskCallback, DiskError } from './disk.ts';
 
@@ -210,7 +211,7 @@ export class FileWriter {
   }
 
   #sync(done: DiskCallback): void {
-    (this.#flushesAwaitingSync ??= []).push(done);
+    this.#flushesAwaitingSync = appendItem(this.#flushesAwaitingSync, done);
     if (!this.#syncing) this.#startSync();
   }
 

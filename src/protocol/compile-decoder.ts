@@ -212,9 +212,11 @@ function arrayContent(field: FieldLayout, target: string, end: string, paths: Pa
   // Only structs, strings and bytes count toward `MAX_OBJECTS`; fixed-size primitives do not.
   const isObject = typeof element !== 'string' || fixedSize(element) === null;
   const count = isObject ? `if ((objects -= n) < 0) throw tooManyObjects(${pathRef});` : '';
+  // A literal has no spare capacity, whereas an empty array grows to 17 elements.
+  const initial = typeof element === 'string' ? '[]' : 'n === 1 ? [null] : []';
   return `${check}
 ${count}
-${target} = [];
+${target} = ${initial};
 for (let i = 0, count = n; i < count; i++) {
 ${elementStatement(field, element, `${target}[i]`, end, paths)}
 }`;

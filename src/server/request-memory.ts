@@ -39,25 +39,26 @@ export class RequestMemory {
     return Math.min(this.#pendingBytes, this.#options.maxRetainedBytes);
   }
 
-  get #isFull(): boolean {
+  /** Not a getter, because optimized code calls into V8's runtime for each access to a private one. */
+  #isFull(): boolean {
     return this.#pendingBytes > this.#options.maxRetainedBytes;
   }
 
   /** Small requests always start and can keep the memory full, so one large request may start too. */
-  get #isCongested(): boolean {
-    return this.#isFull && this.#pendingLargeCount > 0;
+  #isCongested(): boolean {
+    return this.#isFull() && this.#pendingLargeCount > 0;
   }
 
   /** Whether a connection may receive more frames while it has pending requests. */
   allowsPipelining(connection: Connection): boolean {
     const { usedBytes, maxBytes } = this.#options.budget;
     // A response may throttle the connection, which would then hold a frame that was exempt from the budget.
-    return !this.#isFull && (usedBytes < maxBytes || !connection.lastRequestWasLarge);
+    return !this.#isFull() && (usedBytes < maxBytes || !connection.lastRequestWasLarge);
   }
 
   /** Whether a large request may start. If not, the connection is starved until `onAvailable`. */
   admitLargeRequest(connection: Connection): boolean {
-    if (!this.#isCongested) return true;
+    if (!this.#isCongested()) return true;
     this.#starved.add(connection);
     return false;
   }
@@ -97,12 +98,12 @@ export class RequestMemory {
 
   #adjustPending(deltaBytes: number): void {
     const { budget, network } = this.#options;
-    const wasCongested = this.#isCongested;
+    const wasCongested = this.#isCongested();
     const excessBytes = this.#pendingBytes - this.pendingBytes;
     this.#pendingBytes += deltaBytes;
     budget.usedBytes += this.#pendingBytes - this.pendingBytes - excessBytes;
     if (Math.abs(deltaBytes) > SMALL_FRAME_BYTES) this.#pendingLargeCount += Math.sign(deltaBytes);
-    if (this.#isCongested !== wasCongested) network.setCongested?.(budget, !wasCongested);
+    if (this.#isCongested() !== wasCongested) network.setCongested?.(budget, !wasCongested);
   }
 
   #adjustQueued(deltaBytes: number): void {
@@ -116,7 +117,7 @@ export class RequestMemory {
    * bytes to be within the limit.
    */
   #wakeStarved(): void {
-    if (this.#starved.size === 0 || this.#isCongested) return;
+    if (this.#starved.size === 0 || this.#isCongested()) return;
     // The scheduler runs the last one first, and that should be the one that has waited longest.
     for (const connection of [...this.#starved].reverse()) {
       if (connection.queuedFrames === null && this.#queuedBytes > this.#options.maxRetainedBytes) continue;

@@ -1,3 +1,4 @@
+import { appendItem } from '../../base/append-item.ts';
 import { assert } from '../../base/assert.ts';
 
 export interface GatedPipeline {
@@ -33,6 +34,6 @@ export class AppendGate {
 
   /** Registers a pipeline to be notified once, on uncork. The caller must not enqueue it twice. */
   enqueue(pipeline: GatedPipeline): void {
-    this.#pipelines.push(pipeline);
+    this.#pipelines = appendItem(this.#pipelines, pipeline);
   }
 }

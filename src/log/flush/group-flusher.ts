@@ -1,3 +1,4 @@
+import { appendItem } from '../../base/append-item.ts';
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
 import { isResourceExhausted, mostSevereError } from '../disk-errors.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -50,7 +51,7 @@ export class GroupFlusher {
   /** Makes everything published before the call durable. */
   flush(done: DiskCallback): void {
     if (this.#failure !== null) return done(this.#failure);
-    this.#waiting.push(done);
+    this.#waiting = appendItem(this.#waiting, done);
     return this.#maybeStartFlush();
   }
 

@@ -1,4 +1,5 @@
 /** Builds the topic and partition entries of a Fetch response. */
+import { appendItem } from '../../../base/append-item.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
@@ -51,9 +52,7 @@ export function buildTopicResponses(
     } else {
       // Most responses have one partition, and pushing to an empty array would over-allocate.
       data = [entry];
-      const next = { topic, topicId, partitions: data };
-      if (topics === null) topics = [next];
-      else topics.push(next);
+      topics = appendItem(topics, { topic, topicId, partitions: data });
     }
     last = partition;
   }

@@ -9,6 +9,7 @@
  *     id          0     closes the session, then same as 0/0
  *     id        n > 0   incremental fetch: adds, updates and removes partitions; n must be the expected epoch
  */
+import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Random } from '../../../base/random.ts';
@@ -275,8 +276,12 @@ export class FetchSessionCache {
       active.close();
       return { errorCode, sessionId, partitions: fetchPlan.partitions };
     }
-    const partitions = fetchPlan.partitions.filter((partition) => session === null || partition.mustRespond);
-    for (const partition of partitions) partition.markSent();
+    let partitions: FetchPartition[] = [];
+    for (const partition of fetchPlan.partitions) {
+      if (session !== null && !partition.mustRespond) continue;
+      partition.markSent();
+      partitions = appendItem(partitions, partition);
+    }
     active.rotate();
     return { errorCode, sessionId, partitions };
   }

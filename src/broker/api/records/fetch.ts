@@ -13,6 +13,7 @@
  * Consumers may fetch from followers (KIP-392, v11). If this is enabled, the leader redirects a consumer to a
  * suitable follower in its rack, and propagates high watermark changes to followers immediately.
  */
+import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
@@ -113,6 +114,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   /** The first partition whose records the last full read left out because of `MAX_RANGES`. */
   #firstSkipped: FetchPartition | null = null;
   wakePending = false;
+  delayedIndex = -1;
 
   constructor(
     services: Services,
@@ -234,8 +236,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   onProgress(partition: FetchPartition): void {
     if (partition.hasAdvanced) return;
     partition.hasAdvanced = true;
-    if (this.#advanced === null) this.#advanced = [partition];
-    else this.#advanced.push(partition);
+    this.#advanced = appendItem(this.#advanced, partition);
     this.#services.wakeQueue.wake(this);
   }
 

@@ -1,3 +1,4 @@
+import { appendItem } from '../../../base/append-item.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { ConnectionInfo } from '../../../server/request-context.ts';
@@ -31,11 +32,11 @@ export class LastFetchResponses {
       if (this.#sentByConnection.has(connection)) this.#sentByConnection.set(connection, NOTHING_SENT);
       return;
     }
-    const sent: SentRange[] = [];
+    let sent: SentRange[] = [];
     for (const fetchPartition of partitions) {
       const { replica, fetchOffset, lengthBytes } = fetchPartition;
       if (lengthBytes > 0 && replica !== null && sent.length < MAX_TRACKED_PARTITIONS)
-        sent.push({ replica, fetchOffset, fetchPartition });
+        sent = appendItem(sent, { replica, fetchOffset, fetchPartition });
     }
     const isFirst = !this.#sentByConnection.has(connection);
     this.#sentByConnection.set(connection, sent);

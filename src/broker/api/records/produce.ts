@@ -9,6 +9,7 @@
  * The first batch of a transaction in a partition waits for verification by the coordinator, which also
  * blocks later requests on the connection.
  */
+import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -120,8 +121,8 @@ class ProduceCall extends Timer {
   readonly acks: number;
   readonly nowMs: number;
   readonly #timeoutMs: number;
-  readonly #responses: Response['responses'][number][] = [];
-  readonly #ackWaiters: PartitionAppend[] = [];
+  #responses: Response['responses'][number][] = [];
+  #ackWaiters: PartitionAppend[] = [];
   readonly #hints: LeaderHints | null;
   readonly #requestError: ErrorCode;
   /** Starts at 1 so that the request cannot complete while `start` is still submitting batches. */
@@ -224,7 +225,11 @@ class ProduceCall extends Timer {
   #startTopic(topic: TopicData): NonNullable<Submission['topic']> {
     const { name, errorCode } = this.resolveTopic(topic);
     const results: Result[] = [];
-    this.#responses.push({ name, topicId: topic.topicId, partitionResponses: results });
+    this.#responses = appendItem(this.#responses, {
+      name,
+      topicId: topic.topicId,
+      partitionResponses: results,
+    });
     return { name, errorCode: this.isRejected ? this.#requestError : errorCode, results };
   }
 
@@ -342,7 +347,7 @@ class ProduceCall extends Timer {
   /** Registers an append that is waiting for a flush or the high watermark. */
   addPendingAck(append: PartitionAppend): void {
     assert(!this.#appendsComplete, 'an acknowledgment must be awaited before its append completes');
-    this.#ackWaiters.push(append);
+    this.#ackWaiters = appendItem(this.#ackWaiters, append);
     this.#pendingAcks++;
   }
 

@@ -6,6 +6,7 @@ import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 const Field = { MAX_BYTES: 0, USED_BYTES: 1, PRIORITY: 2, STALL_MS: 3, MAX_FRAMES: 4, CONGESTED: 5 } as const;
 
 interface Entry {
+  readonly budget: ReceiveBudget;
   readonly index: number;
   readonly cell: Float64Array;
   references: number;
@@ -40,14 +41,14 @@ export class BudgetTable {
     if (entry === undefined) {
       const index = this.#free.pop() ?? this.#addCell();
       const cell = this.#cells[index] as Float64Array;
-      entry = { index, cell, references: 0, usedBytes: 0 };
+      entry = { budget, index, cell, references: 0, usedBytes: 0 };
       this.#entries.set(budget, entry);
       cell[Field.USED_BYTES] = 0;
       cell[Field.PRIORITY] = budget.highPriority === true ? 1 : 0;
       cell[Field.STALL_MS] = budget.stallMs ?? DEFAULT_STALL_MS;
       cell[Field.MAX_FRAMES] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
       cell[Field.CONGESTED] = this.#congested.has(budget) ? 1 : 0;
-      this.#update(budget, entry);
+      this.#update(entry);
     }
     entry.references++;
     return entry.index;
@@ -63,7 +64,7 @@ export class BudgetTable {
   release(budget: ReceiveBudget): void {
     const entry = this.#entries.get(budget);
     assert(entry !== undefined, 'budget released more often than acquired');
-    this.#update(budget, entry);
+    this.#update(entry);
     if (--entry.references > 0) return;
     budget.usedBytes -= entry.usedBytes;
     this.#entries.delete(budget);
@@ -79,7 +80,7 @@ export class BudgetTable {
 
   /** Copies native usage into each budget, and reduces the native limit by what other networks are using. */
   update(): void {
-    for (const [budget, entry] of this.#entries) this.#update(budget, entry);
+    for (const entry of this.#entries.values()) this.#update(entry);
   }
 
   #addCell(): number {
@@ -89,7 +90,8 @@ export class BudgetTable {
     return index;
   }
 
-  #update(budget: ReceiveBudget, entry: Entry): void {
+  #update(entry: Entry): void {
+    const { budget } = entry;
     const usedBytes = entry.cell[Field.USED_BYTES] as number;
     budget.usedBytes += usedBytes - entry.usedBytes;
     entry.usedBytes = usedBytes;
