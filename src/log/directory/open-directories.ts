@@ -88,11 +88,7 @@ function* openAll(
         throw new DiskError('ENOENT', metaFile, 'find');
       yield* createDirectoryDurably(disk, path);
       locks.set(path, lockDirectory(disk, path));
-      const meta = readMetaProperties(disk, path);
-      if (meta === null && containsLogs(disk, path)) throw missingMetaPropertiesError(path);
-      if (meta === null && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}`))
-        throw notFormattedError(path, 'formatting was interrupted');
-      metas.set(path, meta);
+      metas.set(path, readMetaUnlessBlank(environment, path));
     } catch (error) {
       failed.set(path, toleratedFailure(options, path, error));
     }
@@ -144,6 +140,16 @@ function* openAll(
     directories.push(offlineDirectory(path, clusterId, locks.get(path), cause));
   }
   return directories;
+}
+
+/** @throws BrokerError if the directory has data but no `meta.properties` */
+function readMetaUnlessBlank({ disk }: LogEnvironment, path: string): MetaProperties | null {
+  const meta = readMetaProperties(disk, path);
+  if (meta !== null) return meta;
+  if (containsLogs(disk, path)) throw missingMetaPropertiesError(path);
+  if (disk.exists(`${path}/${METADATA_LOG_DIRECTORY}`))
+    throw notFormattedError(path, 'formatting was interrupted');
+  return null;
 }
 
 function offlineDirectory(
