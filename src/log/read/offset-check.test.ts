@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
 import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
-import { TRUST_MS } from '../segment/trusted-bytes.ts';
+import { MAX_CHECKED_RANGES, TRUST_MS, TrustedBytes } from '../segment/trusted-bytes.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 
 expectErrors('log.records_missing_in_segment', 'index.rebuild_failed');
@@ -87,4 +87,23 @@ test('a replica is not sent a corrupt last batch whose position is cached', () =
   const harness = logWith();
   overwrite(harness, 4, LOW_OFFSET_BYTE, 6);
   assert.equal(read(harness, 4, 'first'), 'CORRUPT_MESSAGE');
+});
+
+test('consumers at different positions share their checks, but not the bytes between them', () => {
+  const trusted = new TrustedBytes(1000, 0);
+  trusted.add(30, 40);
+  trusted.add(10, 20);
+  trusted.add(21, 30);
+  assert.deepEqual([trusted.has(10, 20), trusted.has(21, 40), trusted.has(10, 40)], [true, true, false]);
+  trusted.add(20, 21);
+  assert.deepEqual([trusted.has(10, 40), trusted.has(9, 40), trusted.has(10, 41)], [true, false, false]);
+});
+
+test('scattered reads evict only short checked ranges', () => {
+  const trusted = new TrustedBytes(1000, 0);
+  trusted.add(0, 50);
+  const starts = Array.from({ length: 2 * MAX_CHECKED_RANGES }, (_, i) => 100 + 2 * i);
+  for (const start of starts) trusted.add(start, start + 1);
+  assert.ok(trusted.has(0, 50));
+  assert.equal(starts.filter((start) => trusted.has(start, start + 1)).length, MAX_CHECKED_RANGES - 1);
 });
