@@ -26,6 +26,9 @@ const SATURATION_SECONDS = 1;
 const MAX_WARM_UP_SECONDS = 240;
 /** Part of a warm-up runs at this share of the saturation rate, where a server takes other code paths. */
 const WARM_UP_LOAD = 0.7;
+/** A server counts as warm again when its cost is within this factor of its last warm-up round. */
+const MAX_REWARMED_COST = 1.25;
+const MAX_REWARM_TRIALS = 20;
 
 /** The results of one server. */
 export interface Side<Round> {
@@ -41,6 +44,7 @@ export class TrialRunner {
   readonly #replay: Replay;
   readonly #flags: readonly string[];
   #peakBytesPerSecond = 1;
+  #warmCpuUs = Infinity;
 
   constructor(shape: Shape, server: PinnedServer, replay: Replay, flags: readonly string[]) {
     this.#name = `${shape.name}, ${server.name}`;
@@ -94,10 +98,19 @@ export class TrialRunner {
     const round = async (): Promise<number> => {
       const { recordsPerSecond, cpuUs } = await this.run(0, TRIAL_SECONDS);
       await this.run(WARM_UP_LOAD * recordsPerSecond, TRIAL_SECONDS / 2);
+      this.#warmCpuUs = cpuUs;
       return cpuUs;
     };
     const maxSeconds = numberOf(this.#flags, 'max-warm-up', MAX_WARM_UP_SECONDS);
     return await warmUp({ name: this.#name, pids, maxSeconds, round });
+  }
+
+  /** A Node.js server that has been idle for a minute can be cold again. Returns false if it stays slow. */
+  async rewarm(): Promise<boolean> {
+    if (!this.#server.needsWarmUp) return true;
+    for (let trial = 0; trial < MAX_REWARM_TRIALS; trial++)
+      if ((await this.saturate()).cpuUs <= MAX_REWARMED_COST * this.#warmCpuUs) return true;
+    return false;
   }
 }
 
@@ -118,10 +131,12 @@ export async function measureShape<Round>(
   }
   for (const pid of servers[0]?.pids ?? []) recordNative(pid);
   for (let round = 0; round < ROUNDS; round++)
-    for (const { server, runner, rounds } of round % 2 === 0 ? sides : sides.toReversed()) {
+    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
+      const { server, runner, rounds } = side;
       // Write back the previous server's data now, not during this one's trials.
       execFileSync('sync');
       await waitUntilIdle(servers.filter((other) => other !== server).flatMap(({ pids }) => pids));
+      if (!(await runner.rewarm())) side.isWarm = false;
       rounds.push(await measureRound(runner));
     }
   for (const { replay } of sides) await replay.close();
