@@ -157,6 +157,12 @@ export class PartitionLog extends ReadableLog {
     return this.unconfirmedOffset === null ? -1 : this.#core.headers.expectedEpoch;
   }
 
+  /** Also true for a log that was truncated to offset 0, which a power loss can undo until it is flushed. */
+  get wasEverWritten(): boolean {
+    const { offsets, headers } = this.#core;
+    return offsets.end > 0 || headers.exists || headers.hasUnflushedTruncation;
+  }
+
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */
   flush(done: DiskCallback): void {
     this.#lifecycle.flusher.flush(done);

@@ -155,7 +155,7 @@ export class PartitionWorker {
     else {
       this.#deferredRoles.set(partition, work);
       // Start flushing recovered records now, since a leader's high watermark may have to wait for them.
-      if (partition.log.logEndOffset > 0) partition.log.flush(() => undefined);
+      if (partition.log.wasEverWritten) partition.log.flush(() => undefined);
     }
     this.notifyAssigned(partition, registration);
   }
