@@ -9,7 +9,7 @@ import { ACTIVE_PARTITION_OPTIONS, activePartitionRows } from './rows/active-par
 import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
-import { compactionRows } from './rows/compaction.ts';
+import { COMPACTION_OPTIONS, compactionRows } from './rows/compaction.ts';
 import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows, fieldFilterRows } from './rows/console-search.ts';
 import { SCHEMA_LOOKUP_OPTIONS, schemaLookupRows } from './rows/schema-lookup.ts';
 import { fetchRows } from './rows/fetch.ts';
@@ -123,7 +123,13 @@ export const BENCHES: readonly Bench[] = [
   { name: 'codec', title: 'Compression and batch validation', run: codecRows },
   { name: 'groups', title: 'Large consumer groups and many offsets', run: groupsRows },
   { name: 'offsets', title: 'A million committed offsets and ten thousand groups', run: offsetsRows },
-  { name: 'compaction', title: 'Compaction of a million offset commits', run: compactionRows },
+  {
+    name: 'compaction',
+    title: 'Log compaction, compared with Apache Kafka',
+    measuresWallClock: true,
+    options: COMPACTION_OPTIONS,
+    run: compactionRows,
+  },
   { name: 'quorum', title: 'Metadata log commits', run: quorumRows },
   {
     name: 'cluster',
