@@ -126,6 +126,8 @@ export class LogCore implements SegmentOwner {
   isBeingCleaned = false;
   isRepairing = false;
   isSwappingSegments = false;
+  /** The output of the cleaner or a repair, until it is swapped in or discarded. */
+  pendingSegment: Segment | null = null;
   /** See `LogCorruption.isRecreated`. */
   isRecreated = false;
   /** See `LogCorruption.takeMissingOffset`. */

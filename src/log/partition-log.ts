@@ -389,6 +389,7 @@ export class PartitionLog extends ReadableLog {
   onDirectoryRenamed(path: string): void {
     this.#core.location.path = path;
     for (const segment of this.segments) segment.onDirectoryRenamed(path);
+    this.#core.pendingSegment?.onDirectoryRenamed(path);
     this.#core.deleter.onDirectoryRenamed(path);
   }
 

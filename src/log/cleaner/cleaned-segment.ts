@@ -25,6 +25,7 @@ export class CleanedSegment {
   isSwappedIn = false;
   /** End offset of the last valid batch. */
   endOffset: number;
+  readonly #core: LogCore;
   readonly #indexIntervalBytes: number;
   readonly #view = new BatchView();
   #parts: Buffer[] = [];
@@ -50,6 +51,18 @@ export class CleanedSegment {
     this.segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs });
     this.segment.gapDigest = EMPTY_GAP_DIGEST;
     this.#indexIntervalBytes = core.config.indexIntervalBytes;
+    this.#core = core;
+    core.pendingSegment = this.segment;
+  }
+
+  /**
+   * Deletes the files, unless the segment has replaced its sources.
+   * @throws DiskError
+   */
+  discard(): void {
+    if (this.isSwappedIn) return;
+    this.#core.pendingSegment = null;
+    this.segment.removeFiles();
   }
 
   /** Null if the segment has corrupt bytes. */

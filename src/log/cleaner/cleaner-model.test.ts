@@ -3,8 +3,9 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { CompactionHistory, type ReadRecord } from '../../../sim/actors/compaction-history.ts';
+import { VirtualCompute } from '../../../sim/virtual/compute.ts';
 import { Random } from '../../base/random.ts';
-import type { CompressionCodec } from '../../io/compute.ts';
+import type { CompressionCodec, Compute } from '../../io/compute.ts';
 import { BatchView } from '../../records/batch.ts';
 import { buildCompressedBatch, type RecordInput } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
@@ -22,6 +23,7 @@ const DELETE_RETENTION_MS = 5_000;
 class ModelRun {
   readonly random: Random;
   readonly harness: LogHarness;
+  readonly #hasCleanerThreads: boolean;
   readonly #history = new CompactionHistory();
   readonly #sequences = new Map<number, number>();
   /**
@@ -53,8 +55,22 @@ class ModelRun {
         loadFactor: this.random.pick([0.1, 0.5, 0.9]),
       },
     };
+    this.#hasCleanerThreads = seed % 2 === 0;
+    if (this.#hasCleanerThreads) this.#addCleanerThreads();
     this.harness.open();
     this.harness.log();
+  }
+
+  #addCleanerThreads(): void {
+    const threaded = new VirtualCompute(this.harness.clock);
+    const compute: Compute = this.harness.compute;
+    compute.compactBatches = (job, done) => {
+      const { manager } = this.harness;
+      threaded.compactBatches(job, (result) => {
+        // A job does not survive a crash.
+        if (this.harness.manager === manager) done(result);
+      });
+    };
   }
 
   get log(): PartitionLog {
@@ -198,7 +214,10 @@ class ModelRun {
       logEndOffset: log.logEndOffset,
       cleanedOffset: cleaned,
       deletedOffset: 0,
-      replicatedOffset: cleaned,
+      // Jobs take time, so a pass may have swapped segments in without having advanced the cleaned offset.
+      replicatedOffset: this.#hasCleanerThreads
+        ? Math.max(this.#maxHighWatermark, log.highWatermark)
+        : cleaned,
     });
   }
 }

@@ -401,11 +401,9 @@ export class CleaningPass {
    * Deletes an output segment unless it was swapped in. Files that cannot be deleted are cleaned up at the
    * next startup.
    */
-  #discard({ segment, isSwappedIn }: CleanedSegment): void {
-    if (isSwappedIn) return;
+  #discard(output: CleanedSegment): void {
     try {
-      segment.onDirectoryRenamed(this.#core.location.path);
-      segment.removeFiles();
+      output.discard();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (!this.#core.offline)

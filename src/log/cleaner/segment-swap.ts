@@ -50,6 +50,7 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     check();
     core.segments.replace(sources, cleaned);
     output.isSwappedIn = true;
+    core.pendingSegment = null;
     core.attachSegment(cleaned);
     core.gaps.isDirty ||= sources.length > 1;
     deleter.enqueue(sources);

@@ -166,10 +166,8 @@ export class LogRepair {
     if (rewrite === null) return;
     // Even an aborted rewrite may have confirmed the gap at which a task failed.
     if (!this.#core.offline) this.#core.resources.quarantine.release(this.#core);
-    if (rewrite.output.isSwappedIn) return;
     try {
-      rewrite.output.segment.onDirectoryRenamed(this.#core.location.path);
-      rewrite.output.segment.removeFiles();
+      rewrite.output.discard();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#core.logger.debug('Failed to delete temporary repair files; will retry at the next startup', {
