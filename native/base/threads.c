@@ -55,13 +55,16 @@ void completions_add(struct job *job) {
   if (wake) hub_wake(completions->hub);
 }
 
-// Waits on the condition variable. Unless `forever` is set, returns false after a one-second timeout.
-static bool await_change(struct worker *worker, bool forever) {
-  if (forever) return pthread_cond_wait(&worker->changed, &worker->mutex) == 0;
+// Waits for a wakeup. Unless `forever` is set, returns false after a one-second timeout.
+static bool await_wakeup(struct worker *worker, bool forever) {
+  if (forever) {
+    sem_wait(&worker->wakeups);  // an interruption counts as a wakeup
+    return true;
+  }
   struct timespec deadline;
-  clock_gettime(CLOCK_REALTIME, &deadline);  // the condvar's clock; a backward step only delays the timeout
+  clock_gettime(CLOCK_REALTIME, &deadline);  // the semaphore's clock; a backward step only delays the timeout
   deadline.tv_sec++;
-  return pthread_cond_timedwait(&worker->changed, &worker->mutex, &deadline) != ETIMEDOUT;
+  return sem_timedwait(&worker->wakeups, &deadline) == 0 || errno != ETIMEDOUT;
 }
 
 // Waits for work, calling `idle` once if none arrives within a second.
@@ -69,7 +72,9 @@ static void await_work(struct worker *worker) {
   bool idle_called = worker->idle == NULL;
   while (!worker->first && !worker->stopping) {
     worker->waiting_threads++;
-    bool signaled = await_change(worker, idle_called);
+    pthread_mutex_unlock(&worker->mutex);
+    bool signaled = await_wakeup(worker, idle_called);
+    pthread_mutex_lock(&worker->mutex);
     worker->waiting_threads--;
     worker->signal_pending = false;
     if (signaled) continue;
@@ -86,7 +91,7 @@ static void unlock_and_dispatch(struct worker *worker) {
   bool wake = worker->first && worker->waiting_threads > 0 && !worker->signal_pending;
   worker->signal_pending |= wake;
   pthread_mutex_unlock(&worker->mutex);
-  if (wake) pthread_cond_signal(&worker->changed);
+  if (wake) sem_post(&worker->wakeups);
 }
 
 static void *worker_main(void *data) {
@@ -121,7 +126,7 @@ static struct worker *worker_new(uint32_t max_threads, int niceness, void (*idle
   worker->idle = idle;
   worker->idle_data = data;
   pthread_mutex_init(&worker->mutex, NULL);
-  pthread_cond_init(&worker->changed, NULL);
+  sem_init(&worker->wakeups, 0, 0);
   if (add_thread(worker)) return worker;
   free(worker);
   return NULL;
@@ -147,10 +152,10 @@ void worker_submit(struct worker *worker, struct job *job) {
 void worker_stop(struct worker *worker) {
   pthread_mutex_lock(&worker->mutex);
   worker->stopping = true;
-  pthread_cond_broadcast(&worker->changed);
   pthread_mutex_unlock(&worker->mutex);
+  for (uint32_t i = 0; i < worker->thread_count; i++) sem_post(&worker->wakeups);
   for (uint32_t i = 0; i < worker->thread_count; i++) pthread_join(worker->threads[i], NULL);
   pthread_mutex_destroy(&worker->mutex);
-  pthread_cond_destroy(&worker->changed);
+  sem_destroy(&worker->wakeups);
   free(worker);
 }

@@ -4,6 +4,7 @@
 #define ODRADEK_THREADS_H
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include "hub.h"
 #include "napi.h"
@@ -26,7 +27,8 @@ struct completions {
 
 struct worker {
   pthread_mutex_t mutex;
-  pthread_cond_t changed;
+  // glibc's condition variables can lose a signal (bug 25847), which would leave `signal_pending` set.
+  sem_t wakeups;
   struct job *first, *last;
   uint32_t job_count;  // queued or running
   uint32_t thread_count, max_threads, waiting_threads;
