@@ -200,3 +200,23 @@ test('an abort marker that is lost with the end of the log does not abort the re
       assert.equal(firstOutcome(harness.open(), 1), 'COMMIT', shutdown);
     }
 });
+
+test('recovery ignores the index entries that a truncation and a flush leave in the files', () => {
+  for (const crash of ['process', 'power'] as const) {
+    const harness = new LogHarness({ config: { indexIntervalBytes: 0 } }).open();
+    for (const batch of [harness.batch(1), ...transactions(harness, ['ABORT', 'ABORT'])])
+      harness.produce(harness.log(), batch, { origin: 'coordinator' });
+    harness.close();
+    const log = harness.open().log();
+    log.truncateTo(1, assert.ifError);
+    harness.waitUntilIdle(log);
+    for (const batch of transactions(harness, ['COMMIT']))
+      harness.produce(log, batch, { origin: 'coordinator' });
+    harness.flush(log);
+    harness.crash(crash);
+    assert.equal(firstOutcome(harness.open(), 1), 'COMMIT', crash);
+    harness.close();
+    assert.equal(firstOutcome(harness.open(), 1), 'COMMIT', crash);
+    assert.deepEqual([harness.log().logEndOffset, harness.log().segments[0]?.offsetIndex.count], [3, 2]);
+  }
+});
