@@ -14,6 +14,8 @@ enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
 // Maximum concurrent syncs per queue. Concurrency keeps a small sync from waiting behind a large segment, and
 // lets the file system commit several syncs together.
 enum { SYNC_THREADS = 8 };
+// Maximum concurrent scans per queue. Below this limit, `num.recovery.threads.per.data.dir` decides.
+enum { SCAN_THREADS = 8 };
 enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_SCAN, WORK_KINDS };
 
 struct file_threads {
@@ -177,7 +179,8 @@ static int submit(struct file_threads *threads, int64_t queue, enum work_kind ki
   if (queue < 0 || queue > INT32_MAX) return -EINVAL;
   if (!reserve_queues(threads, (size_t)queue + 1)) return -ENOMEM;
   struct worker **worker = &threads->workers[queue][kind];
-  if (!*worker) *worker = worker_start_pool(kind == WORK_SYNC ? SYNC_THREADS : 1);
+  uint32_t max_threads = kind == WORK_SYNC ? SYNC_THREADS : kind == WORK_SCAN ? SCAN_THREADS : 1;
+  if (!*worker) *worker = worker_start_pool(max_threads);
   if (!*worker) return -EAGAIN;
   static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch, run_probe,
                                                              run_scan};

@@ -1,4 +1,4 @@
-/** Runs under strace for sync-isolation.test.ts, which makes every sync of /dev/zero hang. */
+/** Runs under strace for sync-isolation.test.ts, which makes every sync and read of /dev/zero hang. */
 import assert from 'node:assert/strict';
 import { AddonFileOperations } from '../node/addon/file-operations.ts';
 import { loadAddon } from '../node/addon/loader.ts';
@@ -25,4 +25,7 @@ const completed = syncMany(50);
 // The results must arrive although their thread goes straight on to a sync that hangs.
 blockThread();
 await completed;
+operations.verifyBatches(hung, 0, 4096, QUEUE_ID, () => hungCount--);
+hungCount++;
+await new Promise((done) => operations.verifyBatches(healthy, 0, 4096, QUEUE_ID, done));
 process.stdout.write(`${hungCount} hung`);

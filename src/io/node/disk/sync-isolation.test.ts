@@ -64,17 +64,18 @@ test('the addon flushes a prioritized directory while all other flushes hang', {
   flushMetadataDuringSegmentFlushes(t, stuckAddon()),
 );
 
-test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, async (t) => {
+test('the addon queues no flush or scan behind a slow one while a thread is free', { skip }, async (t) => {
   if (!hasStrace(t)) return;
   const script = join(import.meta.dirname, '../../testing/sync-pool.strace.ts');
-  const hang = ['-P', '/dev/zero', '-e', 'trace=fdatasync', '-e', 'inject=fdatasync:delay_enter=20s'];
+  const calls = 'fdatasync,pread64';
+  const hang = ['-P', '/dev/zero', '-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=20s`];
   const strace = spawn('strace', ['-f', '-o', '/dev/null', ...hang, process.execPath, script], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   // This releases the hung syncs, and the script then exits.
   t.after(() => strace.kill('SIGKILL'));
   await once(strace.stdout, 'readable');
-  assert.equal(String(strace.stdout.read()), '8 hung');
+  assert.equal(String(strace.stdout.read()), '9 hung');
 });
 
 test('portable flushes and reads together leave one libuv pool thread free', (t) => {
