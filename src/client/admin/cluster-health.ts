@@ -266,6 +266,8 @@ async function checkSharedMachines(
   );
   const matches = suspects.filter(({ topic, partition }) => {
     const { replicas = [], isr = [] } = latest.get(topic)?.[partition] ?? {};
+    // Without the list, any replica outside the ISR may be the target of a move.
+    if (reassignments === null) return sharesMachine(isr);
     const removing = reassignments.get(partitionKey(topic, partition))?.removing ?? [];
     return sharesMachine(isr) || sharesMachine(replicas.filter((id) => !removing.includes(id)));
   });

@@ -87,18 +87,20 @@ function describePage(
 }
 
 /**
- * Returns the reassignments in progress, keyed by `partitionKey`. The map is empty
- * if the broker lacks the API, responds with an error or cannot reach the controller in time.
+ * Returns the reassignments in progress, keyed by `partitionKey`, or null if the broker lacks the API,
+ * responds with an error or cannot reach the controller in time.
  * @throws ClientError
  */
-export async function tryListReassignments(admin: Admin): Promise<ReadonlyMap<string, OngoingReassignment>> {
+export async function tryListReassignments(
+  admin: Admin,
+): Promise<ReadonlyMap<string, OngoingReassignment> | null> {
   const response = await nullIfUnsupported(
     admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
   ).catch((error: unknown) => {
     if (error instanceof ClientError && error.reason === 'REQUEST_TIMEOUT') return null;
     throw error;
   });
-  if (response === null || response.errorCode !== ErrorCode.NONE) return new Map();
+  if (response === null || response.errorCode !== ErrorCode.NONE) return null;
   return new Map(toOngoingReassignments(response).map((ongoing) => [partitionKeyOf(ongoing), ongoing]));
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ControllerHarness } from '../../controller/testing/controller-harness.ts';
 import { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
@@ -72,4 +73,17 @@ test('clean and unclean leader elections are counted', () => {
     leaderElections: 3,
     uncleanLeaderElections: 1,
   });
+});
+
+test('a partition is offline while the broker that retains its leadership is fenced', () => {
+  const harness = new ControllerHarness();
+  harness.startBroker(1);
+  const counts = new ClusterCounts();
+  const delta = new MetadataDelta(harness.controller.image);
+  for (const record of topicRecords()) delta.replay(record);
+  counts.onMetadata(delta, delta.apply(harness.controller.image.provenance));
+  assert.equal(counts.offlinePartitions, 0);
+  harness.heartbeat(1, { wantShutDown: true });
+  counts.onMetadata(new MetadataDelta(harness.controller.image), harness.controller.image);
+  assert.equal(counts.offlinePartitions, 1);
 });

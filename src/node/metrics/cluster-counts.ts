@@ -4,14 +4,18 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type PartitionRegistration, RECOVERING } from '../../metadata/topics/partition-registration.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 
+/** A stopped worker of the only machine is fenced, but remains the leader in the metadata. */
+export function isOfflineLeader({ cluster }: MetadataImage, leader: number): boolean {
+  return leader < 0 || cluster.broker(leader)?.fenced === true;
+}
+
 /**
  * Cluster-wide topic, partition and broker counts. Partition counts are updated incrementally from deltas.
  */
 export class ClusterCounts implements MetadataPublisher {
   #image: MetadataImage = MetadataImage.EMPTY;
   partitions = 0;
-  /** Partitions without a leader. */
-  offlinePartitions = 0;
+  readonly #partitionsByLeader = new Map<number, number>();
   /** Offline partitions that have no replica known to be complete. */
   uncleanRecoveryPartitions = 0;
   /** Partitions that are not led by their preferred replica, including those without a leader. */
@@ -20,6 +24,14 @@ export class ClusterCounts implements MetadataPublisher {
   leaderElections = 0;
   /** Elections whose new leader may lack acknowledged records. */
   uncleanLeaderElections = 0;
+
+  /** Partitions without an available leader. */
+  get offlinePartitions(): number {
+    let total = 0;
+    for (const [leader, count] of this.#partitionsByLeader)
+      if (isOfflineLeader(this.#image, leader)) total += count;
+    return total;
+  }
 
   get topics(): number {
     return this.#image.topics.size;
@@ -69,8 +81,9 @@ export class ClusterCounts implements MetadataPublisher {
   #count(partition: PartitionRegistration | undefined, change: 1 | -1): void {
     if (partition === undefined) return;
     this.partitions += change;
-    if (partition.leader < 0) this.offlinePartitions += change;
+    const { leader } = partition;
+    this.#partitionsByLeader.set(leader, (this.#partitionsByLeader.get(leader) ?? 0) + change);
     if (partition.isr.length === 0 && partition.elr.length === 0) this.uncleanRecoveryPartitions += change;
-    if (partition.leader !== partition.replicas[0]) this.preferredReplicaImbalance += change;
+    if (leader !== partition.replicas[0]) this.preferredReplicaImbalance += change;
   }
 }

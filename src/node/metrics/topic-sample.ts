@@ -6,6 +6,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { TopicTraffic } from '../../replication/topic-traffic.ts';
+import { isOfflineLeader } from './cluster-counts.ts';
 
 const PARTITIONS_PER_STEP = 256;
 
@@ -77,7 +78,7 @@ function* addTopic(sample: TopicSample, hosted: TopicPartitions, sources: TopicS
     const { partition } = replica;
     const registration = topic.partition(partition);
     sizeBytes += replica.log?.sizeBytes ?? 0;
-    if (registration?.leader === nodeId) {
+    if (registration?.leader === nodeId && !isOfflineLeader(image, nodeId)) {
       const minIsrSize = Math.min(minInsyncReplicas, registration.replicas.length);
       const { partitionCount } = topic;
       sample.reported.push({
@@ -99,7 +100,7 @@ function* addLeaderless(sample: TopicSample, { image, topicSettings }: TopicSamp
   for (const { name: topic, partitions, partitionCount } of image.topics.all()) {
     for (const [partition, registration] of partitions) {
       if (++visited % PARTITIONS_PER_STEP === 0) yield;
-      if (registration.leader >= 0) continue;
+      if (!isOfflineLeader(image, registration.leader)) continue;
       const { minInsyncReplicas } = topicSettings.settingsFor(topic, image);
       const minIsrSize = Math.min(minInsyncReplicas, registration.replicas.length);
       sample.reported.push({ topic, partition, partitionCount, registration, minIsrSize, leader: null });

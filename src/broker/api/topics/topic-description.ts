@@ -77,10 +77,8 @@ export class Reachability {
   }
 
   #leaderError(leader: number, supportsListenerError: boolean): ErrorCode {
-    // The leader is unreachable. If it is registered, it is fenced or lacks the listener, and both cases are
-    // reported as LISTENER_NOT_FOUND.
-    const registered = this.#metadataCache.image.cluster.broker(leader) !== undefined;
-    return registered && supportsListenerError
+    // A fenced leader is a stopped worker that has retained leadership. Its listeners are not at fault.
+    return supportsListenerError && this.#metadataCache.image.cluster.isUnfenced(leader)
       ? ErrorCode.LISTENER_NOT_FOUND
       : ErrorCode.LEADER_NOT_AVAILABLE;
   }
