@@ -59,3 +59,19 @@ test('a broker regains its partitions after an abandoned registration of its ID 
   harness.append(harness.controller.activate(harness.nowMs, []).records);
   assert.deepEqual(leaders(harness), new Set([1]));
 });
+
+test('a crashed broker leaves every ISR and ELR if fencing and a failover interrupt its registration', () => {
+  const harness = clusterWith(MAX_STARTUP_CHANGES + MAX_CHANGES_PER_BATCH + 1, [1]);
+  const register = (): number => {
+    harness.nowMs += SESSION_TIMEOUT_MS;
+    return harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation: 2 })).response.errorCode;
+  };
+  assert.equal(register(), ErrorCode.REQUEST_TIMED_OUT);
+  assert.equal(harness.tick().length, MAX_CHANGES_PER_BATCH);
+  harness.controller.deactivate();
+  harness.append(harness.controller.activate(harness.nowMs, []).records);
+  while (register() === ErrorCode.REQUEST_TIMED_OUT) harness.tick();
+  const partitions = harness.controller.image.topics.byName('t')?.partitions ?? [];
+  const eligibleCounts = [...partitions].map(([, { isr, elr }]) => isr.length + elr.length);
+  assert.deepEqual(new Set(eligibleCounts), new Set([0]));
+});
