@@ -359,3 +359,20 @@ test('the end of an epoch waits for neither a running nor a queued segment copy'
     assert.deepEqual(endOffsets(), [8, 8]);
   }
 });
+
+test('a follower that may replace another replica does not fetch until a flush has succeeded', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  harness.produce(log, harness.batch(1));
+  const replica = { mayReplaceReplicas: true, notifyWatchers: (): void => undefined };
+  const follower = new Follower(log, { leaderId: 1, leaderEpoch: 1, beganInSync: false }, replica);
+  harness.disk.faults.add({ operation: 'flushDirectory', code: 'EMFILE', times: 1 });
+  for (const expected of [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE]) {
+    assert.equal(follower.isReady, false);
+    let outcome: ErrorCode | null = null;
+    follower.prepare((errorCode) => (outcome = errorCode));
+    harness.clock.runUntilTrue(() => outcome !== null);
+    assert.equal(outcome, expected);
+  }
+  assert.equal(follower.isReady, true);
+});

@@ -32,7 +32,7 @@ export class Follower {
   /** Set by the fetcher. Called when the epoch ends. */
   onEnded: ((follower: Follower) => void) | null = null;
   readonly #log: PartitionLog;
-  readonly #replica: { readonly isSoleTargetReplica: boolean; notifyWatchers(): void } | null;
+  readonly #replica: { readonly mayReplaceReplicas: boolean; notifyWatchers(): void } | null;
   #ended = false;
   #busy = false;
   #gapRefetches = 0;
@@ -41,6 +41,8 @@ export class Follower {
    * leader.
    */
   #durableLogStartOffset: number;
+  /** Whether the next fetch must wait for a successful flush, because it may advance a reassignment. */
+  #mustFlush: boolean;
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
@@ -49,10 +51,11 @@ export class Follower {
   constructor(
     log: PartitionLog,
     leader: { readonly leaderId: number; readonly leaderEpoch: number; readonly beganInSync: boolean },
-    replica: { readonly isSoleTargetReplica: boolean; notifyWatchers(): void } | null = null,
+    replica: { readonly mayReplaceReplicas: boolean; notifyWatchers(): void } | null = null,
   ) {
     this.#log = log;
     this.#replica = replica;
+    this.#mustFlush = replica?.mayReplaceReplicas === true && log.logEndOffset > 0;
     this.#durableLogStartOffset = log.logStartOffset;
     this.topic = log.topic;
     this.topicId = log.topicId;
@@ -80,15 +83,16 @@ export class Follower {
     return this.#repair !== null && !this.#repair.isDone;
   }
 
-  /** Whether the fetch position is known. If not, call `prepare` first. */
+  /** Whether the fetch position is known and may be reported. If not, call `prepare` first. */
   get isReady(): boolean {
-    return !this.isRepairing || this.#repair?.position !== null;
+    return !this.#mustFlush && (!this.isRepairing || this.#repair?.position !== null);
   }
 
-  /** Determines the fetch position; see `isReady`. */
+  /** Flushes the log or determines the fetch position; see `isReady`. */
   prepare(done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
-    if (this.isRepairing) this.#repair?.advance(finish);
+    if (this.#mustFlush) this.#flush(finish);
+    else if (this.isRepairing) this.#repair?.advance(finish);
     else finish(ErrorCode.NONE, null);
   }
 
@@ -333,14 +337,19 @@ export class Follower {
     const log = this.#log;
     return this.#applyLeaderOffsets(fetched, () => {
       // The next fetch acknowledges these records, so flush them first if the topic requires it. Do the same
-      // if it may complete a reassignment that deletes every other copy of the log.
-      const mayBecomeOnlyCopy =
-        this.#replica?.isSoleTargetReplica === true && log.logEndOffset >= fetched.highWatermark;
-      if (!mayBecomeOnlyCopy && log.acknowledgedEndOffset >= log.logEndOffset)
-        return done(ErrorCode.NONE, null);
-      return log.flush((error) =>
-        done(error === null ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR, error?.message ?? null),
-      );
+      // if it may admit this replica to the ISR in place of one that has them on disk.
+      this.#mustFlush =
+        this.#replica?.mayReplaceReplicas === true && log.logEndOffset >= fetched.highWatermark;
+      if (this.#mustFlush || log.acknowledgedEndOffset < log.logEndOffset) this.#flush(done);
+      else done(ErrorCode.NONE, null);
+    });
+  }
+
+  #flush(done: FollowerCallback): void {
+    this.#log.flush((error) => {
+      if (error !== null) return done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
+      this.#mustFlush = false;
+      return done(ErrorCode.NONE, null);
     });
   }
 

@@ -32,7 +32,7 @@ export interface Assignment {
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
   readonly replicas: readonly number[];
-  readonly removingReplicas?: readonly number[];
+  readonly isReassigning?: boolean;
   readonly isr: readonly number[];
 }
 

@@ -130,11 +130,9 @@ export class Partition {
     return this.#assignment?.leaderId ?? -1;
   }
 
-  /** Whether no other replica remains once any reassignment is complete. */
-  get isSoleTargetReplica(): boolean {
-    if (this.#assignment?.removingReplicas === undefined) return false;
-    const { replicas, removingReplicas } = this.#assignment;
-    return replicas.length - removingReplicas.length === 1 && !removingReplicas.includes(this.localId);
+  /** Whether other copies of the log may be deleted once this replica joins the ISR. */
+  get mayReplaceReplicas(): boolean {
+    return this.#assignment?.isReassigning === true && !this.isInSync(this.localId);
   }
 
   /** The committed ISR. Empty before the first assignment. */
@@ -244,6 +242,7 @@ export class Partition {
     // The metadata image can lag behind an AlterPartition response that has already been applied.
     if (previous !== null && assignment.partitionEpoch < previous.partitionEpoch) return;
     this.#assignment = assignment;
+    if (previous?.replicas.some((id) => !assignment.replicas.includes(id))) this.#flushRemainingCopy();
     const isSameEpoch = previous?.leaderEpoch === assignment.leaderEpoch;
     if (isSameEpoch && this.isLeader) {
       this.#leader.updateAssignment(assignment);
@@ -251,6 +250,15 @@ export class Partition {
       // Either the epoch is new, or no role is running or about to start in the current epoch.
       this.#changeRole();
     }
+  }
+
+  /** A removed replica may have been the only one with some of the records on disk. */
+  #flushRemainingCopy(): void {
+    const log = this.#log;
+    // A log that is being replaced has a flushed successor.
+    if (log === null || log.offline || log.logEndOffset === 0 || this.#leader.areAppendsPaused) return;
+    // The log retries or reports a failure itself.
+    log.flush(() => undefined);
   }
 
   /** Switches to the assigned role once the previous role's in-flight appends have completed or failed. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { checkLeavingWorkers, waitUntilEmpty } from '../../src/cli/cluster/leaving-workers.ts';
+import { createAcls } from '../../src/client/admin/acls.ts';
 import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { unregisterBroker } from '../../src/client/admin/quorum-admin.ts';
@@ -73,6 +74,7 @@ test('the only machine restarts promptly after a kill, and reports no leader for
   await cluster.stopNode(101);
   const [topic] = await cluster.wait(cluster.admin.describeTopics(['t']));
   assert.equal(topic?.partitions[0]?.leader, -1);
+  assert.equal(topic.partitions[0].errorCode, ErrorCode.LEADER_NOT_AVAILABLE);
   assert.ok((await findingCodes(cluster)).includes('offline_partitions'));
 });
 
@@ -118,36 +120,64 @@ test('a worker needs a rack if the controllers are not known to respect machines
   await cluster.startNode(101);
 });
 
-test('flushed records survive a power loss right after their only replica has moved', async () => {
-  const cluster = await machines([1, 101], [1]).startAll();
-  const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 't', partition }));
-  await cluster.createTopic(
-    't',
-    partitions.map(() => [101]),
-  );
-  const producer = cluster.producer();
-  await cluster.wait(
-    Promise.all(partitions.map((entry) => producer.send({ ...entry, value: 'v'.repeat(20_000) }))),
-  );
-  // A clean shutdown flushes the logs.
+test('health does not mistake a move for a shared machine if it may not list reassignments', async () => {
+  const cluster = machines([1, 101], [1]);
+  for (const { settings } of cluster.nodes) {
+    settings['authorizer.class.name'] = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
+    settings['allow.everyone.if.no.acl.found'] = 'true';
+  }
+  await cluster.startAll();
+  await cluster.createTopic('t', [[1]]);
   await cluster.stopNode(101);
-  await cluster.startNode(101);
-  await cluster.wait(
-    alterReassignments(
-      cluster.admin,
-      partitions.map((entry) => ({ ...entry, replicas: [1] })),
-    ),
-  );
-  await cluster.waitUntil('the partitions have moved', () =>
-    partitions.every(({ partition }) => cluster.partition('t', partition).leader === 1),
-  );
-  cluster.node(1).kill('power');
-  await cluster.startNode(1);
-  const ends = await cluster.wait(
-    cluster.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 }))),
-  );
-  assert.deepEqual(
-    ends.map(({ offset }) => offset),
-    [1, 1, 1, 1],
-  );
+  await cluster.wait(alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas: [101] }]));
+  // Allowing only ClusterAction on the cluster denies Describe.
+  const resource = { resourceType: 4, resourceName: 'kafka-cluster', patternType: 3 };
+  const grant = { principal: 'User:*', host: '*', operation: 9, permission: 'allow' } as const;
+  assert.deepEqual(await cluster.wait(createAcls(cluster.admin, [{ ...resource, ...grant }])), [null]);
+  assert.ok(!(await findingCodes(cluster)).includes('replicas_share_machine'));
 });
+
+for (const { from, to, delayMs } of [
+  { from: [101], to: [1], delayMs: 0 },
+  { from: [101, 102], to: [1, 2], delayMs: 0 },
+  // The controller removes an in-sync replica without waiting for the others to flush.
+  { from: [102, 1], to: [1], delayMs: 500 },
+])
+  test(`flushed records survive a power loss after a move from ${from.join()} to ${to.join()}`, async () => {
+    const cluster = await machines([...new Set([...to, ...from])], [1]).startAll();
+    const { admin } = cluster;
+    const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 't', partition }));
+    const haveLeaderAmong = (ids: readonly number[]): boolean =>
+      partitions.every(({ partition }) => {
+        const { leader, replicas } = cluster.partition('t', partition);
+        return ids.includes(leader) && replicas.length === ids.length;
+      });
+    await cluster.createTopic(
+      't',
+      partitions.map(() => from),
+    );
+    const producer = cluster.producer();
+    const value = 'v'.repeat(20_000);
+    await cluster.wait(Promise.all(partitions.map((entry) => producer.send({ ...entry, value }))));
+    // A clean shutdown flushes the logs.
+    await cluster.stopNode(from[0] as number);
+    await cluster.startNode(from[0] as number);
+    await cluster.wait(
+      alterReassignments(
+        admin,
+        partitions.map((entry) => ({ ...entry, replicas: to })),
+      ),
+    );
+    await cluster.waitUntil('the partitions have moved', () => haveLeaderAmong(to));
+    if (delayMs > 0) await cluster.runFor(delayMs);
+    for (const id of to) cluster.node(id).kill('power');
+    for (const id of to) await cluster.startNode(id);
+    await cluster.waitUntil('the partitions are online', () => haveLeaderAmong(to));
+    const ends = await cluster.wait(
+      admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 }))),
+    );
+    assert.deepEqual(
+      ends.map(({ offset }) => offset),
+      [1, 1, 1, 1],
+    );
+  });

@@ -59,7 +59,7 @@ export function applyRole({ partition, registration }: Pick<Assignment, 'partiti
     leaderEpoch: registration.leaderEpoch,
     partitionEpoch: registration.partitionEpoch,
     replicas: registration.replicas,
-    removingReplicas: registration.removingReplicas,
+    isReassigning: registration.addingReplicas.length > 0 || registration.removingReplicas.length > 0,
     isr: registration.isr,
   });
 }
