@@ -63,11 +63,11 @@ function compile({ root, headers, sources, output, arch }) {
       cwd: root,
       env: { ...process.env, PWD: root },
       encoding: 'utf8',
-      timeout: 120_000,
+      timeout: 600_000,
     });
     if (run.status === 0) return null;
     if (run.error?.code !== 'ENOENT')
-      problem = `${compiler} failed:\n${run.stderr || run.error?.message || ''}`;
+      problem = `${compiler} failed:\n${run.error?.message ?? run.stderr}`;
   }
   return problem;
 }
