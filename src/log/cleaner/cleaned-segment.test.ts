@@ -57,3 +57,18 @@ test('a pass that ends during the promotion of a future log does not fail the lo
   assert.equal(harness.log().directory, destination);
   assert.equal(readAll(harness.log()).length, RECORDS);
 });
+
+test('a log is not idle, and so is not renamed, while its cleaned segment is being flushed', () => {
+  const { harness, manager } = pauseBeforeFlush(['/data']);
+  const log = harness.log();
+  harness.flush(log);
+  manager.cleaner?.reconfigure(DEFAULT_CLEANER_SETTINGS);
+  const index = `${log.path}/00000000000000000000.timeindex.cleaned`;
+  assert.ok(harness.clock.runUntilTrue(() => harness.disk.readFile(index).length > 0));
+  let isIdle = false;
+  log.whenIdle(() => {
+    isIdle = true;
+  });
+  assert.equal(isIdle, false);
+  assert.ok(harness.clock.runUntilTrue(() => isIdle));
+});

@@ -168,6 +168,12 @@ export class CleanedSegment {
    */
   *finish(): Steps<void> {
     this.segment.seal();
-    yield* completeDisk((done) => this.segment.flush(true, done));
+    // Delays a rename of the partition directory, which would fail a queued fsync of that directory.
+    const ticket = this.#core.background.beginWrite();
+    try {
+      yield* completeDisk((done) => this.segment.flush(true, done));
+    } finally {
+      this.#core.background.endWrite(ticket);
+    }
   }
 }
