@@ -66,8 +66,7 @@ function compile({ root, headers, sources, output, arch }) {
       timeout: 600_000,
     });
     if (run.status === 0) return null;
-    if (run.error?.code !== 'ENOENT')
-      problem = `${compiler} failed:\n${run.error?.message ?? run.stderr}`;
+    if (run.error?.code !== 'ENOENT') problem = `${compiler} failed:\n${run.error?.message ?? run.stderr}`;
   }
   return problem;
 }
