@@ -6,10 +6,11 @@
 // The load writes to --active partitions. The run fails if an acknowledged record is lost, a node logs an
 // error, or there is a controller election or broker fencing that the restarts and the kill do not require.
 //
-//     npm run scale -- --workers 4 [--partitions 1000000] [--active 10000]
+//     npm run scale -- --workers 4 [--partitions 1000000] [--active 10000] [--clean-restart]
 //
 // With --workers, a single node hosts the partitions with one replica each. A random --active of them are
-// written, and read back after all processes were killed and restarted, and again after a clean restart.
+// written, and read back after all processes were killed and restarted. --clean-restart repeats the checks
+// after a shutdown.
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { ClusterNode } from '../harness/cluster/cluster-node.ts';
@@ -20,7 +21,8 @@ import { SpreadLoad } from './spread-load.ts';
 import { peakMegabytes, seconds } from './figures.ts';
 import { runSingleNode } from './single-node.ts';
 
-const USAGE = 'Usage: npm run scale -- [--partitions COUNT] [--active COUNT] [--workers COUNT]';
+const USAGE =
+  'Usage: npm run scale -- [--partitions COUNT] [--active COUNT] [--workers COUNT [--clean-restart]]';
 
 /** Runs the steps of the test and counts the violations. */
 class ScaleTest {
@@ -84,6 +86,7 @@ function readOptions(): {
   readonly partitions: number;
   readonly active: number;
   readonly workers: number | null;
+  readonly restartsCleanly: boolean;
 } {
   try {
     const { values } = parseArgs({
@@ -91,24 +94,26 @@ function readOptions(): {
         partitions: { type: 'string' },
         active: { type: 'string' },
         workers: { type: 'string' },
+        'clean-restart': { type: 'boolean', default: false },
       },
     });
-    for (const [name, text] of Object.entries(values))
+    const { 'clean-restart': restartsCleanly, ...counts } = values;
+    for (const [name, text] of Object.entries(counts))
       if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${name} must be a positive integer`);
     const workers = values.workers === undefined ? null : Number(values.workers);
     const partitions = Number(values.partitions ?? (workers === null ? 100_000 : 1_000_000));
     const active = Number(values.active ?? (workers === null ? 2_000 : 10_000));
-    return { partitions, active: Math.min(active, partitions), workers };
+    return { partitions, active: Math.min(active, partitions), workers, restartsCleanly };
   } catch (error) {
     console.error(`${(error as Error).message}\n${USAGE}`);
     return process.exit(2);
   }
 }
 
-const { partitions, active, workers } = readOptions();
+const { partitions, active, workers, restartsCleanly } = readOptions();
 const topology = workers === null ? 'three nodes' : `one node with ${workers} workers`;
 console.log(`${partitions} partitions on ${topology}, ${active} of them written`);
 const violationCount = await (workers === null
   ? LargeCluster.run(ODRADEK_NODE, partitions, (cluster) => new ScaleTest(cluster).run(active))
-  : runSingleNode(partitions, active, workers));
+  : runSingleNode(partitions, active, workers, restartsCleanly));
 process.exitCode = violationCount === 0 ? 0 : 1;

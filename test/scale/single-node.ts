@@ -24,7 +24,12 @@ interface Topic extends TopicPlan {
 }
 
 /** Returns the number of violations. Throws if a record is lost. */
-export async function runSingleNode(partitions: number, active: number, workers: number): Promise<number> {
+export async function runSingleNode(
+  partitions: number,
+  active: number,
+  workers: number,
+  restartsCleanly: boolean,
+): Promise<number> {
   const topics = planTopics(partitions).map((topic): Topic => ({ ...topic, values: new Map() }));
   const { numPartitions: perTopic } = topics[0] as Topic;
   const written = new Set<number>();
@@ -35,7 +40,9 @@ export async function runSingleNode(partitions: number, active: number, workers:
   }
   const { ports, close } = realPorts();
   try {
-    return await WorkerNode.run(workers, (node) => new SingleNodeTest(node, ports, topics).run());
+    return await WorkerNode.run(workers, (node) =>
+      new SingleNodeTest(node, ports, topics).run(restartsCleanly),
+    );
   } finally {
     await close();
   }
@@ -54,7 +61,7 @@ class SingleNodeTest {
     this.#events = new ClusterEvents([node.node]);
   }
 
-  async run(): Promise<number> {
+  async run(restartsCleanly: boolean): Promise<number> {
     const node = this.#node;
     const quiet = { elections: 0 };
     await this.#step('start the node', { elections: 1 }, () => node.start());
@@ -62,8 +69,10 @@ class SingleNodeTest {
     await this.#step('write the records', quiet, () => this.#forEachTopic((topic) => this.#write(topic)));
     await node.kill();
     await this.#restartAndRead('kill -9', { elections: 1, followsTotalOutage: true });
-    await this.#step('shut down', quiet, () => node.stop());
-    await this.#restartAndRead('the shutdown', { elections: 1 });
+    if (restartsCleanly) {
+      await this.#step('shut down', quiet, () => node.stop());
+      await this.#restartAndRead('the shutdown', { elections: 1 });
+    }
     return this.#events.printVerdict();
   }
 

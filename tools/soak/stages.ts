@@ -115,6 +115,10 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
     { name: 'memory-portable', args: ['test/memory/main.ts', '--portable'] },
     { name: 'memory-gateway', args: ['test/memory/gateway.ts'] },
     { name: 'scale', args: ['test/scale/main.ts'] },
+    {
+      name: 'scale-workers',
+      args: ['test/scale/main.ts', '--workers=4', '--partitions=100000', '--clean-restart'],
+    },
     { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {
       name: 'chaos-dedicated',
