@@ -112,7 +112,7 @@ class FollowerFixture {
 
 test('a follower that is truncated during a move has the same records in its new directory', () => {
   let truncations = 0;
-  for (let seed = 1; seed <= rounds(30); seed++) {
+  for (let seed = 1; seed <= rounds(45); seed++) {
     const replica = new FollowerFixture(seed);
     const { harness, moves, random } = replica;
     const from = replica.log.directory.path;
