@@ -143,6 +143,7 @@ test('a plaintext client is disconnected immediately, with one log message', asy
   // The first bytes of a plaintext ApiVersions request.
   socket.write(Buffer.from('0000001a00120004000000010005', 'hex'));
   await new Promise((closed) => socket.on('close', closed));
+  await waitUntil(() => problems().length > 0);
   assert.deepEqual(problems(), ['the client is not using TLS; it needs security.protocol=SSL or SASL_SSL']);
 });
 
