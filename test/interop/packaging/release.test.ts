@@ -68,9 +68,11 @@ test('the SBOM lists the software in each artifact, and the license file has all
 });
 
 test('the npm package and its addons do not contain the path of the checkout', async () => {
-  const search = 'tar -xzOf "$0" | grep -aoE "$1/(native|node_modules|src)/|\\./native/" | sort -u';
+  // The relative source path proves that the search covers the addons' debug information.
+  const pattern = String.raw`$1(/(native|node_modules|src)/|\x00)|(?<=\x00)native/module\.c`;
+  const search = `tar -xzOf "$0" | LC_ALL=C grep -aoP "${pattern}" | sort -u`;
   const args = ['-c', search, `odradek-${manifest.version}.tgz`, resolve(ROOT_DIRECTORY)];
-  assert.equal((await runIn(directory, 'sh', args)).stdout, './native/\n');
+  assert.equal((await runIn(directory, 'sh', args)).stdout, 'native/module.c\n');
 });
 
 test('a build replaces only its own files, and only if it succeeds', async () => {
