@@ -18,6 +18,8 @@ import type { VirtualInternet, VirtualNetwork } from '../virtual/network.ts';
 import { virtualSecurityPorts } from '../virtual/secrets.ts';
 import type { World } from './world.ts';
 
+const STACK_FIELD = /,"\w+Stack":"(?:[^"\\]|\\.)*"/g;
+
 export const BROKER_ADDRESS = { host: 'broker', port: 9092 } as const;
 
 /** The broker's first log directory, which also holds the metadata log. */
@@ -245,7 +247,8 @@ export class SimulatedNode {
   #logger(clock: HostClock): Logger {
     return createLogger({
       sink: (line) => {
-        this.#world.note(`${this.host}: ${line}`);
+        // Stack traces contain the path of the checkout, which must not affect the hash of a run.
+        this.#world.note(`${this.host}: ${line.replaceAll(STACK_FIELD, '')}`);
         this.#plan.onLogLine?.(line);
         // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
         if (this.pendingCrash === null) this.logCheck.check(line);
