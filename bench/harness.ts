@@ -378,7 +378,11 @@ export async function measureLoad(
 
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
-  return sorted[sorted.length >> 1] ?? Number.NaN;
+  const [lower = Number.NaN, upper = lower] = sorted.slice(
+    (sorted.length - 1) >> 1,
+    (sorted.length >> 1) + 1,
+  );
+  return (lower + upper) / 2;
 }
 
 /** Runs `use` while keeping all CPUs from halting. See `limits/awake.c` for the rationale. */
