@@ -1,7 +1,7 @@
 // Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
-// dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs launches the gateway's
-// server, dist/gateway-program.js, and dist/console/ is its browser application. The addon binaries are
-// copied to dist/ as well. A release build also includes type declarations.
+// dist/start-program.js or dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs
+// launches the gateway's server, dist/gateway-program.js, and dist/console/ is its browser application. The
+// addon binaries are copied to dist/ as well. A release build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -79,6 +79,24 @@ const lazyModules = {
     });
   },
 };
+
+/** Leaves out the commands other than `start`. A broker would load their code and keep it in memory. */
+const startOnly = {
+  name: 'start-only',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\// }, ({ kind, importer }) =>
+      kind === 'dynamic-import' && /src.cli.(main|commands)\.ts$/.test(importer)
+        ? { external: true }
+        : undefined,
+    );
+  },
+};
+
+/** Returns a regular expression for the first arguments that can only mean `start`, the default command. */
+async function startArguments() {
+  const { LEADING_OPTIONS } = await import('../src/cli/aliases.ts');
+  return `^($|start$|(?!${LEADING_OPTIONS.join('|')})-)`;
+}
 
 /** Hashes all inputs of the bundle. */
 function sourceHash(root, addons) {
@@ -176,8 +194,11 @@ function escapeNonAscii(path) {
   writeFileSync(path, readFileSync(path, 'utf8').replace(/[\u0080-\uffff]/g, escape));
 }
 
-function launcherOptions(root, minVersion, launcher, program) {
-  const hash = createHash('sha256').update(readFileSync(join(root, 'dist', program)));
+function launcherOptions(root, minVersion, launcher, programs) {
+  const describe = ({ file, handles = '' }) => {
+    const hash = createHash('sha256').update(readFileSync(join(root, 'dist', file)));
+    return { file, handles, id: hash.digest('hex').slice(0, 16) };
+  };
   const isModule = launcher.endsWith('.mjs');
   return {
     entryPoints: [join(root, 'src/io/process/launcher.ts')],
@@ -189,8 +210,7 @@ function launcherOptions(root, minVersion, launcher, program) {
     define: {
       ...(!isModule && { 'import.meta.dirname': '__dirname' }),
       ODRADEK_ENGINE: JSON.stringify(minVersion),
-      ODRADEK_PROGRAM: JSON.stringify(program),
-      ODRADEK_PROGRAM_ID: JSON.stringify(hash.digest('hex').slice(0, 16)),
+      ODRADEK_PROGRAMS: JSON.stringify(programs.map(describe)),
     },
   };
 }
@@ -277,14 +297,20 @@ export async function bundle({ root, release = false, addons = [] }) {
       },
     }),
     build(launchedOptions(root, 'program.js')),
+    build({ ...launchedOptions(root, 'start-program.js'), plugins: [lazyModules, startOnly] }),
     ...bundleGateway(build, launchedOptions(root, 'gateway-program.js'), dist),
   ]);
   const components = bundledComponents(root, built);
   writeFileSync(join(dist, 'licenses.txt'), licenseTexts(components));
   copyFileSync(join(root, 'tools/package/index.cjs'), join(dist, 'index.cjs'));
-  for (const program of ['program.js', 'gateway-program.js']) escapeNonAscii(join(dist, program));
-  await build(launcherOptions(root, minVersion, 'odradek.mjs', 'program.js'));
-  await build(launcherOptions(root, minVersion, 'gateway.cjs', 'gateway-program.js'));
+  const launchers = {
+    'odradek.mjs': [{ file: 'start-program.js', handles: await startArguments() }, { file: 'program.js' }],
+    'gateway.cjs': [{ file: 'gateway-program.js' }],
+  };
+  for (const [launcher, programs] of Object.entries(launchers)) {
+    for (const { file } of programs) escapeNonAscii(join(dist, file));
+    await build(launcherOptions(root, minVersion, launcher, programs));
+  }
   chmodSync(join(dist, 'odradek.mjs'), 0o755);
   for (const path of addons) copyFileSync(path, join(dist, basename(path)));
   if (release) writeDeclarations({ root });

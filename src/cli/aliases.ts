@@ -16,7 +16,7 @@ const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
 const BOOTSTRAP_OPTION = '--bootstrap-server';
 const BOOTSTRAP_ALIASES: readonly string[] = ['--brokers', '--broker-list'];
 /** The options that may precede the command name. All take a value, and `start` has none of them. */
-const LEADING_OPTIONS: readonly string[] = [
+export const LEADING_OPTIONS: readonly string[] = [
   '-b',
   BOOTSTRAP_OPTION,
   ...BOOTSTRAP_ALIASES,

@@ -50,7 +50,7 @@ async function runBroker(): Promise<void> {
 }
 
 test('the programs are ASCII, because the launcher does not decode UTF-8', () => {
-  for (const name of ['program.js', 'gateway-program.js'])
+  for (const name of ['start-program.js', 'program.js', 'gateway-program.js'])
     assert.ok(isAscii(readFileSync(join(dirname(ODRADEK_PROGRAM), name))), name);
 });
 
@@ -129,8 +129,8 @@ test('cache files of older builds are evicted', async () => {
   utimesSync(unrelatedFile, 1, 1);
   await runBroker();
   const names = cacheFiles();
-  // The launcher keeps at most eight cache files (MAX_CACHE_FILES).
-  assert.equal(names.length, 8);
+  // The launcher keeps at most twelve cache files (MAX_CACHE_FILES).
+  assert.equal(names.length, 12);
   assert.ok(
     names.includes(currentCache) && names.includes(currentCache.replace('-cli', '')),
     'the newest files are kept',

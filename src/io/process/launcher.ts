@@ -9,13 +9,18 @@
 import type * as Fs from 'node:fs';
 import type * as Vm from 'node:vm';
 
-/**
- * Injected by the bundler: the minimum Node version, such as `22.18`, and an identifier for the program's
- * content.
- */
+interface Program {
+  readonly file: string;
+  /** Identifies the program's content. */
+  readonly id: string;
+  /** A regular expression for the first arguments that the program handles. */
+  readonly handles: string;
+}
+
+/** Injected by the bundler: the minimum Node version, such as `22.18`. */
 declare const ODRADEK_ENGINE: string;
-declare const ODRADEK_PROGRAM_ID: string;
-declare const ODRADEK_PROGRAM: 'program.js' | 'gateway-program.js';
+/** Injected by the bundler. The last program handles any argument. */
+declare const ODRADEK_PROGRAMS: readonly Program[];
 
 /**
  * The cached code is followed by its CRC-32. V8 only validates the header and crashes if the rest is corrupt.
@@ -25,13 +30,13 @@ const CHECKSUM_BYTES = 4;
 const SAVE_DELAY_MS = 1000;
 /** Prefix of all cache file names. */
 const NAME_PREFIX = 'odradek-';
-/** Maximum cache files per user and Node version. Each program version has up to two. */
-const MAX_CACHE_FILES = 8;
+/** Maximum cache files per user and Node version. Each program has up to two. */
+const MAX_CACHE_FILES = 12;
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const [minMajor = 0, minMinor = 0] = ODRADEK_ENGINE.split('.').map(Number);
 if (major > minMajor || (major === minMajor && minor >= minMinor)) {
-  run(`${import.meta.dirname}/${ODRADEK_PROGRAM}`);
+  run(ODRADEK_PROGRAMS.find(({ handles }) => new RegExp(handles).test(process.argv[2] ?? '')) as Program);
 } else {
   console.error(
     `odradek requires Node ${ODRADEK_ENGINE} or newer, but this is ${process.version} (${process.execPath})`,
@@ -43,7 +48,8 @@ if (major > minMajor || (major === minMajor && minor >= minMinor)) {
  * Runs the program, a script that evaluates to a function taking the CommonJS module parameters plus a
  * callback that saves the code cache.
  */
-function run(path: string): void {
+function run(program: Program): void {
+  const path = `${import.meta.dirname}/${program.file}`;
   // Importing `node:fs` would load all of Node's stream modules.
   const fs = process.getBuiltinModule('node:fs');
   const vm = process.getBuiltinModule('node:vm');
@@ -53,9 +59,7 @@ function run(path: string): void {
   // disabled.
   const cacheDir = getCompileCacheDir();
   // The arguments of a gateway process determine which code it runs.
-  const id = [ODRADEK_PROGRAM_ID, ...(ODRADEK_PROGRAM === 'program.js' ? [] : process.argv.slice(2))].join(
-    '-',
-  );
+  const id = [program.id, ...(program.file === 'gateway-program.js' ? process.argv.slice(2) : [])].join('-');
   const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${id}`;
   const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-cli`;
   const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
