@@ -25,7 +25,7 @@ export function rejectRepeatedOptions(command: Command): void {
     option.argParser((value: string, previous: string) => {
       first ??= value;
       if (value !== first)
-        throw new InvalidArgumentError(`The option takes a single value and is already set to '${first}'.`);
+        throw new InvalidArgumentError(`The option takes a single value and is already set to '${first}'`);
       return parse === undefined ? value : parse(value, previous);
     });
   }
