@@ -255,6 +255,7 @@ export type LogEvent =
   | 'transaction.marker_fenced'
   | 'transaction.marker_write_failed'
   | 'worker.directory_deleted'
+  | 'worker.directory_replaced'
   | 'worker.exited'
   | 'worker.ready'
   | 'worker.starting'

@@ -39,9 +39,10 @@ export function checkWorkerDirectories(disk: Disk, config: BrokerConfig): void {
   if (config.workerIndex > 0) return;
   inReadableDirectories(config, (path) => {
     const existing = workerCountIn(disk, path);
-    for (let index = existing - 1; index > 0; index--)
+    for (let index = existing - 1; index > 0; index--) {
+      checkNotLost(disk, config, path, index);
       if (index >= config.workerCount) checkRemovable(disk, config, path, index);
-      else checkRetained(disk, config, path, index);
+    }
   });
 }
 
@@ -71,23 +72,39 @@ export function* updateWorkerDirectories(
     yield* completeDisk((done) =>
       disk.replaceFile(`${directory}/${META_PROPERTIES_FILE}`, Buffer.from(meta), done),
     );
+    if (index < existing)
+      logger.warn("Replaced a worker's lost directory with an empty one", {
+        event: 'worker.directory_replaced',
+        path: directory,
+      });
   }
+  const emptied: string[] = [];
   for (let index = existing - 1; index >= workerCount; index--) {
     const directory = workerDirectory(path, index);
     if (!disk.exists(directory)) continue;
     // The worker may still have been running during the first check.
     lockDirectory(disk, directory).release();
     checkRemovable(disk, config, path, index);
+    // It stays formatted until the count is lowered. Otherwise, it would look lost after a crash.
+    for (const { name, kind } of disk.list(directory))
+      if (kind === 'directory') disk.removeTree(`${directory}/${name}`);
+    emptied.push(directory);
+  }
+  yield* recordCount(disk, path, workerCount);
+  for (const directory of emptied) {
     disk.removeTree(directory);
     logger.info('Deleted the directory of a removed worker', {
       event: 'worker.directory_deleted',
       path: directory,
     });
   }
-  if (recordedCount(disk, path) === workerCount) return;
+}
+
+function* recordCount(disk: Disk, path: string, count: number): Steps<void> {
+  if (recordedCount(disk, path) === count) return;
   const file = `${path}/${WORKER_COUNT_FILE}`;
-  if (workerCount === 1) disk.remove(file);
-  else yield* completeDisk((done) => disk.replaceFile(file, Buffer.from(`${workerCount}\n`), done));
+  yield* completeDisk((done) => disk.replaceFile(file, Buffer.from(`${count}\n`), done));
+  if (count === 1) disk.remove(file);
 }
 
 /** A failed disk is skipped here, and reported when its directory is opened. */
@@ -115,13 +132,15 @@ function workerCountIn(disk: Disk, path: string): number {
   return count;
 }
 
-function checkRetained(disk: Disk, config: BrokerConfig, path: string, index: number): void {
+/** `odradek.auto.format` is not enough to give up a directory, because many configurations always set it. */
+function checkNotLost(disk: Disk, config: BrokerConfig, path: string, index: number): void {
   const directory = workerDirectory(path, index);
-  if (isFormattedForWorker(disk, config, path, index) || config.get('odradek.auto.format')) return;
+  if (isFormattedForWorker(disk, config, path, index)) return;
+  if (config.settings.get('odradek.auto.format')?.origin === '--format') return;
   throw new BrokerError(
     'DIRECTORY_MISSING',
     `${directory}/${META_PROPERTIES_FILE} is missing: restore the directory of worker ${index}, or start ` +
-      'once with --format to replace it with an empty one',
+      'once with --format to continue without its records',
   );
 }
 

@@ -1,6 +1,6 @@
 // Tests `odradek start --workers`, which runs several broker processes as one node.
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -120,7 +120,10 @@ test('a node grows from one worker to three and back without losing records or o
   assert.match(await node.failToStart(2), /^2 .*worker 2 still has .*decommission 20001/);
 
   await node.start(3);
+  for (const id of ['10001', '20001'])
+    await cli.text(['configs', 'alter', 'broker', id, '-c', 'cordoned.log.dirs=*']);
   await cli.text(['cluster', 'decommission', '10001', '20001', '--yes']);
+  await cli.text(['topics', 'create', 'late', '-p', '3']);
   await node.stop();
   await node.start(1);
   await load.waitForMore(20);
@@ -128,6 +131,10 @@ test('a node grows from one worker to three and back without losing records or o
   assert.equal(await cli.text(consume), 'c\n');
   assert.deepEqual(node.list('', /worker/), []);
   assert.doesNotMatch(await cli.text(['cluster']), /\b[12]0001\b(?<!:\d+)/);
+  await node.stop();
+
+  await node.start(2);
+  assert.doesNotMatch(await cli.text(['log-dirs', '--summary']), /cordoned/);
 });
 
 test('the supervisor reports and restarts failed workers, and none outlives it', NEEDS_PROC, async (t) => {
@@ -203,9 +210,10 @@ test("startup fails if a worker's port is in use, its ID has changed or its dire
     await node.failToStart(2, '--set=odradek.worker.id.step=7'),
     /belongs to broker 10001, but worker 1 has ID 8/,
   );
-  renameSync(join(node.directory, 'worker1'), join(node.directory, 'elsewhere'));
-  assert.match(
-    await node.failToStart(2, '--set=odradek.auto.format=false'),
-    /restore the directory of worker 1/,
-  );
+  rmSync(join(node.directory, 'worker1'), { recursive: true });
+  blocker.close();
+  for (const count of [2, 1])
+    assert.match(await node.failToStart(count), /restore the directory of worker 1/);
+  await node.start(2, '--format');
+  assert.equal(node.events('worker.directory_replaced').length, 1);
 });
