@@ -6,6 +6,7 @@ import {
   isReservedDirectory,
   isSameDirectories,
 } from '../../metadata/cluster/directory-id.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import {
   directoryOf,
@@ -220,8 +221,19 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
   const partitions = distinct([...index.withIsrMember(broker.id), ...index.iterateWithElrMember(broker.id)]);
   return [
     ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
+    ...uncordonWorker(context, broker),
     metadataRecord('UnregisterBrokerRecord', { brokerId: broker.id, brokerEpoch: broker.epoch }),
   ];
+}
+
+/** The cordon that drained a worker would otherwise apply again when the node grows and reuses its ID. */
+function uncordonWorker(
+  { state }: ControllerContext,
+  { id, machineId }: BrokerRegistration,
+): MetadataRecord[] {
+  const [resourceType, resourceName, name] = [ConfigResourceType.BROKER, String(id), 'cordoned.log.dirs'];
+  if (id === machineId || !state.image.configs.of(resourceType, resourceName).has(name)) return [];
+  return [metadataRecord('ConfigRecord', { resourceType, resourceName, name, value: null })];
 }
 
 /**

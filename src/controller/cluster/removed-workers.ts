@@ -1,8 +1,7 @@
 import type { BrokerRegistration } from '../../metadata/cluster/broker-registration.ts';
 import type { ClusterImage } from '../../metadata/cluster/cluster-image.ts';
 import { isRemovedWorker } from '../../metadata/cluster/machines.ts';
-import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
+import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { removeBroker } from './broker-changes.ts';
 
@@ -27,22 +26,7 @@ export class RemovedWorkerSweeper {
   /** Returns the records that unregister one worker, or null if none is due. */
   run(): MetadataRecord[] | null {
     const worker = this.#findEmpty();
-    return worker === undefined
-      ? null
-      : [...this.#uncordon(worker.id), ...removeBroker(this.#context, worker)];
-  }
-
-  /** The cordon that drained a worker would otherwise apply again when the node grows and reuses its ID. */
-  #uncordon(brokerId: number): MetadataRecord[] {
-    const config = {
-      resourceType: ConfigResourceType.BROKER,
-      resourceName: String(brokerId),
-      name: 'cordoned.log.dirs',
-    };
-    const isSet = this.#context.state.image.configs
-      .of(config.resourceType, config.resourceName)
-      .has(config.name);
-    return isSet ? [metadataRecord('ConfigRecord', { ...config, value: null })] : [];
+    return worker === undefined ? null : removeBroker(this.#context, worker);
   }
 
   #findEmpty(): BrokerRegistration | undefined {
