@@ -255,7 +255,7 @@ export type LogEvent =
   | 'transaction.marker_fenced'
   | 'transaction.marker_write_failed'
   | 'worker.directory_deleted'
-  | 'worker.directory_replaced'
+  | 'worker.directory_lost'
   | 'worker.exited'
   | 'worker.ready'
   | 'worker.starting'

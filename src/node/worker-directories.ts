@@ -58,10 +58,16 @@ export function* updateWorkerDirectories(
   const { disk, random, logger } = environment;
   const { workerCount } = config;
   const existing = workerCountIn(disk, path);
-  for (let index = 1; index < workerCount; index++) {
+  for (let index = 1; index < Math.max(workerCount, existing); index++) {
     const directory = workerDirectory(path, index);
     // Not read, because an I/O error must only take the directory offline, when its worker opens it.
     if (disk.exists(`${directory}/${META_PROPERTIES_FILE}`)) continue;
+    if (index < existing)
+      logger.warn("Continuing without the records in a worker's lost directory", {
+        event: 'worker.directory_lost',
+        path: directory,
+      });
+    if (index >= workerCount) continue;
     yield* createDirectoryDurably(disk, directory);
     if (containsLogs(disk, directory)) throw missingMetaPropertiesError(directory);
     const meta = formatMetaProperties({
@@ -72,11 +78,6 @@ export function* updateWorkerDirectories(
     yield* completeDisk((done) =>
       disk.replaceFile(`${directory}/${META_PROPERTIES_FILE}`, Buffer.from(meta), done),
     );
-    if (index < existing)
-      logger.warn("Replaced a worker's lost directory with an empty one", {
-        event: 'worker.directory_replaced',
-        path: directory,
-      });
   }
   const emptied: string[] = [];
   for (let index = existing - 1; index >= workerCount; index--) {
@@ -136,18 +137,18 @@ function workerCountIn(disk: Disk, path: string): number {
 function checkNotLost(disk: Disk, config: BrokerConfig, path: string, index: number): void {
   const directory = workerDirectory(path, index);
   if (isFormattedForWorker(disk, config, path, index)) return;
-  if (config.settings.get('odradek.auto.format')?.origin === '--format') return;
+  if (disk.exists(directory) && containsLogs(disk, directory)) throw missingMetaPropertiesError(directory);
+  if (config.get('odradek.worker.accept.lost.dirs')) return;
   throw new BrokerError(
     'DIRECTORY_MISSING',
     `${directory}/${META_PROPERTIES_FILE} is missing: restore the directory of worker ${index}, or start ` +
-      'once with --format to continue without its records',
+      'once with odradek.worker.accept.lost.dirs=true to continue without its records',
   );
 }
 
 function checkRemovable(disk: Disk, config: BrokerConfig, path: string, index: number): void {
   const directory = workerDirectory(path, index);
   if (!disk.exists(directory)) return;
-  isFormattedForWorker(disk, config, path, index);
   const replicas = disk.list(directory).flatMap(({ name }) => {
     const parsed = parsePartitionDirectory(name);
     return parsed === null || parsed.topic === METADATA_TOPIC || parsed.state === 'delete'

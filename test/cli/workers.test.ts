@@ -214,6 +214,10 @@ test("startup fails if a worker's port is in use, its ID has changed or its dire
   blocker.close();
   for (const count of [2, 1])
     assert.match(await node.failToStart(count), /restore the directory of worker 1/);
-  await node.start(2, '--format');
-  assert.equal(node.events('worker.directory_replaced').length, 1);
+  for (const count of [2, 1]) {
+    rmSync(join(node.directory, 'worker1'), { recursive: true, force: true });
+    await node.start(count, '--set=odradek.worker.accept.lost.dirs=true');
+    assert.equal(node.events('worker.directory_lost').length, 1);
+    await node.stop();
+  }
 });

@@ -199,6 +199,11 @@ export const odradekConfigs = {
       'Memory for counting traffic by principal, client ID and topic, at about 1 KiB for each combination. ' +
       'When it is full, the least busy are counted together. 0 disables the accounting.',
   }),
+  'odradek.worker.accept.lost.dirs': boolean({
+    default: false,
+    importance: 'LOW',
+    doc: "Whether the node starts without the records of a worker's missing directory. Set it for one startup.",
+  }),
   'odradek.worker.id.step': int({
     default: 10_000,
     rule: atLeast(1),
