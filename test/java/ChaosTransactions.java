@@ -20,16 +20,25 @@ import org.apache.kafka.common.serialization.StringSerializer;
  */
 public class ChaosTransactions {
   public static void main(String[] args) throws Exception {
-    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
-      error.printStackTrace();
-      Runtime.getRuntime().halt(1);
-    });
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
     Map<String, Object> config = new HashMap<>();
     for (int i = 1; i < args.length; i++) config.put(args[i].split("=", 2)[0], args[i].split("=", 2)[1]);
     Thread reader = new Thread(() -> consume(args[0], config));
     reader.setDaemon(true);
     reader.start();
-    produce(args[0], config);
+    // Java 17's source launcher fails to print an exception whose cause has a shorter stack trace.
+    try {
+      produce(args[0], config);
+    } catch (Exception error) {
+      fail(error);
+    }
+  }
+
+  private static void fail(Throwable error) {
+    error.printStackTrace();
+    // The harness reports only the end of the output.
+    for (Throwable cause = error; cause != null; cause = cause.getCause()) System.err.println(cause);
+    Runtime.getRuntime().halt(1);
   }
 
   private static void produce(String topic, Map<String, Object> config) throws Exception {
