@@ -72,6 +72,9 @@ export interface IsrMember {
   readonly brokerEpoch: number;
 }
 
+/** How long a broker that was frozen may still process fetches that were sent before it was replaced. */
+const QUEUED_FETCH_MS = 1000;
+
 /** The leader's view of one follower. */
 interface FollowerState {
   readonly brokerId: number;
@@ -111,6 +114,7 @@ export class LeaderState {
   /** The ISR in the pending AlterPartition request, or null if there is none. */
   #proposedIsr: readonly number[] | null = null;
   #lastRejectionMs: number | null = null;
+  #confirmAfterMs: number | null = null;
   #replicas: readonly number[];
   #followers: readonly FollowerState[] = [];
   #minInsyncReplicas = 1;
@@ -204,6 +208,18 @@ export class LeaderState {
           lagMs: nowMs - Math.max(lastCaughtUpMs, idleSession?.lastFetchMs ?? lastCaughtUpMs),
         });
     return replicas;
+  }
+
+  /**
+   * Whether this broker was still the leader at the first call in this epoch. That is known once the whole
+   * ISR has fetched again, which a follower that has taken over never does.
+   */
+  confirmLeadership(): boolean {
+    const afterMs = (this.#confirmAfterMs ??= this.#rules.nowMs() + QUEUED_FETCH_MS);
+    return this.#followers.every(
+      ({ brokerId, lastFetchMs, idleSession }) =>
+        !this.maximalIsr.includes(brokerId) || (idleSession?.lastFetchMs ?? lastFetchMs) > afterMs,
+    );
   }
 
   get isOnlyReplica(): boolean {

@@ -442,6 +442,11 @@ export class Partition {
     this.#watchers.add(link);
   }
 
+  /** See `LeaderState.confirmLeadership`. */
+  confirmLeadership(): boolean {
+    return this.#leader.state?.confirmLeadership() === true;
+  }
+
   /** Checks for lagging followers. Call whenever the set of live brokers changes. */
   checkReplicas(): void {
     this.#leader.maybeShrinkIsr();

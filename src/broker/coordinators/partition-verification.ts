@@ -43,6 +43,17 @@ export class PartitionVerification {
   }
 
   /**
+   * Call after the coordinator has accepted the write. If the producer's previous transaction is still open
+   * here, its marker was either lost or written by a new leader that this broker does not know about yet.
+   */
+  mayBeStaleLeader(): boolean {
+    const { producerId, producerEpoch } = this.#producer;
+    const entry = this.partition.log?.producer(producerId);
+    const isMarkerMissing = entry?.hasOpenTransaction === true && entry.epoch < producerEpoch;
+    return isMarkerMissing && !this.partition.confirmLeadership();
+  }
+
+  /**
    * Checks the guard against the published state of the log. Valid only for the sole writer of a partition,
    * and only while it has no marker for this producer in flight. Other writers pass `guard` to the append.
    */

@@ -70,6 +70,9 @@ export class VerificationResult {
     if (!verification.needsCoordinator || this.#codes === null) return ErrorCode.NONE;
     const code = this.#codes(partition.topic, partition.partition);
     switch (code) {
+      case ErrorCode.NONE:
+        // The log would report a hanging transaction, which forces the producer to abort.
+        return verification.mayBeStaleLeader() ? ErrorCode.NOT_LEADER_OR_FOLLOWER : code;
       case ErrorCode.TRANSACTION_ABORTABLE:
         return this.#apiVersion < FIRST_VERSION_WITH_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code;
       case ErrorCode.CONCURRENT_TRANSACTIONS:
