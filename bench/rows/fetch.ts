@@ -28,7 +28,7 @@ const SHAPES = [
 ] as const;
 const SECONDS = 0.8;
 /** Maximum ratio of the broker's CPU time to the bare server's. */
-const MAX_CPU_RATIO = 1.5;
+const MAX_CPU_RATIO = 1.2;
 
 /**
  * Returns one row per combination of fetch size and connection count.

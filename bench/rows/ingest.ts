@@ -30,7 +30,7 @@ const ROUND_BYTES = 128 * 1024 * 1024;
 /** Covers the default number of rounds on both sides, with a margin. */
 const PREFAULT_BYTES = 14 * ROUND_BYTES;
 /** Maximum ratio of the broker's CPU time to the bare server's. Applies only to the 1000 KB batches. */
-const MAX_CPU_RATIO = 1.5;
+const MAX_CPU_RATIO = 1.2;
 
 /**
  * Returns one row per combination of batch size and producer count. Each producer has its own partition.

@@ -96,7 +96,7 @@ function row(label: string, measured: string, rest: Partial<Row> = {}): Row {
 
 function restartRow(label: string, ms: number): Row {
   const status = ms <= MAX_RESTART_MS ? 'met' : 'MISSED';
-  return row(label, `${ms.toFixed(0)} ms`, { reference: `at most ${MAX_RESTART_MS} ms`, ratio: status });
+  return row(label, `${ms.toFixed(0)} ms`, { reference: `target ≤ ${MAX_RESTART_MS} ms`, ratio: status });
 }
 
 function commitFrame(): Buffer {

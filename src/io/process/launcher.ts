@@ -65,8 +65,8 @@ function run(program: Program): void {
   const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
   const loadedPath = script.cachedDataRejected === false ? code?.path : null;
-  // Other commands compile only part of the startup code, so they use a separate cache file until a broker
-  // saves the full one.
+  // A run that starts no broker, such as `--help`, compiles less code. It uses a separate cache file until a
+  // broker saves the full one for this program.
   let target = loadedPath === null ? cliCachePath : null;
   const save = (): void => {
     if (target !== null && cacheDir !== undefined) {
