@@ -137,12 +137,13 @@ function workerCountIn(disk: Disk, path: string): number {
 function checkNotLost(disk: Disk, config: BrokerConfig, path: string, index: number): void {
   const directory = workerDirectory(path, index);
   if (isFormattedForWorker(disk, config, path, index)) return;
-  if (disk.exists(directory) && containsLogs(disk, directory)) throw missingMetaPropertiesError(directory);
-  if (config.get('odradek.worker.accept.lost.dirs')) return;
+  const hasLogs = disk.exists(directory) && containsLogs(disk, directory);
+  if (!hasLogs && config.get('odradek.worker.accept.lost.dirs')) return;
   throw new BrokerError(
     'DIRECTORY_MISSING',
-    `${directory}/${META_PROPERTIES_FILE} is missing: restore the directory of worker ${index}, or start ` +
-      'once with odradek.worker.accept.lost.dirs=true to continue without its records',
+    `${directory}/${META_PROPERTIES_FILE} is missing: restore the directory of worker ${index}, or ` +
+      (hasLogs ? 'move it away and ' : '') +
+      'start once with odradek.worker.accept.lost.dirs=true to continue without its records',
   );
 }
 
