@@ -114,7 +114,7 @@ export class LeaderState {
   /** The ISR in the pending AlterPartition request, or null if there is none. */
   #proposedIsr: readonly number[] | null = null;
   #lastRejectionMs: number | null = null;
-  #confirmAfterMs: number | null = null;
+  #confirmAfterMs: Map<number, number> | null = null;
   #replicas: readonly number[];
   #followers: readonly FollowerState[] = [];
   #minInsyncReplicas = 1;
@@ -211,11 +211,12 @@ export class LeaderState {
   }
 
   /**
-   * Whether this broker was still the leader at the first call in this epoch. That is known once the whole
+   * Whether this broker was still the leader at the first call with this key. That is known once the whole
    * ISR has fetched again, which a follower that has taken over never does.
    */
-  confirmLeadership(): boolean {
-    const afterMs = (this.#confirmAfterMs ??= this.#rules.nowMs() + QUEUED_FETCH_MS);
+  confirmLeadership(key: number): boolean {
+    const afterMs = this.#confirmAfterMs?.get(key) ?? this.#rules.nowMs() + QUEUED_FETCH_MS;
+    (this.#confirmAfterMs ??= new Map()).set(key, afterMs);
     return this.#followers.every(
       ({ brokerId, lastFetchMs, idleSession }) =>
         !this.maximalIsr.includes(brokerId) || (idleSession?.lastFetchMs ?? lastFetchMs) > afterMs,

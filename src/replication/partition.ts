@@ -443,8 +443,8 @@ export class Partition {
   }
 
   /** See `LeaderState.confirmLeadership`. */
-  confirmLeadership(): boolean {
-    return this.#leader.state?.confirmLeadership() === true;
+  confirmLeadership(key: number): boolean {
+    return this.#leader.state?.confirmLeadership(key) === true;
   }
 
   /** Checks for lagging followers. Call whenever the set of live brokers changes. */

@@ -47,10 +47,13 @@ export class PartitionVerification {
    * here, its marker was either lost or written by a new leader that this broker does not know about yet.
    */
   mayBeStaleLeader(): boolean {
-    const { producerId, producerEpoch } = this.#producer;
-    const entry = this.partition.log?.producer(producerId);
-    const isMarkerMissing = entry?.hasOpenTransaction === true && entry.epoch < producerEpoch;
-    return isMarkerMissing && !this.partition.confirmLeadership();
+    return this.#hangingOffset !== NONE && !this.partition.confirmLeadership(this.#hangingOffset);
+  }
+
+  /** The first offset of the producer's open transaction if it has an earlier epoch, otherwise `NONE`. */
+  get #hangingOffset(): number {
+    const entry = this.partition.log?.producer(this.#producer.producerId) ?? null;
+    return entry !== null && entry.epoch < this.#producer.producerEpoch ? entry.currentTxnFirstOffset : NONE;
   }
 
   /**
@@ -58,7 +61,9 @@ export class PartitionVerification {
    * and only while it has no marker for this producer in flight. Other writers pass `guard` to the append.
    */
   check(): ErrorCode {
-    if (!this.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (!this.isCurrent || this.mayBeStaleLeader()) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    // A commit would include the records of the transaction whose marker was lost.
+    if (this.#hangingOffset !== NONE) return ErrorCode.TRANSACTION_ABORTABLE;
     const { producerId, producerEpoch } = this.#producer;
     const entry = this.partition.log?.producer(producerId) ?? null;
     if (entry !== null && producerEpoch < entry.epoch) return ErrorCode.INVALID_PRODUCER_EPOCH;

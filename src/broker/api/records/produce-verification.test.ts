@@ -8,14 +8,14 @@ import { FakeReplicaHost } from '../../../replication/testing/fake-replica-host.
 import { PartitionVerification } from '../../coordinators/partition-verification.ts';
 import { VerificationResult } from './produce-verification.ts';
 
-/** A leader whose log has an open transaction of producer epoch 0. */
+/** A leader whose log has open transactions of producers 7 and 8 with epoch 0. */
 function leaderWithOpenTransaction(isr: number[]) {
   const harness = new LogHarness().open();
   const log = harness.log();
   const host = new FakeReplicaHost();
-  const batch = (producerEpoch: number) =>
-    harness.batch(1, { producerId: 7, producerEpoch, baseSequence: 0, transactional: true });
-  harness.produce(log, batch(0));
+  const batch = (producerId: number, producerEpoch: number) =>
+    harness.batch(1, { producerId, producerEpoch, baseSequence: 0, transactional: true });
+  for (const id of [7, 8]) harness.produce(log, batch(id, 0));
   const { topic, topicId } = log;
   const partition = new Partition({ topic, topicId, partition: 0, localId: 1, minInsyncReplicas: 1, host });
   partition.attach(log);
@@ -26,22 +26,24 @@ function leaderWithOpenTransaction(isr: number[]) {
       const follower = {
         replicaId,
         brokerEpoch: host.eligibleEpoch(replicaId),
-        fetchOffset: 1,
+        fetchOffset: 2,
         logStartOffset: 0,
       };
       const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1 };
       partition.read(
-        1,
+        2,
         { ...epochs, maxBytes: 1, minOneBatch: true, isolation: 'log-end', follower },
         {} as PartitionRead,
       );
     },
     /** Produces with epoch 1, which the coordinator accepts. */
-    produce() {
-      const verification = new PartitionVerification(partition, { producerId: 7, producerEpoch: 1 }, true);
+    produce(producerId = 7) {
+      const verification = new PartitionVerification(partition, { producerId, producerEpoch: 1 }, true);
       const result = new VerificationResult(new Map([[partition, verification]]), () => ErrorCode.NONE, 12);
       const { guard } = verification;
-      return errorName(result.errorFor(partition) || harness.append(log, batch(1), { guard }).errorCode);
+      return errorName(
+        result.errorFor(partition) || harness.append(log, batch(producerId, 1), { guard }).errorCode,
+      );
     },
   };
 }
@@ -57,6 +59,7 @@ test('a missing marker is a retriable error until the whole ISR confirms the lea
   assert.equal(leader.produce(), 'NOT_LEADER_OR_FOLLOWER', 'broker 3 may have taken over');
   leader.fetch(3);
   assert.equal(leader.produce(), 'INVALID_TXN_STATE');
+  assert.equal(leader.produce(8), 'NOT_LEADER_OR_FOLLOWER', 'each transaction needs a new confirmation');
 });
 
 test('the only in-sync replica reports a hanging transaction at once', () => {
