@@ -2,6 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
 import {
   continuesTransaction,
+  isMissingMarker,
   isVerified,
   type VerificationGuard,
 } from '../../log/producer/verification-guard.ts';
@@ -52,8 +53,9 @@ export class PartitionVerification {
 
   /** The first offset of the producer's open transaction if it has an earlier epoch, otherwise `NONE`. */
   get #hangingOffset(): number {
-    const entry = this.partition.log?.producer(this.#producer.producerId) ?? null;
-    return entry !== null && entry.epoch < this.#producer.producerEpoch ? entry.currentTxnFirstOffset : NONE;
+    const { producerId, producerEpoch } = this.#producer;
+    const entry = this.partition.log?.producer(producerId) ?? null;
+    return entry !== null && isMissingMarker(entry, producerEpoch) ? entry.currentTxnFirstOffset : NONE;
   }
 
   /**
@@ -62,7 +64,6 @@ export class PartitionVerification {
    */
   check(): ErrorCode {
     if (!this.isCurrent || this.mayBeStaleLeader()) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    // A commit would include the records of the transaction whose marker was lost.
     if (this.#hangingOffset !== NONE) return ErrorCode.TRANSACTION_ABORTABLE;
     const { producerId, producerEpoch } = this.#producer;
     const entry = this.partition.log?.producer(producerId) ?? null;

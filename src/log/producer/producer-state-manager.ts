@@ -15,7 +15,12 @@ import {
 import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
-import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
+import {
+  type GuardedProducer,
+  isMissingMarker,
+  isVerified,
+  type VerificationGuard,
+} from './verification-guard.ts';
 import { ProducerAccount, type ProducerMemory } from './producer-memory.ts';
 
 /** The state that a producer's next batch is validated against. */
@@ -557,8 +562,7 @@ function checkGuard(
       ErrorCode.INVALID_TXN_STATE,
       `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
     );
-  // The coordinator has moved on, so a marker was lost. A commit must not include the earlier records.
-  if (state.hasOpenTransaction && batch.producerEpoch > state.epoch)
+  if (isMissingMarker(state, batch.producerEpoch))
     return rejected(
       ErrorCode.INVALID_TXN_STATE,
       `Producer ${batch.producerId} has a hanging transaction from epoch ${state.epoch} and must abort`,

@@ -26,6 +26,14 @@ export function continuesTransaction(producer: GuardedProducer | null, epoch: nu
 }
 
 /**
+ * Whether a transaction of an earlier epoch is still open. If the coordinator has accepted `epoch`, this log
+ * lacks that transaction's marker, and the next commit would include its records.
+ */
+export function isMissingMarker(producer: GuardedProducer, epoch: number): boolean {
+  return producer.hasOpenTransaction && producer.epoch < epoch;
+}
+
+/**
  * Whether a transactional batch belongs to a transaction that its coordinator will still end with a marker.
  * The caller has already rejected epochs below the producer's.
  */
