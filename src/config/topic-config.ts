@@ -50,6 +50,8 @@ export interface ResolvedTopicConfig {
   readonly flushMessages: number;
   /** `flush.ms`: time after which unflushed records are flushed. */
   readonly flushMs: number;
+  /** `odradek.transaction.flush.enable`: whether abort markers are acknowledged only after a flush. */
+  readonly flushesAborts: boolean;
   /** `retention.ms`: -1 means unlimited. */
   readonly retentionMs: number;
   /** `retention.bytes`: -1 means unlimited. */
@@ -147,6 +149,7 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrid
     compressionLevel: compressionLevel(compressionType, value),
     flushMessages: value('flush.messages'),
     flushMs: value('flush.ms'),
+    flushesAborts: broker.get('odradek.transaction.flush.enable'),
     retentionMs: value('retention.ms'),
     retentionBytes: value('retention.bytes'),
     minCleanableDirtyRatio: value('min.cleanable.dirty.ratio'),

@@ -8,7 +8,7 @@ export type LogConfig = Omit<ResolvedTopicConfig, 'minInsyncReplicas'>;
 
 const NEVER = 2 ** 63;
 
-/** Kafka's defaults. */
+/** The defaults of a broker without settings. */
 export const DEFAULT_LOG_CONFIG: LogConfig = {
   segmentBytes: 1_073_741_824,
   segmentMs: 604_800_000,
@@ -25,6 +25,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   compressionLevel: null,
   flushMessages: NEVER,
   flushMs: NEVER,
+  flushesAborts: true,
   retentionMs: 604_800_000,
   retentionBytes: -1,
   minCleanableDirtyRatio: 0.5,

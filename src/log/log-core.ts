@@ -486,6 +486,16 @@ export class LogCore implements SegmentOwner {
       ? Math.max(firstUnstableOffset, start)
       : highWatermark;
   }
+
+  /**
+   * Whether the log end may be acknowledged only after a flush. If a power loss dropped an abort marker, the
+   * producer's next commit would include the aborted records (ADR 68).
+   */
+  get isFlushDue(): boolean {
+    const { end, flushedEnd, abortedEnd } = this.offsets;
+    const { flushMessages, flushesAborts } = this.config;
+    return end - flushedEnd >= flushMessages || (abortedEnd > flushedEnd && flushesAborts);
+  }
 }
 
 function readFailureHint(error: DiskError): string {

@@ -27,6 +27,8 @@ export class LogOffsets {
   #highWatermark: number;
   #exposedEnd: number;
   #cleaned: number;
+  /** Every unflushed marker that aborts a transaction is below this offset. */
+  abortedEnd: number;
   #pendingTruncation: PendingTruncation | null = null;
   /**
    * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the
@@ -35,7 +37,7 @@ export class LogOffsets {
   readonly checkpointed: CheckpointedOffsets;
 
   constructor(
-    offsets: { start: number; end: number; flushedEnd: number; highWatermark: number },
+    offsets: { start: number; end: number; flushedEnd: number; highWatermark: number; abortedEnd?: number },
     checkpointed: CheckpointedOffsets,
   ) {
     this.#start = offsets.start;
@@ -43,6 +45,7 @@ export class LogOffsets {
     this.#flushedEnd = offsets.flushedEnd;
     this.#highWatermark = offsets.highWatermark;
     this.#exposedEnd = offsets.end;
+    this.abortedEnd = offsets.abortedEnd ?? 0;
     this.checkpointed = checkpointed;
     this.#cleaned = checkpointed.cleaned;
     this.checkInvariants();
@@ -162,6 +165,7 @@ export class LogOffsets {
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.highWatermark = Math.min(this.highWatermark, offset);
     this.#exposedEnd = Math.min(this.#exposedEnd, offset);
+    this.abortedEnd = Math.min(this.abortedEnd, offset);
     this.cleaned = Math.min(this.cleaned, offset);
     this.setPendingTruncation(null);
   }
@@ -178,6 +182,7 @@ export class LogOffsets {
   checkInvariants(): void {
     assert(this.start <= this.end, 'the log start offset must not exceed the log end offset');
     assert(this.flushedEnd <= this.end, 'the flushed offset must not exceed the log end offset');
+    assert(this.abortedEnd <= this.end, 'abort markers must be below the log end offset');
     assert(this.highWatermark <= this.end, 'the high watermark must not exceed the log end offset');
   }
 }

@@ -41,8 +41,13 @@ export class Follower {
    * leader.
    */
   #durableLogStartOffset: number;
-  /** Whether the next fetch must wait for a successful flush, because it may advance a reassignment. */
+  /** Whether the next fetch must wait for a flush; see `#needsFlush`. */
   #mustFlush: boolean;
+  /**
+   * The fetch offset after a due flush has failed. It acknowledges nothing new, but still reveals the leader's
+   * log start offset, so that DeleteRecords can free space.
+   */
+  #stalledOffset: number | null = null;
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
@@ -55,7 +60,7 @@ export class Follower {
   ) {
     this.#log = log;
     this.#replica = replica;
-    this.#mustFlush = replica?.mayReplaceReplicas === true && log.logEndOffset > 0;
+    this.#mustFlush = this.#needsFlush(log.logEndOffset > 0);
     this.#durableLogStartOffset = log.logStartOffset;
     this.topic = log.topic;
     this.topicId = log.topicId;
@@ -100,7 +105,8 @@ export class Follower {
   get position(): FollowerPosition {
     const repairPosition = this.isRepairing ? this.#repair?.position : null;
     if (repairPosition) return repairPosition;
-    const { logEndOffset, latestEpoch, logStartOffset, refetchOffset } = this.#log;
+    const { logEndOffset, latestEpoch, logStartOffset } = this.#log;
+    const refetchOffset = this.#refetchOffset;
     return {
       fetchOffset: refetchOffset ?? logEndOffset,
       lastFetchedEpoch: refetchOffset === null ? latestEpoch : this.#log.epochOfOffset(refetchOffset - 1),
@@ -111,7 +117,11 @@ export class Follower {
   /** Equals `position.fetchOffset`. */
   get fetchOffset(): number {
     if (this.#repair !== null) return this.position.fetchOffset;
-    return this.#log.refetchOffset ?? this.#log.logEndOffset;
+    return this.#refetchOffset ?? this.#log.logEndOffset;
+  }
+
+  get #refetchOffset(): number | null {
+    return this.#log.refetchOffset ?? this.#stalledOffset;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -136,7 +146,7 @@ export class Follower {
    */
   tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
     const log = this.#log;
-    if (this.isRepairing || this.#ended || log.offline || log.refetchOffset !== null) return false;
+    if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
@@ -162,6 +172,7 @@ export class Follower {
       unverifiedGaps?.accept();
     if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
+    if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
@@ -210,7 +221,8 @@ export class Follower {
     const onTruncated = this.#afterTruncation(finish);
     // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
     // repaired.
-    const { isRefetching, fetchOffset } = this;
+    const { fetchOffset } = this;
+    const isRefetching = this.isRefetching || this.#stalledOffset !== null;
     if (isRefetching) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset)
@@ -255,6 +267,7 @@ export class Follower {
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
   #afterTruncation(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
+      this.#mustFlush ||= this.#stalledOffset !== null;
       this.#replica?.notifyWatchers();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
       else if (this.isRepairing && !this.#ended) this.#repair?.restart(done);
@@ -334,22 +347,27 @@ export class Follower {
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
       return this.#applyLeaderOffsets(fetched, () => done(errorCode, errorMessage));
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
-    const log = this.#log;
     return this.#applyLeaderOffsets(fetched, () => {
-      // The next fetch acknowledges these records, so flush them first if the topic requires it. Do the same
-      // if it may admit this replica to the ISR in place of one that has them on disk.
-      this.#mustFlush =
-        this.#replica?.mayReplaceReplicas === true && log.logEndOffset >= fetched.highWatermark;
-      if (this.#mustFlush || log.acknowledgedEndOffset < log.logEndOffset) this.#flush(done);
+      this.#mustFlush = this.#needsFlush(this.#log.logEndOffset >= fetched.highWatermark);
+      if (this.#mustFlush) this.#flush(done);
       else done(ErrorCode.NONE, null);
     });
   }
 
+  /**
+   * The next fetch acknowledges the log's records, so they are flushed first if that is due, or if the fetch
+   * may admit this replica to the ISR in place of one that has them on disk.
+   */
+  #needsFlush(mayBeCaughtUp: boolean): boolean {
+    return this.#log.isFlushDue || (mayBeCaughtUp && this.#replica?.mayReplaceReplicas === true);
+  }
+
   #flush(done: FollowerCallback): void {
-    this.#log.flush((error) => {
-      if (error !== null) return done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-      this.#mustFlush = false;
-      return done(ErrorCode.NONE, null);
+    const log = this.#log;
+    log.flush((error) => {
+      this.#mustFlush = error !== null && this.#replica?.mayReplaceReplicas === true;
+      this.#stalledOffset = error === null ? null : Math.max(log.acknowledgedEndOffset, log.logStartOffset);
+      done(error === null ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR, error?.message ?? null);
     });
   }
 

@@ -71,9 +71,9 @@ export class PartitionLeader implements IsrCheck, LogListener {
     });
     this.#scheduleIsrCheck();
     this.#publishHighWatermark();
-    // Recovered records may be unflushed. If the topic flushes every record, they would block the high
-    // watermark, because nothing else flushes them. A failed flush takes the log offline.
-    if (log.acknowledgedEndOffset < log.logEndOffset) log.flush(() => undefined);
+    // Recovered records may need a flush that nothing else would start, and would block the high watermark.
+    // The log retries or reports a failure itself.
+    if (log.isFlushDue) log.flush(() => undefined);
   }
 
   /** Gives up leadership, if held, and fails all delayed operations with `errorCode`. */

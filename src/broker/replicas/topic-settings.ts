@@ -5,6 +5,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 
 /** The parts of a topic's configuration that apply to its partitions. */
 export interface TopicSettings {
@@ -38,12 +39,17 @@ export class TopicSettingsCache {
   settingsFor(topic: string, image: MetadataImage): TopicSettings {
     this.#updateBrokerConfig(effectiveBrokerConfig(this.#configs, image.configs));
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
-    if (entries.size === 0) return this.#defaults;
+    // After a power loss, the coordinator must not be behind the partitions and the producers (ADR 68).
+    const mustFlush =
+      topic === TRANSACTION_STATE_TOPIC && this.#config.get('odradek.transaction.flush.enable');
+    if (entries.size === 0 && !mustFlush) return this.#defaults;
     const cached = this.#byTopic.get(topic);
     // Images are immutable, so the same entries object means that the configs are unchanged.
     if (cached?.entries === entries) return cached.settings;
     if (this.#byTopic.size >= MAX_CACHED_TOPICS) this.#byTopic.clear();
-    const settings = resolve(this.#config, new Map(entries));
+    const overrides = new Map(entries);
+    if (mustFlush) overrides.set('flush.messages', '1');
+    const settings = resolve(this.#config, overrides);
     this.#byTopic.set(topic, { entries, settings });
     return settings;
   }

@@ -199,6 +199,13 @@ export const odradekConfigs = {
       'Memory for counting traffic by principal, client ID and topic, at about 1 KiB for each combination. ' +
       'When it is full, the least busy are counted together. 0 disables the accounting.',
   }),
+  'odradek.transaction.flush.enable': boolean({
+    default: true,
+    importance: 'MEDIUM',
+    doc:
+      'Whether __transaction_state and abort markers are flushed regardless of flush.messages. If false, ' +
+      'a power loss of all replicas can commit aborted records or fence producers.',
+  }),
   'odradek.worker.accept.lost.dirs': boolean({
     default: false,
     importance: 'LOW',

@@ -249,7 +249,9 @@ export class LogWriter implements AppendHost {
     const { producers } = this.#core;
     const marker = readTransactionMarker(batch);
     const aborted = hasReservation ? producers.publish(batch, marker) : producers.apply(batch, marker);
-    if (aborted !== null) segment.addAborted(aborted);
+    if (aborted === null) return;
+    segment.addAborted(aborted);
+    this.#core.offsets.abortedEnd = batch.endOffset;
   }
 
   onPublished(): void {

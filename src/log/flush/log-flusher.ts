@@ -129,10 +129,10 @@ export class LogFlusher implements FlushHost, Sweepable {
     if (!this.#core.offline) this.#getWriters().group.flush(() => {});
   }
 
-  /** Flushes now or schedules a flush, according to `flush.messages` and `flush.ms`. */
+  /** Starts a flush if one is due, or else schedules one according to `flush.ms`. */
   onPublished(): void {
-    const { config, offsets, resources } = this.#core;
-    if (offsets.end - offsets.flushedEnd >= config.flushMessages) this.flushNow();
+    const { config, isFlushDue, resources } = this.#core;
+    if (isFlushDue) this.flushNow();
     else if (config.flushMs < Number.MAX_SAFE_INTEGER) resources.flushTimer.schedule(this, config.flushMs);
   }
 
@@ -313,9 +313,16 @@ export class LogFlusher implements FlushHost, Sweepable {
 
   onFlushPostponed(error: DiskError): void {
     // Nothing is acknowledged until a due flush succeeds, so report it as a failed write.
-    const { config, offsets } = this.#core;
-    if (Math.max(offsets.end - offsets.flushedEnd, 1) >= config.flushMessages)
+    if (this.#core.isFlushDue || this.#core.config.flushMessages <= 1) {
+      this.#core.failureLogger.warn(
+        'Failed to flush log; writes are not acknowledged until a retry succeeds',
+        {
+          event: 'log.flush_postponed',
+          error,
+        },
+      );
       this.#core.reportFailure(error);
+    }
     this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
   }
 

@@ -87,12 +87,16 @@ export abstract class ReadableLog {
     return this.#core.offsets.flushedEnd;
   }
 
-  /** The local bound on acknowledgments. It stays behind while a flush is due by `flush.messages`. */
+  /** See `LogCore.isFlushDue`. */
+  get isFlushDue(): boolean {
+    return this.#core.isFlushDue;
+  }
+
+  /** The local bound on acknowledgments. It stays behind while a flush is due. */
   get acknowledgedEndOffset(): number {
     const { end, flushedEnd, highWatermark } = this.#core.offsets;
-    const { flushMessages } = this.config;
-    if (end - flushedEnd < flushMessages) return end;
-    return flushMessages <= 1 ? flushedEnd : Math.max(flushedEnd, highWatermark);
+    if (!this.isFlushDue) return end;
+    return this.config.flushMessages <= 1 ? flushedEnd : Math.max(flushedEnd, highWatermark);
   }
 
   /**

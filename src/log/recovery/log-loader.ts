@@ -80,7 +80,6 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   epochs.irregularities = context.irregularities;
   let { segments, logEndOffset } = yield* loadSegments(context);
   const { disk, clock } = resources.environment;
-  const { checkpointed } = request;
   const { topicId, isWritten } = readTopicId(context);
   // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
   // log with the same name.
@@ -111,7 +110,6 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     context.missingOffsets.reduce((a, b) => Math.min(a, b), Infinity),
     logStartOffset,
   );
-  const verifiedOffset = context.gaps.unverifiedOffset ?? logEndOffset;
   return new PartitionLog(resources, {
     topic: request.topic,
     partition: request.partition,
@@ -124,18 +122,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     irregularities: context.irregularities,
     producers,
     snapshots,
-    offsets: new LogOffsets(
-      {
-        start: logStartOffset,
-        end: logEndOffset,
-        // Offsets below the log start count as flushed, since the high watermark is never below it.
-        flushedEnd: request.trusted
-          ? logEndOffset
-          : Math.max(Math.min(checkpointed.recoveryPoint, logEndOffset), logStartOffset),
-        highWatermark: Math.max(Math.min(checkpointed.highWatermark, verifiedOffset), logStartOffset),
-      },
-      { ...checkpointed },
-    ),
+    offsets: loadedOffsets(context, segments, logStartOffset, logEndOffset),
     txnChecksumsDirty: formatTxnChecksums(segments) !== context.txnChecksumText,
     epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
     needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
@@ -144,6 +131,25 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     headers: context.headers,
     missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
+}
+
+/** @throws DiskError */
+function loadedOffsets(
+  { request, gaps }: LoadContext,
+  segments: readonly Segment[],
+  start: number,
+  end: number,
+): LogOffsets {
+  const { checkpointed, trusted } = request;
+  // Offsets below the log start count as flushed, since the high watermark is never below it.
+  const flushedEnd = trusted ? end : Math.max(Math.min(checkpointed.recoveryPoint, end), start);
+  const highWatermark = Math.max(Math.min(checkpointed.highWatermark, gaps.unverifiedOffset ?? end), start);
+  const hasUnflushedAbort = segments.some(
+    (segment, i) =>
+      (segments[i + 1]?.baseOffset ?? end) > flushedEnd && segment.txnIndex.lastOffset >= flushedEnd,
+  );
+  const abortedEnd = hasUnflushedAbort ? end : 0;
+  return new LogOffsets({ start, end, flushedEnd, highWatermark, abortedEnd }, { ...checkpointed });
 }
 
 /** @throws DiskError */
