@@ -97,6 +97,7 @@ export type LogEvent =
   | 'log.directory_delete_failed'
   | 'log.duplicate_renamed'
   | 'log.epoch_checkpoint_corrupt'
+  | 'log.flush_postponed'
   | 'log.gap_evidence_lost'
   | 'log.gap_evidence_removed'
   | 'log.load_postponed'

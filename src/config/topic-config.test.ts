@@ -32,6 +32,7 @@ test("a topic without overrides has Kafka's defaults", () => {
     compressionLevel: null,
     flushMessages: 2 ** 63,
     flushMs: 2 ** 63,
+    flushesAborts: true,
     retentionMs: 604_800_000,
     retentionBytes: -1,
     minCleanableDirtyRatio: 0.5,

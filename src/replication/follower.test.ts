@@ -376,3 +376,26 @@ test('a follower that may replace another replica does not fetch until a flush h
   }
   assert.equal(follower.isReady, true);
 });
+
+test('a repair does not start until a due flush has succeeded', () => {
+  const harness = new LogHarness({ config: { flushMessages: 1 } }).open();
+  const log = harness.log();
+  const matches = (path: string) => path.includes('leader-epoch');
+  harness.disk.faults.add({ operation: 'open', code: 'ENOSPC', matches });
+  harness.produce(log, harness.batch(1));
+  const follower = new Follower(log, { leaderId: 1, leaderEpoch: 1, beganInSync: false });
+  follower.setRepairTask({
+    verifiedOffset: 0,
+    isComplete: false,
+    mayLackRecords: false,
+    replacedBatches: 0,
+    unrecoverableRanges: new Map(),
+    onComplete: () => undefined,
+  });
+  for (let attempt = 0; attempt < 2; attempt++) {
+    let outcome: ErrorCode | null = null;
+    follower.prepare((errorCode) => (outcome = errorCode));
+    harness.clock.runUntilTrue(() => outcome !== null);
+    assert.deepEqual([outcome, follower.isReady], [ErrorCode.KAFKA_STORAGE_ERROR, false]);
+  }
+});

@@ -44,8 +44,8 @@ export class Follower {
   /** Whether the next fetch must wait for a flush; see `#needsFlush`. */
   #mustFlush: boolean;
   /**
-   * The fetch offset after a due flush has failed. It acknowledges nothing new, but still reveals the leader's
-   * log start offset, so that DeleteRecords can free space.
+   * The fetch offset after a due flush has failed. It acknowledges nothing new, but still reveals the
+   * leader's log start offset, so that DeleteRecords can free space.
    */
   #stalledOffset: number | null = null;
   #idleCallbacks: (() => void)[] | null = null;
@@ -365,8 +365,11 @@ export class Follower {
   #flush(done: FollowerCallback): void {
     const log = this.#log;
     log.flush((error) => {
-      this.#mustFlush = error !== null && this.#replica?.mayReplaceReplicas === true;
-      this.#stalledOffset = error === null ? null : Math.max(log.acknowledgedEndOffset, log.logStartOffset);
+      // A repair or a verification chooses its own fetch offset.
+      const canStall =
+        !this.isRepairing && log.refetchOffset === null && this.#replica?.mayReplaceReplicas !== true;
+      this.#mustFlush = error !== null && !canStall;
+      this.#stalledOffset = error !== null && canStall ? log.acknowledgedEndOffset : null;
       done(error === null ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR, error?.message ?? null);
     });
   }

@@ -151,7 +151,7 @@ export class LeaderState {
     return this.#highWatermark;
   }
 
-  /** The leader's log end offset, or its flushed end offset if the topic flushes every record. */
+  /** The leader's log end offset, or a lower one while a flush is due. */
   get localEndOffset(): number {
     return this.#localEndOffset;
   }

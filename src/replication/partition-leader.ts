@@ -194,7 +194,12 @@ export class PartitionLeader implements IsrCheck, LogListener {
     const { cleanupPolicy } = log.config;
     if (cleanupPolicy.includes('compact') && !cleanupPolicy.includes('delete'))
       return done(ErrorCode.POLICY_VIOLATION, -1);
-    const { highWatermark } = this.#state as LeaderState;
+    const { highWatermark, localEndOffset, epochStartOffset } = this.#state as LeaderState;
+    // After a crash, acknowledged records may be above the high watermark until the first flush.
+    if (localEndOffset < epochStartOffset && (offset === -1 || offset > highWatermark))
+      return log.flush((error) =>
+        error === null ? this.deleteRecords(offset, done) : done(ErrorCode.KAFKA_STORAGE_ERROR, -1),
+      );
     const startOffset = offset === -1 ? highWatermark : offset;
     if (startOffset < 0 || startOffset > highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE, -1);
     log.advanceLogStart(startOffset);

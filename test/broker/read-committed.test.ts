@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import type { AppendResult } from '../../src/log/append/append-request.ts';
 import { buildControlBatch } from '../../src/records/control-records.ts';
 import { BatchView } from '../../src/records/batch.ts';
+import { CallbackWaiter } from '../../src/replication/acknowledgement.ts';
 import { DescribeProducers, Fetch, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
@@ -62,6 +63,12 @@ class TransactionHarness {
       }),
     );
     assert.equal(errorName(outcome.errorCode), 'NONE');
+    await harness.env.wait(
+      new Promise((resolve) => {
+        const waiter = new CallbackWaiter(outcome.endOffset, resolve);
+        if (partition.awaitAcknowledgement(waiter, partition.leaderEpoch) !== null) resolve(null);
+      }),
+    );
     return outcome;
   }
 

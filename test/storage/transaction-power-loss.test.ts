@@ -5,7 +5,6 @@ import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import { expectErrors } from '../harness/error-guard.ts';
 
 const PRODUCERS = [...Array(16).keys()];
 /** The partition whose offset a transaction sends, by its outcome. */
@@ -108,22 +107,30 @@ test('aborts survive a power loss after which the leader does not return', async
   await assertOnlyCommitsVisible(cluster);
 });
 
-test('an abort marker is flushed after a process crash that interrupted its flush', async () => {
-  // The coordinator's repeated markers abort nothing, so they may be lost.
-  expectErrors('log.records_missing_at_end');
+/** Aborts a record, writes another after `delayMs`, and restarts the process with slow flushes. */
+async function crashAfterAbort(delayMs: number) {
   const cluster = await startCluster([1], 1);
-  const all = startApplications(cluster);
-  await all(({ write }) => write('abort'));
-  cluster.disk(1).hangs = (operation, path) => operation === 'flush' && path.includes('/t-');
-  await all(({ abort }) => abort());
-  for (const kind of ['process', 'power'] as const) {
-    await cluster.runFor(2000);
-    cluster.node(1).kill(kind);
-    cluster.disk(1).hangs = null;
-    await cluster.startNode(1);
-  }
-  await all(({ recover }) => recover());
-  await assertOnlyCommitsVisible(cluster);
+  const { write, abort } = application(cluster, 0);
+  await cluster.wait(write('abort').then(abort));
+  await cluster.runFor(delayMs);
+  await cluster.wait(cluster.producer().send({ topic: 't', partition: 0, value: 'v' }));
+  cluster.node(1).kill();
+  cluster.disk(1).flushDelayMs = (path) => (path.includes('/t-0/') ? 5000 : 0);
+  await cluster.startNode(1);
+  await cluster.runFor(500);
+  return { cluster, log: cluster.broker(1).partition('t', 0)?.log ?? assert.fail() };
+}
+
+test('after a crash, the high watermark and DeleteRecords wait for the flush of a recent abort', async () => {
+  const { cluster, log } = await crashAfterAbort(100);
+  assert.equal(log.highWatermark, 0);
+  await cluster.wait(cluster.admin.deleteRecords([{ topic: 't', partition: 0, offset: -1 }]));
+  assert.equal(log.logStartOffset, 3);
+});
+
+test('after a crash, an abort below the checkpointed high watermark hides no records', async () => {
+  const { log } = await crashAfterAbort(10_000);
+  assert.deepEqual([log.flushedEndOffset, log.highWatermark], [0, 3]);
 });
 
 test('transactions do not wait for the disk if odradek.transaction.flush.enable is false', async () => {

@@ -204,7 +204,7 @@ export const odradekConfigs = {
     importance: 'MEDIUM',
     doc:
       'Whether __transaction_state and abort markers are flushed regardless of flush.messages. If false, ' +
-      'a power loss of all replicas can commit aborted records or fence producers.',
+      'a power loss of all replicas can commit aborted records.',
   }),
   'odradek.worker.accept.lost.dirs': boolean({
     default: false,

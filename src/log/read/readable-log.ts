@@ -94,9 +94,12 @@ export abstract class ReadableLog {
 
   /** The local bound on acknowledgments. It stays behind while a flush is due. */
   get acknowledgedEndOffset(): number {
-    const { end, flushedEnd, highWatermark } = this.#core.offsets;
-    if (!this.isFlushDue) return end;
-    return this.config.flushMessages <= 1 ? flushedEnd : Math.max(flushedEnd, highWatermark);
+    const { offsets, config } = this.#core;
+    if (!this.isFlushDue) return offsets.end;
+    const { start, end, flushedEnd, highWatermark, abortedEnd } = offsets;
+    // An abort that was acknowledged before a crash must not hide the records after it.
+    if (abortedEnd <= highWatermark && end - flushedEnd < config.flushMessages) return end;
+    return Math.max(start, flushedEnd, config.flushMessages <= 1 ? 0 : highWatermark);
   }
 
   /**

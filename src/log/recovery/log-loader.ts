@@ -144,11 +144,9 @@ function loadedOffsets(
   // Offsets below the log start count as flushed, since the high watermark is never below it.
   const flushedEnd = trusted ? end : Math.max(Math.min(checkpointed.recoveryPoint, end), start);
   const highWatermark = Math.max(Math.min(checkpointed.highWatermark, gaps.unverifiedOffset ?? end), start);
-  const hasUnflushedAbort = segments.some(
-    (segment, i) =>
-      (segments[i + 1]?.baseOffset ?? end) > flushedEnd && segment.txnIndex.lastOffset >= flushedEnd,
-  );
-  const abortedEnd = hasUnflushedAbort ? end : 0;
+  const abortedEnd = segments
+    .filter((_, i) => (segments[i + 1]?.baseOffset ?? end) > flushedEnd)
+    .reduce((offset, { txnIndex }) => Math.max(offset, Math.min(txnIndex.lastOffset + 1, end)), 0);
   return new LogOffsets({ start, end, flushedEnd, highWatermark, abortedEnd }, { ...checkpointed });
 }
 
