@@ -98,12 +98,21 @@ function isDetectedBy(mutant: Mutant, copy: string, seedArgs: readonly string[])
     timeout: RUN_TIMEOUT_MS,
     maxBuffer: 1 << 26,
   });
-  const detected = run.status === 1 && run.stdout.includes(mutant.invariant);
   const failures = run.stdout.match(/^FAILED .*\n.*$/gm) ?? [];
   const failureSummary =
     failures.find((text) => text.includes(mutant.invariant)) ?? failures[0] ?? `exit code ${run.status}`;
+  const detected = run.status === 1 && run.stdout.includes(mutant.invariant);
   console.log(`${detected ? 'found ' : 'MISSED'} ${mutant.path}: ${failureSummary}`);
   const seed = /seed (\d+)/.exec(failureSummary)?.[1];
+  if (detected && seed !== undefined && seedArgs.includes('--seeds')) {
+    const args = [...mutant.command, '--seed', seed, ...scenario];
+    const control = spawnSync(process.execPath, args, {
+      cwd: ROOT,
+      stdio: 'ignore',
+      timeout: RUN_TIMEOUT_MS,
+    });
+    if (control.status !== 0) throw new Error(`node ${args.join(' ')} fails even without ${mutant.path}`);
+  }
   if (detected && values.pin === true && seed !== undefined) {
     const path = join(ROOT, mutant.path);
     writeFileSync(path, readFileSync(path, 'utf8').replace(/^Seed: \d+$/m, `Seed: ${seed}`));
