@@ -115,10 +115,20 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       readCommitted: true,
     })),
   };
-  const withRacks = drawRacks(scenario, random);
+  const withRacks = drawRacks(faults.disk === 'slow' ? withLongTimeouts(scenario) : scenario, random);
   return random.chance(COMMIT_FAULTS_SHARE)
     ? withCommitFaults(withRacks, random.pick(COMMIT_FAULTS))
     : withRacks;
+}
+
+/** A transaction waits for several flushes, which together exceed the short timeouts on a slow disk. */
+function withLongTimeouts(scenario: TransactionScenario): TransactionScenario {
+  const transactors = scenario.transactors.map((plan) => ({
+    ...plan,
+    timeoutMs: 6_000,
+    deliveryTimeoutMs: 6_000,
+  }));
+  return { ...scenario, transactors, requestTimeoutMs: 3_000 };
 }
 
 /**
