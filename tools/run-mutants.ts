@@ -111,6 +111,7 @@ function isDetectedBy(mutant: Mutant, copy: string, seedArgs: readonly string[])
       stdio: 'ignore',
       timeout: RUN_TIMEOUT_MS,
     });
+    if (control.error !== undefined) throw control.error;
     if (control.status !== 0) throw new Error(`node ${args.join(' ')} fails even without ${mutant.path}`);
   }
   if (detected && values.pin === true && seed !== undefined) {

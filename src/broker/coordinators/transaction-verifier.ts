@@ -11,8 +11,12 @@ import { ADD_PARTITIONS_TO_TXN } from '../../client/transaction-apis.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
-import type { AddPartitionsToTxnResponse } from '../../protocol/messages/add-partitions-to-txn.ts';
+import type {
+  AddPartitionsToTxnRequest,
+  AddPartitionsToTxnResponse,
+} from '../../protocol/messages/add-partitions-to-txn.ts';
 import type { MessageOf } from '../../protocol/schema.ts';
+import { MAX_STRING_BYTES } from '../../protocol/decoding.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
 /** The first AddPartitionsToTxn version that brokers use, and that supports `verifyOnly`. */
@@ -27,6 +31,10 @@ const INITIAL_BACKOFF_MS = 1;
  * connection and is safe to repeat.
  */
 const MAX_TIMEOUT_MS = 5_000;
+/** A request takes no further transactions once it has reached this size. */
+const FULL_REQUEST_BYTES = 65_536;
+/** Upper bound for the fixed fields of a transaction or a topic in a request. */
+const ENTRY_OVERHEAD_BYTES = 20;
 /** Errors that leave the state of the transaction unknown, so the client should retry. */
 const INCONCLUSIVE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -77,6 +85,8 @@ export interface TransactionVerifierOptions {
 export type VerificationCodes = (topic: string, partition: number) => ErrorCode;
 
 type Response = MessageOf<typeof AddPartitionsToTxnResponse>;
+type TopicResults = Response['resultsByTransaction'][number]['topicResults'];
+type RequestEntry = AddPartitionsToTxnRequest['transactions'][number];
 
 const UNAVAILABLE: VerificationCodes = () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
 
@@ -86,12 +96,23 @@ interface RetryState {
   readonly deadlineMs: number;
 }
 
-/** An in-flight request to a coordinator. */
 interface Attempt {
+  /** When to give up if it has not been sent. Its client may have disconnected and retried. */
+  readonly expiryMs: number;
   readonly verification: VerificationRequest;
   readonly retry: RetryState;
   readonly done: (codes: VerificationCodes) => void;
+}
+
+/**
+ * The attempts for one coordinator. It processes a connection's requests one at a time, and each may wait for
+ * a replicated write, so attempts that arrive meanwhile share the next request.
+ */
+interface CoordinatorQueue {
   readonly address: PeerAddress;
+  readonly pending: Attempt[];
+  /** By transactional id, which must be unique within a request. */
+  readonly inFlight: Map<string, Attempt>;
 }
 
 /**
@@ -100,7 +121,8 @@ interface Attempt {
  */
 export class TransactionVerifier {
   readonly #options: TransactionVerifierOptions;
-  readonly #inFlight = new Set<Attempt>();
+  /** Only coordinators with a request in flight have a queue. */
+  readonly #queues = new Set<CoordinatorQueue>();
 
   constructor(options: TransactionVerifierOptions) {
     this.#options = options;
@@ -111,10 +133,14 @@ export class TransactionVerifier {
     });
   }
 
-  /** `done` is called once, in a later event loop iteration. */
+  /** `done` is called once, in a later event loop iteration, and must not throw. */
   verify(verification: VerificationRequest, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
-    this.#send(verification, { backoffMs: 0, deadlineMs: clock.monotonicMs() + maxRetryMs }, done);
+    // Decoding expands invalid UTF-8. An id that cannot be encoded again would fail the whole request.
+    if (Buffer.byteLength(verification.transactionalId) > MAX_STRING_BYTES)
+      return clock.defer(() => done(() => ErrorCode.INVALID_PRODUCER_ID_MAPPING));
+    const retry = { backoffMs: 0, deadlineMs: clock.monotonicMs() + maxRetryMs };
+    return this.#enqueue({ verification, retry, done, expiryMs: clock.monotonicMs() + MAX_TIMEOUT_MS });
   }
 
   #coordinatorOf({ transactionalId }: VerificationRequest): PeerAddress | null {
@@ -123,70 +149,118 @@ export class TransactionVerifier {
     return leaderId < 0 ? null : addressOf(leaderId);
   }
 
-  #send(verification: VerificationRequest, retry: RetryState, done: Attempt['done']): void {
-    const { peerConnections, clock, requestTimeoutMs } = this.#options;
-    const { transactionalId, producer, topics, addsPartitions } = verification;
-    const address = this.#coordinatorOf(verification);
-    if (address === null) return clock.defer(() => done(UNAVAILABLE));
-    const transaction = {
-      transactionalId,
-      ...producer,
-      verifyOnly: !addsPartitions,
-      topics: [...topics].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
-    };
+  #enqueue(attempt: Attempt): void {
+    const address = this.#coordinatorOf(attempt.verification);
+    if (address === null) return this.#options.clock.defer(() => attempt.done(UNAVAILABLE));
+    for (const queue of this.#queues)
+      if (isSameAddress(queue.address, address)) return void queue.pending.push(attempt);
+    return this.#send(address, [attempt]);
+  }
+
+  #send(address: PeerAddress, attempts: readonly Attempt[]): void {
+    const { peerConnections, requestTimeoutMs } = this.#options;
+    const queue: CoordinatorQueue = { address, pending: [], inFlight: new Map() };
+    let sizeBytes = 0;
+    for (const attempt of attempts) {
+      const { transactionalId } = attempt.verification;
+      if (queue.inFlight.has(transactionalId) || sizeBytes >= FULL_REQUEST_BYTES) queue.pending.push(attempt);
+      else {
+        queue.inFlight.set(transactionalId, attempt);
+        sizeBytes += estimatedBytes(attempt.verification);
+      }
+    }
     const request = {
-      transactions: [transaction],
+      transactions: Array.from(queue.inFlight.values(), ({ verification }) => toRequestEntry(verification)),
       v3AndBelowTransactionalId: '',
       v3AndBelowProducerId: 0,
       v3AndBelowProducerEpoch: 0,
       v3AndBelowTopics: [],
     };
-    const attempt: Attempt = { verification, retry, done, address };
-    this.#inFlight.add(attempt);
-    return peerConnections.send(
+    this.#queues.add(queue);
+    peerConnections.send(
       address,
       { ...ADD_PARTITIONS_TO_TXN, minVersion: MIN_INTER_BROKER_VERSION },
       request,
       { timeoutMs: Math.min(requestTimeoutMs, MAX_TIMEOUT_MS) },
-      (outcome) => {
-        // The attempt was abandoned and resent in the meantime.
-        if (!this.#inFlight.delete(attempt)) return;
-        if (outcome instanceof ClientError) done(UNAVAILABLE);
-        else this.#onResponse(attempt, outcome);
-      },
+      (outcome) => this.#onOutcome(queue, outcome),
     );
   }
 
-  #onResponse({ verification, retry, done }: Attempt, response: Response): void {
+  #onOutcome(queue: CoordinatorQueue, outcome: Response | ClientError): void {
+    // The request was abandoned and resent in the meantime.
+    if (!this.#queues.delete(queue)) return;
+    if (outcome instanceof ClientError) {
+      for (const { done } of attemptsOf(queue)) done(UNAVAILABLE);
+      return;
+    }
+    const nowMs = this.#options.clock.monotonicMs();
+    const { waiting, expired = [] } = Object.groupBy(queue.pending, ({ expiryMs }) =>
+      nowMs < expiryMs ? 'waiting' : 'expired',
+    );
+    if (waiting !== undefined) this.#send(queue.address, waiting);
+    for (const { done } of expired) done(UNAVAILABLE);
+    const results = new Map(
+      outcome.resultsByTransaction.map((result) => [result.transactionalId, result.topicResults]),
+    );
+    for (const [transactionalId, attempt] of queue.inFlight)
+      this.#onResult(attempt, results.get(transactionalId) ?? [], outcome.errorCode);
+  }
+
+  #onResult(attempt: Attempt, topics: TopicResults, requestError: number): void {
+    const { retry, done } = attempt;
     const { clock, maxBackoffMs } = this.#options;
-    const codes = errorCodesByPartition(response);
+    const codes = errorCodesByPartition(topics);
     const { deadlineMs } = retry;
     const backoffMs = nextBackoffMs(retry.backoffMs, INITIAL_BACKOFF_MS, maxBackoffMs);
     const nextMs = clock.monotonicMs() + backoffMs;
     // The markers of the previous transaction are still being written.
     if (nextMs < deadlineMs && [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS)) {
-      clock.schedule(nextMs, () => this.#send(verification, { backoffMs, deadlineMs }, done));
+      clock.schedule(nextMs, () => this.#enqueue({ ...attempt, retry: { backoffMs, deadlineMs } }));
       return;
     }
-    const defaultCode =
-      response.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_NOT_AVAILABLE : response.errorCode;
+    const defaultCode = requestError === ErrorCode.NONE ? ErrorCode.COORDINATOR_NOT_AVAILABLE : requestError;
     done((topic, partition) => toClientError(codes.get(partitionKey(topic, partition)) ?? defaultCode));
   }
 
   /** Resends the requests whose coordinator has changed, since the previous coordinator may never respond. */
   #resendToNewCoordinators(): void {
-    const staleAddresses = [...this.#inFlight]
-      .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
-      .map(({ address }) => address);
-    // Also resend the other requests on those connections. Responses arrive in order, so they would wait
-    // behind the abandoned request.
-    const attemptsToResend = [...this.#inFlight].filter(({ address }) =>
-      staleAddresses.some((staleAddress) => isSameAddress(staleAddress, address)),
+    const staleQueues = [...this.#queues].filter((queue) =>
+      attemptsOf(queue).some(
+        ({ verification }) => !isSameAddress(queue.address, this.#coordinatorOf(verification)),
+      ),
     );
-    for (const attempt of attemptsToResend) this.#inFlight.delete(attempt);
-    for (const address of staleAddresses) this.#options.peerConnections.disconnect(address);
-    for (const { verification, retry, done } of attemptsToResend) this.#send(verification, retry, done);
+    for (const queue of staleQueues) {
+      this.#queues.delete(queue);
+      // Responses arrive in order, so the next request would wait behind the abandoned one.
+      this.#options.peerConnections.disconnect(queue.address);
+    }
+    for (const attempt of staleQueues.flatMap(attemptsOf)) this.#enqueue(attempt);
   }
+}
+
+function attemptsOf({ inFlight, pending }: CoordinatorQueue): Attempt[] {
+  return [...inFlight.values(), ...pending];
+}
+
+function estimatedBytes({ transactionalId, topics }: VerificationRequest): number {
+  let sizeBytes = ENTRY_OVERHEAD_BYTES + Buffer.byteLength(transactionalId);
+  for (const [name, partitions] of topics)
+    sizeBytes += ENTRY_OVERHEAD_BYTES + name.length + partitions.length * Int32Array.BYTES_PER_ELEMENT;
+  return sizeBytes;
+}
+
+function toRequestEntry({
+  transactionalId,
+  producer,
+  topics,
+  addsPartitions,
+}: VerificationRequest): RequestEntry {
+  return {
+    transactionalId,
+    ...producer,
+    verifyOnly: !addsPartitions,
+    topics: [...topics].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
+  };
 }
 
 function toClientError(code: number): ErrorCode {
@@ -197,11 +271,10 @@ function toClientError(code: number): ErrorCode {
   return INCONCLUSIVE_ERRORS.has(code) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : (code as ErrorCode);
 }
 
-function errorCodesByPartition({ resultsByTransaction }: Response): Map<string, number> {
+function errorCodesByPartition(topicResults: TopicResults): Map<string, number> {
   const codes = new Map<string, number>();
-  for (const { topicResults } of resultsByTransaction)
-    for (const { name, resultsByPartition } of topicResults)
-      for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
-        codes.set(partitionKey(name, partitionIndex), partitionErrorCode);
+  for (const { name, resultsByPartition } of topicResults)
+    for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
+      codes.set(partitionKey(name, partitionIndex), partitionErrorCode);
   return codes;
 }
