@@ -229,6 +229,8 @@ export class Partition {
     futureLog.highWatermark = previous.highWatermark;
     this.#log = futureLog;
     futureLog.setListener(this.#leader);
+    // The future log is flushed, which the previous one may have failed to do.
+    this.#leader.onFlushed();
     this.#watchers?.notify();
   }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { alterReplicaLogDir } from '../../src/client/admin/replica-log-dirs.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
@@ -139,4 +140,21 @@ test('transactions do not wait for the disk if odradek.transaction.flush.enable 
   await cluster.wait(write('abort'));
   cluster.disk(1).hangs = (operation, path) => operation === 'flush' && path.endsWith('.log');
   assert.ok((await cluster.timed(abort().then(commit))) < 1000);
+});
+
+test('moving a log that cannot flush an abort advances its high watermark', async () => {
+  const cluster = await startCluster([1], 1, { 'log.dirs': '/a,/b' });
+  const { write, abort } = application(cluster, 0);
+  const log = () => cluster.broker(1).partition('t', 0)?.log ?? assert.fail();
+  await cluster.wait(write('abort'));
+  const source = log().path;
+  const matches = (path: string) => path.startsWith(`${source}/leader-epoch`);
+  cluster.disk(1).faults.add({ operation: 'open', code: 'ENOSPC', matches });
+  await cluster.wait(abort());
+  await cluster.runFor(100);
+  assert.equal(log().highWatermark, 1);
+  const path = source.startsWith('/a') ? '/b' : '/a';
+  await cluster.wait(alterReplicaLogDir(cluster.admin, { topic: 't', partition: 0, broker: 1, path }));
+  await cluster.waitUntil('the log has moved', () => log().path.startsWith(path));
+  assert.equal(log().highWatermark, 2);
 });
