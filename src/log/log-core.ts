@@ -470,8 +470,8 @@ export class LogCore implements SegmentOwner {
     return this.resources.positionCache;
   }
 
-  get logStartOffset(): number {
-    return this.offsets.start;
+  get localStartOffset(): number {
+    return this.offsets.localStart;
   }
 
   get logEndOffset(): number {

@@ -17,11 +17,21 @@ export interface PendingTruncation {
   readonly isFull: boolean;
 }
 
+interface InitialOffsets {
+  readonly start: number;
+  readonly localStart?: number;
+  readonly end: number;
+  readonly flushedEnd: number;
+  readonly highWatermark: number;
+  readonly abortedEnd?: number;
+}
+
 /** The current offsets of a log, and their checkpointed values. */
 export class LogOffsets {
   #onNextChange: ((subject: never) => void) | null = null;
   #subject: unknown = null;
   #start: number;
+  #localStart: number;
   #end: number;
   #flushedEnd: number;
   #highWatermark: number;
@@ -36,11 +46,9 @@ export class LogOffsets {
    */
   readonly checkpointed: CheckpointedOffsets;
 
-  constructor(
-    offsets: { start: number; end: number; flushedEnd: number; highWatermark: number; abortedEnd?: number },
-    checkpointed: CheckpointedOffsets,
-  ) {
+  constructor(offsets: InitialOffsets, checkpointed: CheckpointedOffsets) {
     this.#start = offsets.start;
+    this.#localStart = offsets.localStart ?? offsets.start;
     this.#end = offsets.end;
     this.#flushedEnd = offsets.flushedEnd;
     this.#highWatermark = offsets.highWatermark;
@@ -59,6 +67,16 @@ export class LogOffsets {
   set start(offset: number) {
     if (offset !== this.#start) this.markChanged();
     this.#start = offset;
+  }
+
+  /** The first offset that is read from local segments. The offsets below it are in remote storage. */
+  get localStart(): number {
+    return this.#localStart;
+  }
+
+  set localStart(offset: number) {
+    if (offset !== this.#localStart) this.markChanged();
+    this.#localStart = offset;
   }
 
   /** Offset after the last published record. */
@@ -162,6 +180,7 @@ export class LogOffsets {
   truncateTo(offset: number): void {
     this.end = offset;
     this.start = Math.min(this.start, offset);
+    this.localStart = Math.min(this.localStart, offset);
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.highWatermark = Math.min(this.highWatermark, offset);
     this.#exposedEnd = Math.min(this.#exposedEnd, offset);
@@ -174,13 +193,15 @@ export class LogOffsets {
   restartAt(offset: number): void {
     this.truncateTo(offset);
     this.start = offset;
+    this.localStart = offset;
     this.end = offset;
     this.flushedEnd = offset;
     this.highWatermark = offset;
   }
 
   checkInvariants(): void {
-    assert(this.start <= this.end, 'the log start offset must not exceed the log end offset');
+    assert(this.start <= this.localStart, 'the log start offset must not exceed the local start offset');
+    assert(this.localStart <= this.end, 'the local start offset must not exceed the log end offset');
     assert(this.flushedEnd <= this.end, 'the flushed offset must not exceed the log end offset');
     assert(this.abortedEnd <= this.end, 'abort markers must be below the log end offset');
     assert(this.highWatermark <= this.end, 'the high watermark must not exceed the log end offset');

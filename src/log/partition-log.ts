@@ -138,8 +138,8 @@ export class PartitionLog extends ReadableLog {
   /** See `HeaderEvidence.unconfirmedOffset`. A leader adopts that batch, and a follower fetches it again. */
   get unconfirmedOffset(): number | null {
     const { headers, offsets } = this.#core;
-    if (headers.unconfirmedOffset === null || offsets.start === offsets.end) return null;
-    return Math.max(headers.unconfirmedOffset, offsets.start);
+    if (headers.unconfirmedOffset === null || offsets.localStart === offsets.end) return null;
+    return Math.max(headers.unconfirmedOffset, offsets.localStart);
   }
 
   /** Non-null until a follower has compared these gaps with its leader's, or a leader has accepted them. */
@@ -250,11 +250,21 @@ export class PartitionLog extends ReadableLog {
    * at or above `offset`.
    */
   advanceLogStart(offset: number): void {
-    const { offsets, epochs, segments } = this.#core;
+    const { offsets, epochs } = this.#core;
     assert(offset <= offsets.end, 'the log start offset must not exceed the log end offset');
     if (offset <= offsets.start || this.offline) return;
     offsets.start = offset;
     epochs.truncateFromStart(offset);
+    if (offset > offsets.localStart) this.advanceLocalStart(offset);
+    else this.#core.listener?.onReadableRangeChanged?.();
+  }
+
+  /** Like `advanceLogStart`, but keeps the log start offset. The records must be in remote storage. */
+  advanceLocalStart(offset: number): void {
+    const { offsets, segments } = this.#core;
+    assert(offset <= offsets.end, 'the local start offset must not exceed the log end offset');
+    if (offset <= offsets.localStart || this.offline) return;
+    offsets.localStart = offset;
     this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>
       this.#prepareSegmentDeletion(done),
     );

@@ -330,7 +330,7 @@ export class CleaningPass {
   }
 
   get #expectedOffset(): number {
-    return Math.max(this.#nextOffset, this.#core.offsets.start);
+    return Math.max(this.#nextOffset, this.#core.offsets.localStart);
   }
 
   /** Cleaning would make the loss indistinguishable from compaction. */

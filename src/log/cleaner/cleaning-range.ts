@@ -38,10 +38,10 @@ export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const { segments, offsets, config, gaps } = core;
   // A record whose abort marker may be lost must not supersede a committed one.
-  const lastStableOffset = Math.min(core.lastStableOffset, gaps.firstUndecidedOffset(offsets.start));
+  const lastStableOffset = Math.min(core.lastStableOffset, gaps.firstUndecidedOffset(offsets.localStart));
   const all = segments.all();
-  const isCheckpointInRange = offsets.cleaned >= offsets.start && offsets.cleaned <= offsets.end;
-  const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.start;
+  const isCheckpointInRange = offsets.cleaned >= offsets.localStart && offsets.cleaned <= offsets.end;
+  const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.localStart;
   const firstDirtyIndex = Math.max(segments.floor(firstDirtyOffset), 0);
   let endIndex = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
   let minLagEndMs = Number.POSITIVE_INFINITY;

@@ -18,7 +18,7 @@ import type { TailPositions } from './tail-positions.ts';
 export interface ReadContext extends LookupContext {
   readonly tail: TailPositions;
   readonly positionCache: BatchPositionCache;
-  readonly logStartOffset: number;
+  readonly localStartOffset: number;
   /** Rebuilds a corrupt index in the background. Reads bypass the bad entries meanwhile. */
   scheduleIndexRebuild(segment: Segment): void;
   onReadFailed(offset: number, error: DiskError): void;
@@ -50,7 +50,7 @@ const trailerBuffer = Buffer.alloc(RESPONSE_TRAILER_BYTES);
  */
 export function readLog(log: ReadContext, fetchOffset: number, options: ReadOptions): ReadResult {
   const { segments, logEndOffset } = log;
-  if (fetchOffset < log.logStartOffset || fetchOffset > logEndOffset) return OUT_OF_RANGE;
+  if (fetchOffset < log.localStartOffset || fetchOffset > logEndOffset) return OUT_OF_RANGE;
   const upperBound = Math.min(options.upperBoundOffset, logEndOffset);
   if (fetchOffset >= upperBound) return EMPTY_RESULT;
   // Compaction may have removed the end of a segment, in which case the read continues in the next one.

@@ -33,7 +33,7 @@ export interface ReadOptions {
  */
 export interface ReadResult {
   /**
-   * `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[logStartOffset, logEndOffset]`), `KAFKA_STORAGE_ERROR`, or
+   * `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[localStartOffset, logEndOffset]`), `KAFKA_STORAGE_ERROR`, or
    * `CORRUPT_MESSAGE` if the next record is lost or cannot be located.
    */
   readonly errorCode: ErrorCode;

@@ -72,6 +72,11 @@ export abstract class ReadableLog {
     return this.#core.offsets.start;
   }
 
+  /** Above the log start offset only in a tiered log. The lookups of this class see no earlier records. */
+  get localStartOffset(): number {
+    return this.#core.offsets.localStart;
+  }
+
   /** The offset after the last published record. */
   get logEndOffset(): number {
     return this.#core.offsets.end;
@@ -96,10 +101,10 @@ export abstract class ReadableLog {
   get acknowledgedEndOffset(): number {
     const { offsets, config } = this.#core;
     if (!this.isFlushDue) return offsets.end;
-    const { start, end, flushedEnd, highWatermark, abortedEnd } = offsets;
+    const { localStart, end, flushedEnd, highWatermark, abortedEnd } = offsets;
     // An abort that was acknowledged before a crash must not hide the records after it.
     if (abortedEnd <= highWatermark && end - flushedEnd < config.flushMessages) return end;
-    return Math.max(start, flushedEnd, config.flushMessages <= 1 ? 0 : highWatermark);
+    return Math.max(localStart, flushedEnd, config.flushMessages <= 1 ? 0 : highWatermark);
   }
 
   /**

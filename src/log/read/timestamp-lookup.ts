@@ -112,7 +112,7 @@ function* searchRemainingMax(lookup: Lookup): Steps<LookupResult> {
       const block = yield* openBatch(lookup, batch);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
       const cursor = new BatchCursor(new BatchView().moveTo(batch, 0), block.buffer, block.start, block.end);
-      const startOffset = lookup.log()?.logStartOffset ?? 0;
+      const startOffset = lookup.log()?.localStartOffset ?? 0;
       while (cursor.next())
         if (cursor.effectiveOffset >= startOffset) maxMs = Math.max(maxMs, Number(cursor.timestamp));
     }
@@ -134,7 +134,7 @@ interface MaxScan {
  */
 function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | 'corrupt' | null {
   const log = lookup.log();
-  const from = Math.max(scan.offset, log?.logStartOffset ?? 0);
+  const from = Math.max(scan.offset, log?.localStartOffset ?? 0);
   const segment = log?.segments.at(Math.max(log.segments.floor(from), 0));
   if (log === null || segment === undefined) return 'corrupt';
   let outcome = seekBatch(log, segment, from);
@@ -142,7 +142,7 @@ function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | 'corrupt' | null {
     const { scanner } = log;
     const endPosition = scanner.position + STEP_BYTES;
     do {
-      const mustOpen = scanner.baseOffset < log.logStartOffset || hasInvalidCrc(log);
+      const mustOpen = scanner.baseOffset < log.localStartOffset || hasInvalidCrc(log);
       const partial = mustOpen ? readMatchingBatch(scanner, 0) : null;
       // The cleaner keeps the max timestamp in the header of a batch that it has emptied.
       const isEmpty = scanner.magic === CURRENT_MAGIC && scanner.sizeBytes === BATCH_HEADER_BYTES;
@@ -205,7 +205,7 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Loo
       const block = yield* openBatch(lookup, step.batch);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
       const view = new BatchView().moveTo(step.batch, 0);
-      const found = findRecord(view, block, Math.max(from, lookup.log()?.logStartOffset ?? 0), timestampMs);
+      const found = findRecord(view, block, Math.max(from, lookup.log()?.localStartOffset ?? 0), timestampMs);
       if (found !== null) return yield* confirmOffset(lookup, found);
       from = view.endOffset;
     } else from = step.offset;
@@ -240,7 +240,7 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
   const log = lookup.log();
   if (log === null) return { kind: 'done', result: STORAGE_ERROR };
   const { segments, scanner } = log;
-  const from = Math.max(offset, log.logStartOffset);
+  const from = Math.max(offset, log.localStartOffset);
   const i = Math.max(segments.floor(from), 0);
   const segment = segments.at(i) as Segment;
   if (!segment.verifyMaxTimestamp(log)) return { kind: 'continue', offset: from };
@@ -343,7 +343,7 @@ function* openBatch(lookup: Lookup, batch: Buffer): Steps<RecordBlock | null> {
     const log = lookup.log();
     const { baseOffset } = new BatchView().moveTo(batch, 0);
     log?.reportCorruption(
-      Math.max(baseOffset, log.logStartOffset),
+      Math.max(baseOffset, log.localStartOffset),
       'a timestamp lookup found an invalid CRC',
     );
     return null;

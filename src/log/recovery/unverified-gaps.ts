@@ -25,7 +25,7 @@ export class UnverifiedGaps {
   /** The offset to fetch from the leader. */
   get offset(): number {
     const { gaps, offsets } = this.#core;
-    return Math.max(gaps.unverifiedOffset ?? offsets.end, offsets.start);
+    return Math.max(gaps.unverifiedOffset ?? offsets.end, offsets.localStart);
   }
 
   /** An unconfirmed batch is fetched again anyway. */

@@ -52,7 +52,7 @@ export class LogCorruption {
   loadRecreated(): void {
     const { offsets, resources } = this.#core;
     this.#core.isRecreated ||=
-      offsets.start === offsets.end && resources.environment.disk.exists(this.#recreatedPath);
+      offsets.localStart === offsets.end && resources.environment.disk.exists(this.#recreatedPath);
   }
 
   /** Set it before `partition.metadata` is written, whose directory fsync makes the marker durable. */

@@ -217,7 +217,7 @@ export class LogRepair {
    */
   *#findCorruptSegment(): Steps<Segment | null> {
     const { segments, offsets } = this.#core;
-    const from = Math.max(this.verifiedOffset, offsets.start);
+    const from = Math.max(this.verifiedOffset, offsets.localStart);
     for (let i = Math.max(segments.floor(from), 0); i < segments.count; i++) {
       const segment = segments.at(i) as Segment;
       const endOffset = this.#segmentEndOffset(segment);
@@ -286,7 +286,10 @@ export class LogRepair {
     } finally {
       this.#view.release();
     }
-    return this.#core.gaps.explainsTailGap(Math.max(nextOffset, this.#core.offsets.start), bounds.endOffset);
+    return this.#core.gaps.explainsTailGap(
+      Math.max(nextOffset, this.#core.offsets.localStart),
+      bounds.endOffset,
+    );
   }
 
   *#startRewrite(corruptSegment: Segment): Steps<void> {
@@ -322,7 +325,7 @@ export class LogRepair {
     this.#checkNotAborted();
     this.#endRewrite();
     this.#rewrite = this.#newRewrite(source, true);
-    this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.start);
+    this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.localStart);
     return true;
   }
 
@@ -354,7 +357,7 @@ export class LogRepair {
       position < source.sizeBytes
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
-    const isBelowStart = resume.offset <= this.#core.offsets.start;
+    const isBelowStart = resume.offset <= this.#core.offsets.localStart;
     // Kept in place, a corrupt header would fail the lookups in a later gap.
     if (isBelowStart && this.#core.gaps.mayBeSparse(source.baseOffset) && this.#replaceAll(rewrite))
       return false;
@@ -363,7 +366,7 @@ export class LogRepair {
     if (isMisplaced) this.unrecoverableRanges.set(nextOffset, resume.offset);
     // Records below the log start offset need no repair, and the leader may no longer have them.
     if (isBelowStart || this.unrecoverableRanges.has(nextOffset)) yield* this.#copyCorruptBytes(rewrite);
-    else this.fetchOffset = Math.max(nextOffset, this.#core.offsets.start);
+    else this.fetchOffset = Math.max(nextOffset, this.#core.offsets.localStart);
     return false;
   }
 
@@ -372,7 +375,7 @@ export class LogRepair {
     if (rewrite?.replacesAll === true) {
       // Fall back to the local batches, and keep reporting the segment as corrupt.
       const { baseOffset } = rewrite.source;
-      this.unrecoverableRanges.set(baseOffset, Math.max(baseOffset, this.#core.offsets.start) + 1);
+      this.unrecoverableRanges.set(baseOffset, Math.max(baseOffset, this.#core.offsets.localStart) + 1);
       this.#endRewrite();
     } else if (rewrite !== null && rewrite.resumePoint !== null) {
       const { nextOffset, corruptOffset, resumePoint } = rewrite;

@@ -160,7 +160,7 @@ function* replaySegment(
       // An aborted transaction takes at most as much memory as a producer.
       if (scanner.view.isControl && ++markerCount % COPIES_PER_HEAP_CHECK === 0)
         requireHeap(resources, aborted.length + lastMarkers.size / MARKERS_PER_PRODUCER);
-      if (scanner.view.isControl && gaps.mayBeSparse(offsets.start)) {
+      if (scanner.view.isControl && gaps.mayBeSparse(offsets.localStart)) {
         const { producerId } = scanner.view;
         while (slot < txnIndex.count && txnIndex.at(slot).lastOffset < lastOffset) slot++;
         const entry = slot < txnIndex.count ? txnIndex.at(slot) : null;

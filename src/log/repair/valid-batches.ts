@@ -89,7 +89,7 @@ export function fitsAfterGap(
   segment: Segment,
   batch: { readonly baseOffset: number; readonly endPosition: number; readonly endOffset: number },
 ): boolean {
-  if (!core.gaps.explainsInnerGap(core.offsets.start, batch.baseOffset)) return false;
+  if (!core.gaps.explainsInnerGap(core.offsets.localStart, batch.baseOffset)) return false;
   if (batch.endPosition === segment.sizeBytes) return true;
   const scanner = core.scanner.over(segment.file, batch.endPosition, segment.sizeBytes, LOOKUP_READ_BYTES);
   if (!scanner.next() || scanner.baseOffset < batch.endOffset) return false;

@@ -147,7 +147,7 @@ export class LogScrubber {
   *#scrubLog(log: PartitionLog, context: ScrubContext): Steps<void> {
     const progress = this.#progress;
     const { logEndOffset } = log;
-    for (let attempts = 1; Math.max(progress.offset, log.logStartOffset) < logEndOffset; attempts++) {
+    for (let attempts = 1; Math.max(progress.offset, log.localStartOffset) < logEndOffset; attempts++) {
       const scrubbed = yield* log.corruption.scrubSegmentAt(progress.offset, context);
       if (scrubbed === null) return;
       if (scrubbed.result === 'interrupted' && attempts < MAX_ATTEMPTS) continue;

@@ -75,12 +75,12 @@ export class SegmentScrub {
   }
 
   get #reportedOffset(): number {
-    return Math.min(Math.max(this.#nextOffset, this.#core.offsets.start), this.#endOffset - 1);
+    return Math.min(Math.max(this.#nextOffset, this.#core.offsets.localStart), this.#endOffset - 1);
   }
 
   *#verifySegment(): Steps<boolean> {
     const { sizeBytes, baseOffset } = this.#segment;
-    const { start } = this.#core.offsets;
+    const { localStart: start } = this.#core.offsets;
     if (start > baseOffset) yield* this.#skipDeletedBatches((yield* this.#lookUp(start)) ?? sizeBytes);
     while (this.#position < sizeBytes) {
       if (!(yield* this.#verifyBatch(sizeBytes - this.#position))) return false;

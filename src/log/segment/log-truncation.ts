@@ -299,7 +299,7 @@ export class LogTruncation {
     // replay.
     const corruptOffset = yield* replayProducers(source, [...segments.all()], offsets.end);
     producers.replaceWith(rebuilt);
-    if (corruptOffset !== null && corruptOffset >= offsets.start)
+    if (corruptOffset !== null && corruptOffset >= offsets.localStart)
       this.#reportMissingRecords(segments.at(segments.floor(corruptOffset)) as Segment, corruptOffset);
   }
 }

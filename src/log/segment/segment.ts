@@ -45,7 +45,7 @@ export interface SegmentParts {
 interface VerificationContext {
   readonly scanner: BatchScanner;
   readonly compute: Compute;
-  readonly logStartOffset: number;
+  readonly localStartOffset: number;
   reportCorruption(offset: number, reason: string): void;
 }
 
@@ -282,7 +282,7 @@ export class Segment {
       else {
         const { maxTimestampHigh, maxTimestampLow, offsetOfMaxTimestamp: lastOffset } = this;
         updateMaxTimestamp(scan, { maxTimestampHigh, maxTimestampLow, lastOffset });
-        const offset = Math.max(this.baseOffset, log.logStartOffset);
+        const offset = Math.max(this.baseOffset, log.localStartOffset);
         log.reportCorruption(offset, 'a max timestamp check found an invalid CRC');
       }
       // Save progress after each batch, because a `ColdRead` aborts the call and it is then retried.

@@ -233,7 +233,7 @@ export interface ReadRecord {
  */
 export function readAll(
   log: PartitionLog,
-  from = log.logStartOffset,
+  from = log.localStartOffset,
   upperBound = log.logEndOffset,
   maxBytes = 1 << 20,
 ): ReadRecord[] {

@@ -74,7 +74,7 @@ export class CorruptReplicas {
     return [...this.#unrepaired].flatMap(([replica, { ranges }]) => {
       const { topic, partition, log, stopped } = replica;
       const state = this.#corrupt.get(replica);
-      const hasLostRange = [...ranges.values()].some((end) => end > (log?.logStartOffset ?? 0));
+      const hasLostRange = [...ranges.values()].some((end) => end > (log?.localStartOffset ?? 0));
       if (!stopped && (state !== undefined || hasLostRange))
         return [{ topic, partition, isUnrepairable: state?.isUnrepairable ?? true }];
       this.#corrupt.delete(replica);
@@ -124,7 +124,7 @@ export class CorruptReplicas {
     const sourceIds = (leader === brokerId ? isr : [leader]).filter(
       (id) => id !== brokerId && !triedIds.has(id),
     );
-    const starts = [...ranges].flatMap(([start, end]) => (end > log.logStartOffset ? [start] : []));
+    const starts = [...ranges].flatMap(([start, end]) => (end > log.localStartOffset ? [start] : []));
     if (starts.length === 0 || sourceIds.length === 0) return;
     if (leader === brokerId) {
       // The controller may never elect one of them.
@@ -134,7 +134,7 @@ export class CorruptReplicas {
     }
     ranges.clear();
     const offset = Math.max(
-      log.logStartOffset,
+      log.localStartOffset,
       starts.reduce((a, b) => Math.min(a, b)),
     );
     this.#startRepair(partition, log, offset, log.logEndOffset);
