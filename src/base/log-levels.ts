@@ -41,6 +41,7 @@ const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   share: true,
   streams: true,
   telemetry: true,
+  tiering: true,
   tls: true,
   topic: true,
   transaction: true,

@@ -103,6 +103,17 @@ export function runStepsDeferred<T>(defer: Defer, steps: Steps<T>, done: StepsCa
   else next(resume);
 }
 
+/** Starts an operation and returns the value that it passes to its callback. */
+export function* awaitResult<T>(start: (done: (result: T) => void) => void): Steps<T> {
+  let result: T | undefined;
+  yield (resume) =>
+    start((value) => {
+      result = value;
+      resume();
+    });
+  return result as T;
+}
+
 /** Runs `steps` to completion synchronously. Only for short work that never yields a `Wait`. */
 export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {

@@ -78,6 +78,24 @@ export interface ResolvedTopicConfig {
   readonly preallocate: boolean;
   /** `min.insync.replicas`. */
   readonly minInsyncReplicas: number;
+  /** Null unless `remote.storage.enable` is set. */
+  readonly tiering: TopicTiering | null;
+  /** `remote.log.delete.on.disable`. */
+  readonly deletesRemoteOnDisable: boolean;
+}
+
+/** The configs of a tiered topic, with inherited values resolved. -1 means unlimited. */
+export interface TopicTiering {
+  /** `local.retention.ms`. */
+  readonly retentionMs: number;
+  /** `local.retention.bytes`. */
+  readonly retentionBytes: number;
+  /** `remote.log.copy.disable`. */
+  readonly isCopyDisabled: boolean;
+  /** `remote.copy.lag.ms`: a segment is uploaded once its newest record is this old. */
+  readonly copyLagMs: number;
+  /** `remote.copy.lag.bytes`: a segment is uploaded once this many bytes follow it. */
+  readonly copyLagBytes: number;
 }
 
 /** Maximum length of a client-supplied string quoted in an error message. */
@@ -159,6 +177,22 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrid
     fileDeleteDelayMs: value('file.delete.delay.ms'),
     preallocate: value('preallocate'),
     minInsyncReplicas: value('min.insync.replicas'),
+    tiering: value('remote.storage.enable') ? resolveTiering(value) : null,
+    deletesRemoteOnDisable: value('remote.log.delete.on.disable'),
+  };
+}
+
+function resolveTiering(value: <K extends TopicConfigName>(name: K) => TopicConfigValue<K>): TopicTiering {
+  const localRetention = (unit: 'ms' | 'bytes'): number =>
+    value(`local.retention.${unit}`) === -2 ? value(`retention.${unit}`) : value(`local.retention.${unit}`);
+  const copyLag = (unit: 'ms' | 'bytes'): number =>
+    value(`remote.copy.lag.${unit}`) === -1 ? localRetention(unit) : value(`remote.copy.lag.${unit}`);
+  return {
+    retentionMs: localRetention('ms'),
+    retentionBytes: localRetention('bytes'),
+    isCopyDisabled: value('remote.log.copy.disable'),
+    copyLagMs: copyLag('ms'),
+    copyLagBytes: copyLag('bytes'),
   };
 }
 

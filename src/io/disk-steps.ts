@@ -1,19 +1,12 @@
-import type { Steps } from '../base/steps.ts';
+import { awaitResult, type Steps } from '../base/steps.ts';
 import { ColdRead, type Disk, type DiskCallback, type DiskError } from './disk.ts';
 
 /** Maximum number of non-blocking attempts before falling back to blocking reads. */
 export const MAX_COLD_READS = 64;
 
 /** Waits for a disk operation and returns its error, or null on success. */
-export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError | null> {
-  let result: DiskError | null = null;
-  yield (resume) => {
-    start((error) => {
-      result = error;
-      resume();
-    });
-  };
-  return result;
+export function awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError | null> {
+  return awaitResult(start);
 }
 
 /** Like `awaitDisk`, but throws the error. */

@@ -34,4 +34,6 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   deleteRetentionMs: 86_400_000,
   fileDeleteDelayMs: 60_000,
   preallocate: false,
+  tiering: null,
+  deletesRemoteOnDisable: false,
 };

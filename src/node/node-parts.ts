@@ -6,6 +6,7 @@ import type { HttpListener } from '../io/http.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
+import type { TieringStatus } from '../tiering/tiering-status.ts';
 import type { NodeStorage } from './node-storage.ts';
 import type { QuorumMember } from './quorum-member.ts';
 import type { RequestHandling } from './startup/request-handling.ts';
@@ -27,6 +28,8 @@ export class NodeParts {
   replication: Replication | null = null;
   partitions: Partitions | null = null;
   moves: ReplicaMoves | null = null;
+  /** Null if tiered storage is disabled. */
+  tiering: TieringStatus | null = null;
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];
   apis: RequestHandling | null = null;

@@ -12,6 +12,7 @@ import type { ReadReplicaSelector } from './records/read-replica-selector.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
 import type { Quotas } from '../../security/quotas.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
+import type { TieringStatus } from '../../tiering/tiering-status.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import type { WakeQueue } from '../replicas/wake-queue.ts';
@@ -40,6 +41,8 @@ export interface Services {
   readonly timerWheel: TimerWheel;
   readonly wakeQueue: WakeQueue;
   readonly metadataCache: MetadataCache;
+  /** Absent if tiered storage is disabled. */
+  readonly tiering?: TieringStatus | undefined;
   readonly partitions: Partitions;
   readonly fetchSessions: FetchSessionCache;
   /** Null if fetching from followers is disabled. */

@@ -442,7 +442,7 @@ suite('max timestamp of a loaded segment', () => {
     const log = {
       scanner: newScanner(),
       compute: harness.compute,
-      logStartOffset: 0,
+      localStartOffset: 0,
       reportCorruption: () => assert.fail(),
     };
     while (!segment.verifyMaxTimestamp(log)) steps++;

@@ -18,3 +18,6 @@ export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
 export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name);
 }
+
+/** Brokers read and write it as clients do, so Kafka does not count it among the internal topics. */
+export const REMOTE_LOG_METADATA_TOPIC = '__remote_log_metadata';

@@ -1,0 +1,46 @@
+/**
+ * Matches remote segments to a replica. An offset and its leader epoch identify a record, so a segment
+ * belongs to the replica's log as far as their epochs agree. They can differ after an unclean election.
+ */
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { RemotePartition } from './remote-partition.ts';
+import { epochsOf, type RemoteSegment } from './remote-segment.ts';
+
+export type Lineage = Pick<PartitionLog, 'epochOfOffset' | 'endOffsetForEpoch' | 'logEndOffset'>;
+
+/** Returns the segments of a partition that have been replayed so far, or null if there are none. */
+export type RemotePartitionLookup = (
+  log: Pick<PartitionLog, 'topicId' | 'partition'>,
+) => RemotePartition | null;
+
+export interface SegmentMatch {
+  readonly segment: RemoteSegment;
+  /** The segment's batches and abort markers from this offset on are not part of the log. */
+  readonly endOffset: number;
+}
+
+/** Returns the first offset from `offset` on that the segment and the log do not have in common. */
+export function matchingEnd(segment: RemoteSegment, log: Lineage, offset: number): number {
+  const epochs = epochsOf(segment);
+  let matched = offset;
+  for (const [i, { epoch }] of epochs.entries()) {
+    const endOffset = epochs[i + 1]?.startOffset ?? segment.endOffset;
+    if (endOffset <= matched) continue;
+    if (log.epochOfOffset(matched) !== epoch) break;
+    const epochEnd = log.endOffsetForEpoch(epoch)?.endOffset ?? log.logEndOffset;
+    if (epochEnd < endOffset) return Math.max(epochEnd, matched);
+    matched = endOffset;
+  }
+  return matched;
+}
+
+/** Finds the log's record at `offset`, preferably in a segment that matches the log up to its end. */
+export function findSegment(remote: RemotePartition, log: Lineage, offset: number): SegmentMatch | null {
+  let partial: SegmentMatch | null = null;
+  for (const segment of remote.containing(offset)) {
+    const endOffset = matchingEnd(segment, log, offset);
+    if (endOffset === segment.endOffset) return { segment, endOffset };
+    if (endOffset > offset) partial ??= { segment, endOffset };
+  }
+  return partial;
+}
