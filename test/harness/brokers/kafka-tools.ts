@@ -23,6 +23,9 @@ const TOOL_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '
 /** The Apache Kafka releases that tests run. */
 export type KafkaVersion = '3.9.2' | '4.2.1' | '4.3.2' | '4.4.0';
 
+/** The files in `test/java` that list the jars of a class path. */
+type Pom = 'pom.xml' | 'broker.xml' | 'streams.xml' | 'avro.xml';
+
 const DEFAULT_VERSION: KafkaVersion = '4.2.1';
 
 /** Runs Apache Kafka's Java programs by main class. */
@@ -46,7 +49,7 @@ export class KafkaTools {
    */
   static async orSkip(
     t: TestContext,
-    pom: 'pom.xml' | 'streams.xml' | 'avro.xml' = 'pom.xml',
+    pom: Pom = 'pom.xml',
     version: KafkaVersion = DEFAULT_VERSION,
   ): Promise<KafkaTools | null> {
     const java = toolOrSkip(t, 'java');
@@ -67,10 +70,10 @@ export class KafkaTools {
    * Returns the tools for use outside a test.
    * @throws Error if Java or the jars are unavailable.
    */
-  static async provide(version: KafkaVersion = DEFAULT_VERSION): Promise<KafkaTools> {
+  static async provide(version: KafkaVersion = DEFAULT_VERSION, pom: Pom = 'pom.xml'): Promise<KafkaTools> {
     const java = findTool('java');
     if (java === null) throw new Error('java is not installed');
-    return new KafkaTools(java, version, await provideJars('pom.xml', version));
+    return new KafkaTools(java, version, await provideJars(pom, version));
   }
 
   /** The main class of DumpLogSegments, whose package depends on the release. */
@@ -78,6 +81,14 @@ export class KafkaTools {
     return this.version === '4.4.0'
       ? 'org.apache.kafka.tools.DumpLogSegments'
       : 'kafka.tools.DumpLogSegments';
+  }
+
+  /**
+   * Returns the class path of a broker plugin, downloading its jars on first use.
+   * @throws Error if the jars are unavailable.
+   */
+  async pluginClassPath(pom: 'tiered-storage.xml'): Promise<string> {
+    return join(await provideJars(pom, this.version), '*');
   }
 
   /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */
