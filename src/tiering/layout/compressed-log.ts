@@ -1,0 +1,105 @@
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import type { Compute } from '../../io/compute.ts';
+import { type ByteRange, MAX_GET_BYTES, type ObjectStore } from '../../io/object-store.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
+import { type Manifest, RemoteFormatError } from './segment-objects.ts';
+
+const ZSTD = 4;
+const MAX_ENCODED_SIZES_BYTES = 10 << 20;
+/** The chunk count, the smallest size and the width of the differences. */
+const SIZES_HEADER_BYTES = 9;
+
+/** A `.log` object that Aiven's plugin has compressed: one zstd frame for every `chunkBytes` of the segment. */
+export class CompressedLog {
+  readonly #compute: Compute;
+  readonly #key: string;
+  readonly #manifest: Manifest;
+  /** The position of each frame, followed by the size of the object. */
+  readonly #positions: Uint32Array;
+
+  private constructor(compute: Compute, key: string, manifest: Manifest, positions: Uint32Array) {
+    this.#compute = compute;
+    this.#key = key;
+    this.#manifest = manifest;
+    this.#positions = positions;
+  }
+
+  /**
+   * Returns null if the segment is not compressed.
+   * @throws RemoteFormatError
+   */
+  static *open(compute: Compute, key: string, manifest: Manifest): Steps<CompressedLog | null> {
+    const { compressedSizes, sizeBytes, chunkBytes } = manifest;
+    if (compressedSizes === null) return null;
+    if (Math.min(chunkBytes, sizeBytes) > MAX_GET_BYTES / 4)
+      throw new RemoteFormatError(`The compressed chunks of ${key} exceed ${MAX_GET_BYTES / 4} bytes`);
+    const encoded = yield* decompress(
+      compute,
+      Buffer.from(compressedSizes, 'base64'),
+      MAX_ENCODED_SIZES_BYTES,
+    );
+    const positions = encoded === null ? null : decodePositions(encoded, Math.ceil(sizeBytes / chunkBytes));
+    if (positions === null) throw new RemoteFormatError(`The manifest of ${key} has invalid chunk sizes`);
+    return new CompressedLog(compute, key, manifest, positions);
+  }
+
+  get memoryBytes(): number {
+    return this.#positions.byteLength;
+  }
+
+  /**
+   * Passes a range of the original segment to `consume`, in order.
+   * @throws ObjectStoreError, RemoteFormatError
+   */
+  *read(store: ObjectStore, range: ByteRange, consume: (part: Buffer) => Steps<void>): Steps<void> {
+    const { chunkBytes, sizeBytes } = this.#manifest;
+    const end = range.position + range.lengthBytes;
+    const first = Math.floor(range.position / chunkBytes);
+    const positions = this.#positions.subarray(first, Math.ceil(end / chunkBytes) + 1);
+    const position = positions[0] as number;
+    const lengthBytes = (positions.at(-1) as number) - position;
+    if (lengthBytes <= 0 || lengthBytes > MAX_GET_BYTES)
+      throw new RemoteFormatError(`The manifest of ${this.#key} has invalid chunk sizes`);
+    const frames = yield* completeStore<Buffer>((done) =>
+      store.get(this.#key, { position, lengthBytes }, done),
+    );
+    for (let i = 0; i < positions.length - 1; i++) {
+      const start = (first + i) * chunkBytes;
+      const frame = frames.subarray(
+        (positions[i] as number) - position,
+        (positions[i + 1] as number) - position,
+      );
+      const originalBytes = Math.min(chunkBytes, sizeBytes - start);
+      const original = yield* decompress(this.#compute, frame, originalBytes);
+      if (original?.length !== originalBytes)
+        throw new RemoteFormatError(`Compressed chunk ${first + i} of ${this.#key} is corrupt`);
+      yield* consume(original.subarray(Math.max(range.position - start, 0), end - start));
+      yield;
+    }
+  }
+}
+
+function decompress(compute: Compute, input: Buffer, maxBytes: number): Steps<Buffer | null> {
+  return awaitResult((done) =>
+    compute.decompress(ZSTD, input, 0, input.length, maxBytes, (_error, output) => done(output)),
+  );
+}
+
+/**
+ * All sizes but the last are differences from the smallest. The last is an int32, and directly follows the
+ * count if it is the only one.
+ */
+function decodePositions(encoded: Buffer, count: number): Uint32Array | null {
+  const width = count === 1 ? 1 : (encoded[SIZES_HEADER_BYTES - 1] ?? 0);
+  const lastPosition = count === 1 ? 4 : SIZES_HEADER_BYTES + (count - 1) * width;
+  if (width < 1 || width > 4 || encoded.length !== lastPosition + 4 || encoded.readInt32BE(0) !== count)
+    return null;
+  const positions = new Uint32Array(count + 1);
+  let position = 0;
+  for (let i = 0; i < count - 1; i++) {
+    position += encoded.readUInt32BE(4) + encoded.readUIntBE(SIZES_HEADER_BYTES + i * width, width);
+    positions[i + 1] = position;
+  }
+  positions[count] = position + encoded.readUInt32BE(lastPosition);
+  return positions;
+}

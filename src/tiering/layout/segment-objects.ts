@@ -1,0 +1,160 @@
+/** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
+import type { SegmentKeys } from './object-keys.ts';
+
+/** A download is corrupt or in an unsupported format. Another download may be intact. */
+export class RemoteFormatError extends Error {
+  override readonly name = 'RemoteFormatError';
+}
+
+/** In the order of the `.indexes` object. */
+const INDEX_NAMES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
+export type IndexName = (typeof INDEX_NAMES)[number];
+
+export interface SegmentDescription {
+  readonly partition: TopicIdPartition;
+  readonly segment: RemoteSegment;
+  readonly brokerId: number;
+  readonly eventTimestampMs: number;
+  /** The unit in which the plugin downloads the segment. */
+  readonly chunkBytes: number;
+  readonly indexes: Readonly<Record<Exclude<IndexName, 'transaction'>, Buffer>> & {
+    readonly transaction: Buffer | null;
+  };
+}
+
+export interface Manifest {
+  /** Uncompressed, like `chunkBytes`. */
+  readonly sizeBytes: number;
+  readonly chunkBytes: number;
+  /** The encoded sizes of the compressed chunks, or null if the segment is stored as it is. */
+  readonly compressedSizes: string | null;
+  /** A missing transaction index is empty. */
+  readonly indexes: Readonly<Record<IndexName, ByteRange>>;
+}
+
+/** The largest double that fits in an int64. */
+const MAX_TIMESTAMP_MS = 2 ** 63 - 1024;
+
+export function buildSegmentObjects(description: SegmentDescription): { indexes: Buffer; manifest: Buffer } {
+  const { segment, chunkBytes, brokerId, eventTimestampMs, indexes } = description;
+  const { topic, topicId, partition } = description.partition;
+  const segmentIndexes: Record<string, object | null> = {};
+  let position = 0;
+  for (const name of INDEX_NAMES) {
+    const size = indexes[name]?.length;
+    segmentIndexes[name] = size === undefined ? null : { position, size };
+    position += size ?? 0;
+  }
+  // The plugin rejects unknown fields.
+  const manifest = {
+    version: '1',
+    chunkIndex: {
+      type: 'fixed',
+      originalChunkSize: chunkBytes,
+      originalFileSize: segment.sizeBytes,
+      transformedChunkSize: chunkBytes,
+      finalTransformedChunkSize: segment.sizeBytes % chunkBytes || Math.min(chunkBytes, segment.sizeBytes),
+    },
+    segmentIndexes,
+    compression: false,
+    remoteLogSegmentMetadata: {
+      remoteLogSegmentId: {
+        topicIdPartition: { topicId, topicPartition: { topic, partition } },
+        id: segment.id,
+      },
+      startOffset: segment.startOffset,
+      endOffset: segment.endOffset - 1,
+      maxTimestampMs: Math.min(segment.maxTimestampMs, MAX_TIMESTAMP_MS),
+      brokerId,
+      eventTimestampMs,
+      segmentLeaderEpochs: Object.fromEntries(
+        epochsOf(segment).map((entry) => [entry.epoch, entry.startOffset]),
+      ),
+    },
+  };
+  return {
+    indexes: Buffer.concat(INDEX_NAMES.flatMap((name) => indexes[name] ?? [])),
+    manifest: Buffer.from(JSON.stringify(manifest)),
+  };
+}
+
+/**
+ * Downloads indexes, and the manifest unless it is given. A missing transaction index is empty.
+ * @throws ObjectStoreError, RemoteFormatError
+ */
+export function* fetchIndexes<Name extends IndexName>(
+  store: ObjectStore,
+  keys: SegmentKeys,
+  names: readonly Name[],
+  manifest?: Manifest,
+): Steps<Record<Name, Buffer>> {
+  const { indexes } = manifest ?? (yield* fetchManifest(store, keys));
+  const fetched = {} as Record<Name, Buffer>;
+  for (const name of names) {
+    const range = indexes[name];
+    if (range.lengthBytes > MAX_GET_BYTES)
+      throw new RemoteFormatError(`The ${name} index in ${keys.indexes} exceeds ${MAX_GET_BYTES} bytes`);
+    fetched[name] = range.lengthBytes === 0 ? Buffer.alloc(0) : yield* getTwice(store, keys.indexes, range);
+  }
+  return fetched;
+}
+
+/** @throws ObjectStoreError, RemoteFormatError */
+export function* fetchManifest(store: ObjectStore, keys: SegmentKeys): Steps<Manifest> {
+  return parseManifest(keys.manifest, yield* getTwice(store, keys.manifest, null));
+}
+
+/** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
+function* getTwice(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
+  type Outcome = Buffer | ObjectStoreError;
+  const [first, second] = yield* awaitResult<[Outcome, Outcome]>((done) => {
+    let earlier: Outcome | null = null;
+    const collect = (outcome: Outcome): void => {
+      if (earlier === null) earlier = outcome;
+      else done([earlier, outcome]);
+    };
+    store.get(key, range, collect);
+    store.get(key, range, collect);
+  });
+  if (first instanceof ObjectStoreError) throw first;
+  if (second instanceof ObjectStoreError) throw second;
+  if (!first.equals(second)) throw new RemoteFormatError(`Two downloads of ${key} differ`);
+  return first;
+}
+
+function parseManifest(key: string, bytes: Buffer): Manifest {
+  const invalid = (why: string): Error => new RemoteFormatError(`Cannot use the manifest ${key}: ${why}`);
+  let root: unknown;
+  try {
+    root = JSON.parse(bytes.toString());
+  } catch {
+    throw invalid('it is not JSON');
+  }
+  const field = (path: string): unknown =>
+    path.split('.').reduce((parent, name) => (parent as Record<string, unknown> | null)?.[name], root);
+  const size = (path: string, min = 0): number => {
+    const value = field(path);
+    if (typeof value === 'number' && value === (value | 0) && value >= min) return value;
+    throw invalid(`${path} is missing or invalid`);
+  };
+  if (field('version') !== '1') throw invalid('only version 1 is supported');
+  if ((field('encryption') ?? null) !== null)
+    throw invalid('the segment is encrypted (rsm.config.encryption.enabled), which is not supported');
+  const sizes = field('chunkIndex.transformedChunks');
+  const compressedSizes = field('compression') === true && typeof sizes === 'string' ? sizes : null;
+  if (field('compression') !== (compressedSizes !== null))
+    throw invalid('compression does not match chunkIndex');
+  const indexes = {} as Record<IndexName, ByteRange>;
+  for (const name of INDEX_NAMES) {
+    const path = `segmentIndexes.${name}`;
+    indexes[name] =
+      name === 'transaction' && field(path) === null
+        ? { position: 0, lengthBytes: 0 }
+        : { position: size(`${path}.position`), lengthBytes: size(`${path}.size`) };
+  }
+  const sizeBytes = size('chunkIndex.originalFileSize');
+  return { sizeBytes, chunkBytes: size('chunkIndex.originalChunkSize', 1), compressedSizes, indexes };
+}
