@@ -16,3 +16,8 @@ export function resolvePath(workingDirectory: string, path: string): string {
 export function normalizePath(path: string): string {
   return normalize(path).replaceAll(sep, '/');
 }
+
+/** Whether `path` is `directory` or lies below it. Both must be resolved; links are not followed. */
+export function isWithin(directory: string, path: string): boolean {
+  return `${path}/`.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
+}

@@ -117,7 +117,6 @@ test('plugin and per-listener settings are recognized by their prefixes', () => 
   assert.deepEqual(parsed.warnings, [
     // The default prefix `rsm.config.` is no longer recognized, because it was changed to `my.rsm.`.
     'Unknown setting rsm.config.bucket (given) is ignored',
-    'remote.log.storage.manager.impl.prefix (given) has no effect: tiered storage is not supported',
   ]);
   assert.equal(parsed.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
   assert.equal(parsed.getForListener('OTHER', 'socket.send.buffer.bytes'), -1);
@@ -243,7 +242,7 @@ test('unsupported or incomplete configurations fail startup, and a policy class 
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],
     [{ 'process.roles': 'broker' }, /needs the addresses of the controllers/],
     [{ 'controller.quorum.voters': '1@a:1,2@b:1' }, /cannot reach this node/],
-    [{ 'remote.log.storage.system.enable': 'true' }, /tiered storage is not supported/],
+    [{ 'remote.log.storage.system.enable': 'true' }, /tiered storage needs a store/],
   ];
   for (const [overrides, expected] of cases)
     assert.match(problems(() => createConfig(overrides)).join('\n'), expected);

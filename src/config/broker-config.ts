@@ -24,6 +24,7 @@ import {
 import { coresPerWorker, defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
 import { findUnsupported } from './validation/unsupported-features.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
+import { checkRemoteStorage, withImpliedRemoteStorage } from './remote-storage.ts';
 
 /** Host properties that a configuration depends on. */
 export interface HostInfo {
@@ -80,7 +81,8 @@ export class BrokerConfig implements ConfigReader {
    * @throws BrokerError `CONFIG_INVALID`, with one line per problem giving the setting's name, value and
    * origin, and the allowed values
    */
-  constructor(settings: Settings, hostInfo: HostInfo) {
+  constructor(given: Settings, hostInfo: HostInfo) {
+    const settings = withImpliedRemoteStorage(given);
     const redact = (line: string) => redactSecrets(settings, line);
     const parsed = parseSettings(settings);
     const values = withSynonyms(parsed.values);
@@ -120,11 +122,16 @@ export class BrokerConfig implements ConfigReader {
     const unsupported = findUnsupported(this, this.listeners, this.quorumVoters);
 
     for (const [name, problem] of unsupported) report(name, problem);
+    const remote = checkRemoteStorage(this);
+    problems.push(...remote.problems);
+    this.#values = new Map([...values, ...remote.values]);
     const plugins = missingPlugins(this, settings, this.get('odradek.ignored.plugins'));
     problems.push(...plugins.filter(({ isFatal }) => isFatal).map(({ message }) => message));
     this.pluginProblems = plugins.map(({ message }) => redact(message));
     if (problems.length > 0) throw configError(problems.map(redact));
-    this.warnings = [...parsed.warnings, ...unknownListenerWarnings(this, settings)].map(redact);
+    this.warnings = [...parsed.warnings, ...remote.warnings, ...unknownListenerWarnings(this, settings)].map(
+      redact,
+    );
   }
 
   /**
@@ -267,6 +274,10 @@ export class BrokerConfig implements ConfigReader {
       id: this.get('odradek.cluster.id'),
       isRequired: setting !== undefined && !isFormatOnly(setting),
     };
+  }
+
+  get workingDirectory(): string {
+    return this.#hostInfo.workingDirectory;
   }
 
   get jaasFile(): JaasFile | null {

@@ -127,10 +127,6 @@ test("a topic's configs are validated individually and in combination, and tiere
     ['max.compaction.lag.ms', '5'],
   ]);
   assert.match(validateTopicConfigs(createBrokerConfig(), lags) ?? '', /must not be greater/);
-  assert.match(
-    validateTopicConfigs(createBrokerConfig(), new Map([['remote.storage.enable', 'true']])) ?? '',
-    /tiered/,
-  );
 });
 
 test('every referenced broker config exists, and every default satisfies its rule', () => {

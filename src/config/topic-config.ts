@@ -131,7 +131,6 @@ export function validateTopicConfigs(
     topicConfigValue(broker, valid, name).value as TopicConfigValue<K>;
   if (value('min.compaction.lag.ms') > value('max.compaction.lag.ms'))
     return 'min.compaction.lag.ms must not be greater than max.compaction.lag.ms';
-  if (value('remote.storage.enable')) return 'remote.storage.enable: tiered storage is not supported';
   return null;
 }
 

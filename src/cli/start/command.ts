@@ -10,6 +10,7 @@ const EXAMPLES: readonly Example[] = [
   ['Start a development broker on 127.0.0.1:9092', 'odradek start'],
   ['Also serve the web console and a schema registry', 'odradek start --console --schema-registry'],
   ['Use all cores of a server', 'odradek start --config server.properties --workers auto'],
+  ['Let topics move their older segments to S3', 'odradek start --remote-storage s3://bucket/prefix'],
   ['Start a three-node cluster with TLS and ACLs', 'odradek start --nodes 3 --secure'],
   [
     'Validate a Kafka properties file without starting the broker',
@@ -46,6 +47,7 @@ export function startCommand(): Command {
       'create these topics if missing, as name[:partitions[:replication-factor]], e.g. orders:3,payments',
       collectTopics,
     )
+    .option('--remote-storage <location>', 'enable tiered storage in s3://bucket/prefix or a directory')
     .option('--admin-port <port>', 'serve /metrics and the health probes over HTTP on this port')
     .option('--console', 'serve the web console and the HTTP API')
     .option('--console-port <port>', 'port of the console, or 0 for any free port (default: 8080)')

@@ -30,6 +30,7 @@ export interface ConfigFlags {
   readonly dataDir?: string | undefined;
   readonly adminPort?: string | undefined;
   readonly workers?: string | undefined;
+  readonly remoteStorage?: string | undefined;
   readonly console?: boolean | undefined;
   /** Implies `console`. */
   readonly consolePort?: string | undefined;
@@ -81,6 +82,7 @@ const FLAGS = [
   ['dataDir', '--data-dir', 'log.dirs'],
   ['adminPort', '--admin-port', 'odradek.admin.port'],
   ['workers', '--workers', 'odradek.workers'],
+  ['remoteStorage', '--remote-storage', 'odradek.remote.storage'],
   ['consolePort', '--console-port', 'odradek.console.port'],
   ['schemaRegistryPort', '--schema-registry-port', 'odradek.schema.registry.port'],
   ['clusterId', '--cluster-id', 'odradek.cluster.id'],

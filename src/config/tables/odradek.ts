@@ -168,6 +168,28 @@ export const odradekConfigs = {
       'Memory that the node divides among requests, connections, producers, groups and caches. -1 selects ' +
       "the container's limit, or the machine's memory.",
   }),
+  'odradek.remote.cache.bytes': long({
+    default: -1,
+    rule: orExactly(-1, atLeast(1)),
+    importance: 'MEDIUM',
+    doc: 'Disk space for caching remote segments, divided among the workers; -1 selects it automatically.',
+  }),
+  'odradek.remote.cache.dir': string({
+    default: null,
+    rule: nonEmptyString,
+    importance: 'MEDIUM',
+    doc:
+      'Directory outside log.dirs in which each broker caches remote segments under broker<ID>. Defaults to ' +
+      "the first that is writable of: systemd's CacheDirectory, /var/cache/odradek in the container image, " +
+      'the first log directory with the suffix .remote-cache, and a directory in ~/.cache/odradek.',
+  }),
+  'odradek.remote.storage': string({
+    default: null,
+    importance: 'HIGH',
+    doc:
+      'Store for tiered topics: s3://bucket/prefix, or a directory that all brokers share. Implies ' +
+      'remote.log.storage.system.enable.',
+  }),
   'odradek.schema.registry.enable': boolean({
     default: false,
     importance: 'MEDIUM',

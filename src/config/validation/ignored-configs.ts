@@ -7,7 +7,6 @@ import type { BrokerConfigName } from '../tables/broker.ts';
 import type { Settings } from '../settings.ts';
 import { unsignedTokenWarnings } from './unsigned-tokens.ts';
 import type { GroupConfigName } from '../tables/group.ts';
-import type { TopicConfigName } from '../tables/topic.ts';
 
 /** A set of configs that have no effect for the same reason. */
 interface IgnoredConfigs<Name extends string> {
@@ -20,7 +19,6 @@ interface IgnoredConfigs<Name extends string> {
 
 const SINGLE_THREAD = 'this work runs on a single thread';
 const NO_WARMUP_TASKS = 'the sticky assignor creates no warmup tasks';
-const NO_TIERED_STORAGE = 'tiered storage is not supported';
 
 const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   {
@@ -81,6 +79,7 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
       'early.start.listeners',
       'internal.metadata.max.batch.size.in.bytes',
       'internal.metadata.max.fetch.size.in.bytes',
+      'remote.log.manager.task.retry.jitter',
       'replica.socket.receive.buffer.bytes',
       'server.max.startup.time.ms',
       'unstable.api.versions.enable',
@@ -97,19 +96,21 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
     names: ['group.streams.max.warmup.replicas', 'group.streams.num.warmup.replicas'],
   },
   {
-    reason: NO_TIERED_STORAGE,
-    names: ['follower.fetch.last.tiered.offset.enable'],
-    prefixes: [
-      'log.local.retention.',
-      'log.remote.copy.',
-      'remote.fetch.',
-      'remote.list.offsets.',
-      'remote.log.index.',
-      'remote.log.manager.',
-      'remote.log.metadata.',
-      'remote.log.reader.',
-      'remote.log.storage.manager.',
+    reason: 'tiered storage is built in',
+    names: [
+      'remote.log.metadata.custom.metadata.max.bytes',
+      'remote.log.metadata.manager.class.path',
+      'remote.log.storage.manager.class.path',
     ],
+  },
+  { reason: 'odradek.remote.cache.bytes limits the cache', names: [], prefixes: ['remote.log.index.'] },
+  {
+    reason: 'a fetch waits for remote data as it does for local data',
+    names: ['remote.fetch.max.wait.ms', 'remote.log.reader.max.pending.tasks'],
+  },
+  {
+    reason: 'the copier, expiration and follower pool sizes replace it',
+    names: ['remote.log.manager.thread.pool.size'],
   },
   {
     reason: 'Java security providers are not used',
@@ -137,14 +138,6 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   },
 ];
 
-const IGNORED_TOPIC_CONFIGS: readonly IgnoredConfigs<TopicConfigName>[] = [
-  {
-    reason: NO_TIERED_STORAGE,
-    names: [],
-    prefixes: ['local.retention.', 'remote.copy.', 'remote.log.'],
-  },
-];
-
 const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
   { reason: NO_WARMUP_TASKS, names: ['streams.num.warmup.replicas'] },
   {
@@ -159,7 +152,7 @@ const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
 
 const IGNORED_CONFIGS = {
   broker: IGNORED_BROKER_CONFIGS,
-  topic: IGNORED_TOPIC_CONFIGS,
+  topic: [],
   group: IGNORED_GROUP_CONFIGS,
   quota: [],
   clientMetrics: [],

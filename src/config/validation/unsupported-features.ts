@@ -27,7 +27,5 @@ export function findUnsupported(
   const selector = selectorProblem(config);
   if (selector !== null) problems.push(['replica.selector.class', selector]);
   problems.push(...quorumProblems(config, listeners, voters));
-  if (config.get('remote.log.storage.system.enable'))
-    problems.push(['remote.log.storage.system.enable', 'tiered storage is not supported; allowed: false']);
   return problems;
 }
