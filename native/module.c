@@ -9,6 +9,7 @@ bool records_define(napi_env env, napi_value exports);
 bool validator_define(napi_env env, napi_value exports);
 bool io_pool_define(napi_env env, napi_value exports);
 bool files_define(napi_env env, napi_value exports);
+bool copy_define(napi_env env, napi_value exports);
 bool listing_define(napi_env env, napi_value exports);
 bool file_threads_define(napi_env env, napi_value exports);
 bool network_define(napi_env env, napi_value exports);
@@ -23,6 +24,7 @@ static bool (*const subsystems[])(napi_env env, napi_value exports) = {
     validator_define,
     io_pool_define,
     files_define,
+    copy_define,
     listing_define,
     file_threads_define,
     network_define,

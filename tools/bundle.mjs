@@ -1,7 +1,8 @@
 // Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
 // dist/start-program.js or dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs
-// launches the gateway's server, dist/gateway-program.js, and dist/console/ is its browser application. The
-// addon binaries are copied to dist/ as well. A release build also includes type declarations.
+// launches the gateway's server, dist/gateway-program.js, and dist/console/ is its browser application.
+// dist/remote-storage.cjs is the object store's worker. The addon binaries are copied to dist/ as well.
+// A release build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -25,6 +26,7 @@ const nativePackages = ['snappy', 'lz4-napi'];
  */
 const external = [
   ...nativePackages,
+  '@aws-sdk/client-s3',
   '@hono/node-server',
   '@marcbachmann/cel-js',
   'ajv',
@@ -215,8 +217,16 @@ function launcherOptions(root, minVersion, launcher, programs) {
   };
 }
 
-/** The gateway's files in a single executable. They are loaded only if the gateway is enabled. */
-export const gatewayFiles = ['gateway.cjs', 'console/app.js', 'console/app.css'];
+/** The files of a single executable that only the gateway and the remote storage worker load. */
+export const subprocessFiles = ['gateway.cjs', 'console/app.js', 'console/app.css', 'remote-storage.cjs'];
+
+function bundleStorageWorker(build, options, directory) {
+  return build({
+    ...options,
+    entryPoints: [join(options.absWorkingDir, 'src/io/node/object-store/worker-main.ts')],
+    outfile: join(directory, 'remote-storage.cjs'),
+  });
+}
 
 /** Bundles the gateway's server script and the browser application into `directory`. */
 function bundleGateway(build, options, directory) {
@@ -245,7 +255,7 @@ function bundleGateway(build, options, directory) {
 /**
  * Bundles the CLI with all of its JavaScript dependencies, for a single executable.
  * @param {{ root: string, outfile: string, assetDirectory: string }} options
- * `assetDirectory` receives `gatewayFiles`
+ * `assetDirectory` receives `subprocessFiles`
  * @returns the bundled packages
  */
 export async function bundleStandalone({ root, outfile, assetDirectory }) {
@@ -258,6 +268,7 @@ export async function bundleStandalone({ root, outfile, assetDirectory }) {
       banner: { js: '(function (require, __filename, __dirname) {' },
       footer: { js: '})' },
     }),
+    bundleStorageWorker(build, options, assetDirectory),
     ...bundleGateway(build, options, assetDirectory),
   ]);
   return bundledComponents(root, built);
@@ -298,6 +309,7 @@ export async function bundle({ root, release = false, addons = [] }) {
     }),
     build(launchedOptions(root, 'program.js')),
     build({ ...launchedOptions(root, 'start-program.js'), plugins: [lazyModules, startOnly] }),
+    bundleStorageWorker(build, programOptions(root), dist),
     ...bundleGateway(build, launchedOptions(root, 'gateway-program.js'), dist),
   ]);
   const components = bundledComponents(root, built);

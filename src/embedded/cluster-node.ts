@@ -149,6 +149,7 @@ export class ClusterNode {
         http: ports.http,
         secrets: ports.secrets,
         resources: ports.resources,
+        openObjectStore: (store) => ports.openObjectStore(store),
       },
       logger,
       signal: startupAbort.signal,

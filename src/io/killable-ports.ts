@@ -6,6 +6,7 @@ import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
 import { KillableDisk, Liveness } from './killable-disk.ts';
 import type { Handshake, Network, NetworkHandler } from './network.ts';
+import type { ObjectStore, ObjectStoreConfig, OpenObjectStore } from './object-store.ts';
 import type { Resources } from './resources.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -18,6 +19,7 @@ export interface NodePorts {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  readonly openObjectStore: OpenObjectStore;
 }
 
 /**
@@ -35,6 +37,7 @@ export class KillablePorts implements NodePorts {
   readonly #ports: NodePorts;
   readonly #timers = new Set<TimerHandle>();
   readonly #httpListeners = new Set<HttpListener>();
+  readonly #objectStores: ObjectStore[] = [];
   readonly #liveness = new Liveness();
 
   /** @param ports closed by `kill`; if the node is not killed, their owner must close them */
@@ -55,6 +58,7 @@ export class KillablePorts implements NodePorts {
     this.#liveness.isAlive = false;
     for (const timer of this.#timers) clock.cancel(timer);
     this.#timers.clear();
+    for (const store of this.#objectStores) store.close();
     // Wait for every HTTP listener, the network and the disk.
     let remaining = this.#httpListeners.size + 2;
     const closed = (): void => {
@@ -65,6 +69,21 @@ export class KillablePorts implements NodePorts {
     for (const listener of this.#httpListeners) listener.close(closed);
     network.shutdown(closed);
     disk.close(closed);
+  }
+
+  openObjectStore(config: ObjectStoreConfig): ObjectStore {
+    const store = this.#ports.openObjectStore(config);
+    if (this.#liveness.isAlive) this.#objectStores.push(store);
+    else store.close();
+    return {
+      put: (key, source, done) => store.put(key, source, this.#liveness.guard(done)),
+      get: (key, range, done) => store.get(key, range, this.#liveness.guard(done)),
+      download: (key, target, done) => store.download(key, target, this.#liveness.guard(done)),
+      list: (prefix, afterKey, done) => store.list(prefix, afterKey, this.#liveness.guard(done)),
+      delete: (key, done) => store.delete(key, this.#liveness.guard(done)),
+      abortUploads: (prefix, done) => store.abortUploads(prefix, this.#liveness.guard(done)),
+      close: () => store.close(),
+    };
   }
 
   #guardedClock(): Clock {

@@ -5,6 +5,7 @@ import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import type { HttpServer } from '../io/http.ts';
 import type { Network } from '../io/network.ts';
+import type { OpenObjectStore } from '../io/object-store.ts';
 import type { SampleProcessUsage } from '../io/process-usage.ts';
 import type { Resources } from '../io/resources.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -22,5 +23,7 @@ export interface BrokerPorts {
   readonly processUsage?: SampleProcessUsage;
   /** Without it, only `odradek.memory.limit.bytes` limits the memory budget. */
   readonly memoryLimits?: MemoryLimits;
+  /** Required for tiered storage. */
+  readonly openObjectStore?: OpenObjectStore;
   readonly random: Random;
 }

@@ -4,9 +4,10 @@ const { getRawAsset } = require('node:sea');
 const { compileFunction, Script } = require('node:vm');
 
 const asset = (name) => Buffer.from(getRawAsset(name));
-// src/io/process/subprocess.ts starts the gateway and its workers with this argument.
+const subprocess = process.argv[3] === 'remote-storage' ? 'remote-storage.cjs' : 'gateway.cjs';
+// src/io/process/subprocess.ts starts its processes with this argument.
 const program =
   process.argv[2] === '--subprocess' && process.connected
-    ? compileFunction(asset('gateway.cjs').toString(), ['require', '__filename', '__dirname'], { filename: 'gateway.cjs' })
+    ? compileFunction(asset(subprocess).toString(), ['require', '__filename', '__dirname'], { filename: subprocess })
     : new Script(asset('program.js').toString(), { filename: 'odradek.js', cachedData: asset('program.cache') }).runInThisContext();
 program(require, __filename, __dirname);

@@ -38,7 +38,7 @@ const DEPLOYMENT_FILES = ['deploy/odradek.service', 'deploy/server.properties', 
 const BLOB = 'odradek.blob';
 
 interface Bundler {
-  readonly gatewayFiles: readonly string[];
+  readonly subprocessFiles: readonly string[];
   bundleStandalone(options: { root: string; outfile: string; assetDirectory: string }): Promise<Component[]>;
 }
 
@@ -89,7 +89,7 @@ async function writeBlob(arch: string, directory: string): Promise<Component[]> 
     output: BLOB,
     assets: {
       ...(await nativeAssets(arch)),
-      ...Object.fromEntries([PROGRAM, CODE_CACHE, ...bundler.gatewayFiles].map((name) => [name, name])),
+      ...Object.fromEntries([PROGRAM, CODE_CACHE, ...bundler.subprocessFiles].map((name) => [name, name])),
     },
     disableExperimentalSEAWarning: true,
   };

@@ -5,6 +5,7 @@ import type { Compute } from '../compute.ts';
 import type { Disk } from '../disk.ts';
 import type { HttpServer } from '../http.ts';
 import type { Network } from '../network.ts';
+import type { OpenObjectStore } from '../object-store.ts';
 import type { SampleProcessUsage } from '../process-usage.ts';
 import type { Resources } from '../resources.ts';
 import type { Secrets } from '../secrets.ts';
@@ -18,6 +19,7 @@ import { HostResolver } from './host-resolver.ts';
 import { NodeHttpServer } from './http-server.ts';
 import { NodeDisk } from './disk/node-disk.ts';
 import { nodeSecrets } from './node-secrets.ts';
+import { WorkerObjectStore } from './object-store/worker-store.ts';
 import { PortableCompute } from './portable/compute.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
@@ -36,6 +38,7 @@ export interface Ports {
   readonly resources: Resources;
   readonly processUsage: SampleProcessUsage;
   readonly memoryLimits: MemoryLimits;
+  readonly openObjectStore: OpenObjectStore;
   /** Seeded from system entropy, but not cryptographically secure. */
   readonly random: Random;
   readonly implementation: 'addon' | 'portable';
@@ -55,8 +58,8 @@ export interface PortsOptions {
   /** For tests: overwrites received frames after use, to expose code that keeps a view of them. */
   readonly debugPoison?: boolean;
   /**
-   * If set, sockets and timers do not keep the process alive, although in-flight file operations still do.
-   * Use a `ProcessKeepAlive` to keep it running.
+   * If set, sockets, timers and object stores do not keep the process alive, although in-flight file
+   * operations still do. Use a `ProcessKeepAlive` to keep it running.
    */
   readonly background?: boolean;
 }
@@ -67,6 +70,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
   const clock = new NodeClock({ background });
   const http = new NodeHttpServer({ background });
   const random = new Random(...entropy(3));
+  const openObjectStore: OpenObjectStore = (config) => new WorkerObjectStore(config, { background });
   const addon = prefer === 'addon' ? loadAddon() : null;
   if (addon === null || addon.binding === null) {
     return {
@@ -77,6 +81,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
       resources: nodeResources,
       processUsage: sampleProcessUsage,
       memoryLimits: processMemoryLimits,
+      openObjectStore,
       disk: new NodeDisk({ clock, operations: new PortableFileOperations(), ...limits }),
       network: new PortableNetwork({ clock, debugPoison, background }),
       compute: new PortableCompute(),
@@ -94,6 +99,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
     resources: nodeResources,
     processUsage: sampleProcessUsage,
     memoryLimits: processMemoryLimits,
+    openObjectStore,
     disk: new NodeDisk({ clock, operations: new AddonFileOperations(binding), ...limits }),
     network: new AddonNetwork({
       binding,

@@ -1,4 +1,4 @@
-/** Starts the gateway or one of its workers as a child process. `parent-channel.ts` is the child's end. */
+/** Starts the gateway or a worker as a child process. `parent-channel.ts` is the child's end. */
 import childProcess, { type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, readSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -26,14 +26,18 @@ const PARENT_ONLY_OPTIONS = /(?<=^|\s)--(inspect[\w-]*|input-type|max-old-space-
 
 let procBuffer: Buffer | undefined;
 
+type SubprocessRole = 'gateway' | 'worker' | 'remote-storage';
+
 export interface SubprocessOptions<Incoming> {
   /** The last argument. Other users can read a command line, so all data travels in messages. */
-  readonly role: 'gateway' | 'worker';
+  readonly role: SubprocessRole;
   /** Processes with the same first task share a code cache. */
   readonly firstTask?: string;
-  /** Defaults to the gateway's entry point. */
+  /** Defaults to the role's entry point. */
   readonly script?: string | undefined;
   readonly maxHeapBytes: number;
+  /** Added to the environment. */
+  readonly variables?: Readonly<Record<string, string>>;
   readonly onMessage: (message: Incoming) => void;
 }
 
@@ -62,7 +66,8 @@ export class Subprocess<Incoming, Outgoing extends object> {
   constructor({
     role,
     firstTask,
-    script = entryPoint(),
+    script = entryPoint(role),
+    variables,
     maxHeapBytes,
     onMessage,
   }: SubprocessOptions<Incoming>) {
@@ -70,7 +75,7 @@ export class Subprocess<Incoming, Outgoing extends object> {
     const isGroupLeader = role === 'gateway';
     const args = firstTask === undefined ? [script, role] : [script, firstTask, role];
     const child = childProcess.spawn(process.execPath, args, {
-      env: environment(maxHeapBytes),
+      env: { ...environment(maxHeapBytes), ...variables },
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       serialization: 'advanced',
       detached: isGroupLeader,
@@ -84,7 +89,11 @@ export class Subprocess<Incoming, Outgoing extends object> {
     attempt(() => raiseOomScore(pid));
     // A worker that is computing would not notice that the gateway is gone.
     if (isGroupLeader) child.once('exit', () => attempt(() => process.kill(-pid, 'SIGKILL')));
-    else attempt(() => this.#openProcFiles(pid));
+    else if (role === 'worker') attempt(() => this.#openProcFiles(pid));
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
   }
 
   /** Has no effect if the process has exited. */
@@ -144,11 +153,15 @@ export class Subprocess<Incoming, Outgoing extends object> {
   }
 }
 
-function entryPoint(): string {
+function entryPoint(role: SubprocessRole): string {
   // See tools/package/executable-main.cjs.
   if (IS_SINGLE_EXECUTABLE) return '--subprocess';
-  if (typeof ODRADEK_VERSION === 'string') return findPackageFile('gateway.cjs');
-  return join(import.meta.dirname, '../../gateway/main.ts');
+  const [bundle, source] =
+    role === 'remote-storage'
+      ? ['remote-storage.cjs', '../node/object-store/worker-main.ts']
+      : ['gateway.cjs', '../../gateway/main.ts'];
+  if (typeof ODRADEK_VERSION === 'string') return findPackageFile(bundle);
+  return join(import.meta.dirname, source);
 }
 
 /** Flags go in NODE_OPTIONS, because a single executable accepts none on its command line. */

@@ -1,0 +1,118 @@
+/** File access in the remote storage worker. */
+import { type FileHandle, open } from 'node:fs/promises';
+import { ObjectStoreError } from '../../object-store.ts';
+import { loadAddon } from '../addon/loader.ts';
+import { errorName, systemError } from '../addon/system-error.ts';
+import { systemCode } from '../system-code.ts';
+
+const COPY_BUFFER_BYTES = 1 << 20;
+/** With these errors, the kernel cannot copy between two files that are otherwise usable. */
+const UNSUPPORTED = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
+
+/** At most one for each concurrent copy. */
+const idleBuffers: Buffer[] = [];
+
+export interface HangWatch {
+  readonly hungMs: number;
+  readonly onHung: (message: string) => void;
+}
+
+/** An open file, and the errors to report for it. */
+export interface OpenFile {
+  readonly handle: FileHandle;
+  readonly fail: (error: unknown) => never;
+  readonly endOfFile: () => ObjectStoreError;
+}
+
+export interface CopyRange {
+  readonly from: number;
+  readonly to: number;
+  readonly lengthBytes: number;
+}
+
+/** Reports a hang if `work` neither ends nor calls `onProgress` in time. */
+export async function watched<T>(
+  { hungMs, onHung }: HangWatch,
+  path: string,
+  work: (onProgress: () => void) => Promise<T>,
+): Promise<T> {
+  const timer = setTimeout(onHung, hungMs, `I/O on ${path} timed out after ${hungMs} ms`);
+  try {
+    return await work(() => timer.refresh());
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Opens one of the broker's files. Its errors have the code `local`. */
+export async function openLocal(path: string, flags: 'r' | 'r+'): Promise<OpenFile> {
+  const fail = (error: unknown): never => {
+    throw new ObjectStoreError(
+      'local',
+      `Cannot ${flags === 'r' ? 'read' : 'write'} ${path}: ${systemCode(error)}`,
+    );
+  };
+  const handle = await open(path, flags).catch(fail);
+  return {
+    handle,
+    fail,
+    endOfFile: () => new ObjectStoreError('local', `Unexpected end of file in ${path}`),
+  };
+}
+
+export async function withFile<T>(
+  opening: Promise<OpenFile>,
+  work: (file: OpenFile) => Promise<T>,
+): Promise<T> {
+  const file = await opening;
+  try {
+    return await work(file);
+  } finally {
+    await file.handle.close().catch(file.fail);
+  }
+}
+
+export async function readFully(file: OpenFile, target: Buffer, position: number): Promise<void> {
+  for (let offset = 0; offset < target.length; ) {
+    const { bytesRead } = await file.handle
+      .read(target, { offset, position: position + offset })
+      .catch(file.fail);
+    if (bytesRead === 0) throw file.endOfFile();
+    offset += bytesRead;
+  }
+}
+
+export async function writeFully(file: OpenFile, bytes: Buffer, position: number): Promise<void> {
+  for (let offset = 0; offset < bytes.length; ) {
+    const writing = file.handle.write(bytes, offset, bytes.length - offset, position + offset);
+    offset += (await writing.catch(file.fail)).bytesWritten;
+  }
+}
+
+/** Copies within the kernel if possible. */
+export async function copyRange(source: OpenFile, target: OpenFile, range: CopyRange): Promise<void> {
+  const { binding } = loadAddon();
+  if (binding === null) return copyThroughBuffer(source, target, range);
+  const result = await binding.fileCopy(
+    source.handle.fd,
+    range.from,
+    target.handle.fd,
+    range.to,
+    range.lengthBytes,
+  );
+  if (result === range.lengthBytes) return;
+  // The kernel does not say which of the files is at fault, but separate reads and writes do.
+  await copyThroughBuffer(source, target, range);
+  // A writeback error is reported only once, and may concern earlier bytes.
+  if (result < 0 && !UNSUPPORTED.has(errorName(result))) target.fail(systemError(result, 'copy'));
+}
+
+async function copyThroughBuffer(source: OpenFile, target: OpenFile, range: CopyRange): Promise<void> {
+  const buffer = idleBuffers.pop() ?? Buffer.allocUnsafe(COPY_BUFFER_BYTES);
+  for (let offset = 0; offset < range.lengthBytes; offset += buffer.length) {
+    const chunk = buffer.subarray(0, range.lengthBytes - offset);
+    await readFully(source, chunk, range.from + offset);
+    await writeFully(target, chunk, range.to + offset);
+  }
+  idleBuffers.push(buffer);
+}
