@@ -122,6 +122,11 @@ export class SimulatedNode {
     return this.state === 'up' ? this.#broker : null;
   }
 
+  /** Like `broker`, but also during a shutdown, when it still serves requests. */
+  get servingBroker(): Broker | null {
+    return this.#broker;
+  }
+
   /**
    * Starts a broker on the existing disk contents.
    * @param done receives null once the broker is serving, or the startup error
@@ -133,16 +138,18 @@ export class SimulatedNode {
     this.#network = this.#internet.host(this.host, { clock: this.#machineClock });
     this.logCheck.onProcessStart(this.disk.isFaulty);
     const random = this.#random.fork();
+    const disk = this.disk.forProcess();
     const startup = Broker.start({
       config: this.config,
       ports: {
         clock,
-        disk: this.disk.forProcess(),
+        disk,
         network: this.#network,
         compute: new VirtualCompute(clock),
         http: new VirtualHttpServer(clock),
         ...virtualSecurityPorts(clock, this.host),
         random,
+        openObjectStore: () => this.#world.objectStore.client({ clock, disk, name: this.host }),
       },
       logger: this.#logger(clock),
       groupAssignmentStepSize: this.#plan.groupAssignmentStepSize,

@@ -19,6 +19,7 @@ import { describeShareEvent } from '../share/share-events.ts';
 import { Trace } from './trace.ts';
 import { describeTransactionEvent } from '../transactions/transaction-events.ts';
 import { VirtualClock } from '../virtual/clock.ts';
+import { VirtualObjectStore } from '../virtual/object-store.ts';
 
 /** The invariant violated by a failed assertion or any other programming error. */
 export const NO_ASSERTION_FAILS = 'no assertion fails';
@@ -31,12 +32,15 @@ export class World {
   readonly #checkers: readonly Checker[];
   /** Number of emitted events by kind. */
   readonly counts = new Map<SimulationEvent['kind'], number>();
+  /** How often the run reached each situation that its scenario aims for. */
+  readonly coverage: Record<string, number> = {};
   /** The first invariant violation or unexpected error. The run ends once this is set. */
   failure: Error | null = null;
 
   /** Called with the partition name of each acknowledged record. */
   onAcknowledged: ((partition: string) => void) | null = null;
 
+  #objectStore: VirtualObjectStore | null = null;
   readonly #checkInternals: boolean;
   readonly #unwindingPredicates: (() => boolean)[] = [];
 
@@ -70,6 +74,15 @@ export class World {
       new PartitionIsolationChecker(),
       ...(options.groups === undefined ? [] : groupCheckers(options.groups)),
     ];
+  }
+
+  /** Created on first use, so that runs without tiered storage draw nothing for it. */
+  get objectStore(): VirtualObjectStore {
+    return (this.#objectStore ??= new VirtualObjectStore({ clock: this.clock, random: this.random.fork() }));
+  }
+
+  cover(situation: string, count = 1): void {
+    if (count > 0) this.coverage[situation] = (this.coverage[situation] ?? 0) + count;
   }
 
   /** Adds a line to the trace without notifying the checkers. */

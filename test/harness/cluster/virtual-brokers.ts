@@ -4,6 +4,7 @@ import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../../sim/virtual/compute.ts';
 import type { VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
+import { VirtualObjectStore } from '../../../sim/virtual/object-store.ts';
 import { Random } from '../../../src/base/random.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { describeQuorum } from '../../../src/client/admin/quorum-admin.ts';
@@ -25,6 +26,8 @@ export class VirtualBrokers {
   readonly clock = new VirtualClock();
   readonly random: Random;
   readonly internet: VirtualInternet;
+  /** The store of every node that enables tiered storage, wherever its settings point. */
+  readonly objectStore: VirtualObjectStore;
   readonly nodes: readonly VirtualNode[];
   /** JSON log lines of all nodes. */
   readonly lines: string[] = [];
@@ -39,6 +42,7 @@ export class VirtualBrokers {
     this.#topology = topology;
     this.random = new Random(topology.seed ?? 1);
     this.internet = new VirtualInternet({ clock, random: this.random.fork() });
+    this.objectStore = new VirtualObjectStore({ clock, random: new Random(topology.seed ?? 1) });
     const network = this.internet.host('client');
     this.clientPorts = { clock, network, compute: new VirtualCompute(clock), random: this.random.fork() };
     this.clientOptions = { bootstrap: topology.brokers.map((id) => `n${id}:9092`) };

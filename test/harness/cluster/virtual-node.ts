@@ -6,6 +6,7 @@ import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
 import { MachineClock } from '../../../sim/virtual/machine-clock.ts';
 import type { VirtualInternet } from '../../../sim/virtual/network.ts';
+import type { VirtualObjectStore } from '../../../sim/virtual/object-store.ts';
 import { virtualSecurityPorts } from '../../../sim/virtual/secrets.ts';
 import type { MemoryLimits } from '../../../src/base/memory-budget.ts';
 import type { BrokerError } from '../../../src/base/broker-error.ts';
@@ -55,6 +56,7 @@ export interface LogEntry {
 interface Environment {
   readonly clock: VirtualClock;
   readonly internet: VirtualInternet;
+  readonly objectStore: VirtualObjectStore;
   readonly random: Random;
   readonly lines: string[];
 }
@@ -140,6 +142,7 @@ export class VirtualNode {
         network,
         http: this.#http,
         memoryLimits,
+        openObjectStore: () => this.#environment.objectStore.client({ ...storage, name: this.host }),
       },
       logger: this.#logger(),
       metadataObserver: { onMetadata: (_delta, image) => void this.images.push(image) },
