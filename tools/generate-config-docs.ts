@@ -24,6 +24,7 @@ import { networkConfigs } from '../src/config/tables/network.ts';
 import { odradekConfigs } from '../src/config/tables/odradek.ts';
 import { remoteLogMetadataConfigs } from '../src/config/tables/remote-log-metadata.ts';
 import { remoteStorageConfigs } from '../src/config/tables/remote-storage.ts';
+import { remoteStoreConfigs } from '../src/config/tables/remote-store.ts';
 import { replicationConfigs } from '../src/config/tables/replication.ts';
 import { securityConfigs } from '../src/config/tables/security.ts';
 import { serverConfigs } from '../src/config/tables/server.ts';
@@ -48,6 +49,7 @@ const brokerSections: readonly (readonly [string, Table])[] = [
   ['Transactions and idempotent producers', transactionConfigs],
   ['TLS, SASL and tokens', securityConfigs],
   ['Tiered storage', remoteStorageConfigs],
+  ['Tiered storage backend (prefix `rsm.config.`)', remoteStoreConfigs],
   ['Tiered storage metadata (prefix `rlmm.config.`)', remoteLogMetadataConfigs],
 ];
 

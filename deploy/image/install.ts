@@ -34,6 +34,7 @@ const WRITABLE_DIRECTORIES = [
   '/run/odradek',
   '/tmp/kafka-logs',
   '/tmp/kraft-combined-logs',
+  '/var/cache/odradek',
   '/var/lib/kafka',
   '/var/lib/kafka/data',
   '/var/lib/odradek',

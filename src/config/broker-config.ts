@@ -122,7 +122,7 @@ export class BrokerConfig implements ConfigReader {
     const unsupported = findUnsupported(this, this.listeners, this.quorumVoters);
 
     for (const [name, problem] of unsupported) report(name, problem);
-    const remote = checkRemoteStorage(this);
+    const remote = checkRemoteStorage(this, hostInfo.providers?.environment);
     problems.push(...remote.problems);
     this.#values = new Map([...values, ...remote.values]);
     const plugins = missingPlugins(this, settings, this.get('odradek.ignored.plugins'));

@@ -5,7 +5,8 @@ import type { ConfigReader } from './config-reader.ts';
 import type { NodeListeners } from './listener-config.ts';
 import { type MetadataTopicConfig, metadataTopicConfig } from './remote/metadata-topic.ts';
 import { PluginSettings, SettingsReport } from './remote/plugin-settings.ts';
-import { endpointProblem, type S3Settings, s3Settings } from './remote/s3-settings.ts';
+import { defaultRetentionProblem } from './remote/retention-rules.ts';
+import { ENDPOINT_VARIABLES, endpointProblem, type S3Settings, s3Settings } from './remote/s3-settings.ts';
 import {
   parseStoreLocation,
   REMOTE_STORAGE,
@@ -40,6 +41,7 @@ export interface NodeConfig extends ConfigReader {
   readonly listeners: NodeListeners;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
+  readonly logRetentionMs: number;
   readonly isBroker: boolean;
   readonly workerIndex: number;
   readonly workerCount: number;
@@ -54,9 +56,22 @@ export function remoteStorageConfig(config: NodeConfig): RemoteStorageConfig | n
   return resolve(config, new SettingsReport(config.settings));
 }
 
-export function checkRemoteStorage(config: NodeConfig): SettingsReport {
+export function checkRemoteStorage(
+  config: NodeConfig,
+  environment: Readonly<Record<string, string | undefined>> = {},
+): SettingsReport {
   const report = new SettingsReport(config.settings);
-  resolve(config, report);
+  const store = resolve(config, report)?.store;
+  if (store === undefined) return report;
+  for (const variable of store.kind === 's3' && store.endpoint === null ? ENDPOINT_VARIABLES : []) {
+    const url = environment[variable];
+    const problem = url ? endpointProblem(url) : null;
+    if (problem !== null) report.problems.push(`${variable} is not valid; ${problem}`);
+  }
+  // Dynamic values are checked when they are set. Rejecting a stored one here would revert the retention.
+  const isStatic = config.settings.values().every(({ isDynamic }) => isDynamic !== true);
+  const retention = isStatic ? defaultRetentionProblem(config) : null;
+  if (retention !== null) report.problems.push(retention);
   return report;
 }
 

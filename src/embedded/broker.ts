@@ -26,7 +26,7 @@ import { EmbeddedClient } from './embedded-client.ts';
 import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import {
-  gatewaySettings,
+  featureSettings,
   requestTimeoutOf,
   toNewTopics,
   toSettingStrings,
@@ -36,6 +36,7 @@ import {
 } from './start-options.ts';
 import { warnUnknownOptions } from './unknown-options.ts';
 import { requireSingleWorker } from './single-worker.ts';
+import { defaultCacheRoot } from '../config/remote-storage.ts';
 
 interface BrokerResources {
   readonly node: Node;
@@ -262,7 +263,7 @@ export class Broker {
   }
 
   #removeData(): void {
-    if (this.#resources.isTemporary) removeTree(this.#resources.ports, this.dataDirectory);
+    if (this.#resources.isTemporary) removeTemporaryData(this.#resources.ports, this.dataDirectory);
   }
 }
 
@@ -296,15 +297,20 @@ async function startNode(options: StartOptions, keepAlive: ProcessKeepAlive): Pr
     };
   } catch (error) {
     await closePorts(ports);
-    if (isTemporary) removeTree(ports, dataDirectory);
+    if (isTemporary) removeTemporaryData(ports, dataDirectory);
     throw error;
   }
+}
+
+function removeTemporaryData(ports: BrokerResources['ports'], dataDirectory: string): void {
+  removeTree(ports, dataDirectory);
+  removeTree(ports, defaultCacheRoot(dataDirectory));
 }
 
 async function buildConfig(options: StartOptions, dataDirectory: string): Promise<BrokerConfig> {
   const settings = {
     listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
-    ...gatewaySettings(options),
+    ...featureSettings(options),
     ...toSettingStrings(options.settings ?? {}),
     'log.dir': dataDirectory,
   };

@@ -35,7 +35,7 @@ import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import { checkClockRuns, checkNodesAuthorized } from './start-checks.ts';
 import {
-  gatewaySettings,
+  featureSettings,
   requestTimeoutOf,
   toNewTopics,
   toSettingStrings,
@@ -313,7 +313,7 @@ function buildSettings(options: ClusterOptions, directory: string, nodeCount: nu
   const explicit = settingsFrom(
     {
       listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
-      ...gatewaySettings(options),
+      ...featureSettings(options),
       ...toSettingStrings(options.settings ?? {}),
       'log.dir': directory,
     },

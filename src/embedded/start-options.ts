@@ -28,6 +28,8 @@ export interface StartOptions {
   readonly port?: number;
   /** Directory for the broker's data. Defaults to a temporary directory that `close()` deletes. */
   readonly dataDirectory?: string;
+  /** Enables tiered storage in `s3://bucket/prefix` or a directory, which `close()` does not delete. */
+  readonly remoteStorage?: string;
   /** Kafka broker configs, which override the development defaults. */
   readonly settings?: SettingValues;
   /**
@@ -53,6 +55,7 @@ export interface StartOptions {
 export const START_OPTIONS: OptionNames<StartOptions> = {
   port: true,
   dataDirectory: true,
+  remoteStorage: true,
   settings: true,
   topics: true,
   schemaRegistry: true,
@@ -86,8 +89,8 @@ export function requestTimeoutOf({ requestTimeoutMs: value }: StartOptions): num
   ]);
 }
 
-/** Converts the `console` and `schemaRegistry` options to settings. */
-export function gatewaySettings(options: StartOptions): Record<string, string> {
+/** Converts the `console`, `schemaRegistry` and `remoteStorage` options to settings. */
+export function featureSettings(options: StartOptions): Record<string, string> {
   const settingsOf = (prefix: string, option: StartOptions['console']): Record<string, string> => {
     if (!option) return {};
     const port = option === true ? 0 : (option.port ?? 0);
@@ -96,6 +99,9 @@ export function gatewaySettings(options: StartOptions): Record<string, string> {
   return {
     ...settingsOf('odradek.console', options.console),
     ...settingsOf('odradek.schema.registry', options.schemaRegistry),
+    ...toSettingStrings(
+      options.remoteStorage === undefined ? {} : { 'odradek.remote.storage': options.remoteStorage },
+    ),
   };
 }
 

@@ -17,6 +17,7 @@ import {
 import { META_PROPERTIES_FILE } from '../log/directory/file-names.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { formatNode } from './format/format-node.ts';
+import { clusterStoreToCreate, createStoreDirectory } from './store-directory.ts';
 
 /** Distinguishes a cluster's directory from a single node's. */
 const CLUSTER_FILE = 'cluster.properties';
@@ -43,6 +44,8 @@ export async function prepareLocalCluster(options: LocalClusterOptions): Promise
   const lock = await runAsync(options, lockSteps(ports.disk, directory));
   try {
     const clusterId = await runAsync(options, resolveClusterId(options));
+    const storeRoot = clusterStoreToCreate(ports.disk, nodes);
+    if (storeRoot !== null) await runAsync(options, createStoreDirectory(ports.disk, storeRoot));
     for (const config of nodes) await formatNode({ ports, config, clusterId, ignoreFormatted: true });
   } catch (error) {
     lock.release();

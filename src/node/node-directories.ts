@@ -11,6 +11,7 @@ import {
   existingWorkerCount,
   updateWorkerDirectories,
 } from './worker-directories.ts';
+import { createStoreDirectory, nodeStoreToCreate } from './store-directory.ts';
 
 /**
  * Opens and locks a node's log directories and its metadata directory.
@@ -27,6 +28,13 @@ export async function openNodeDirectories(
   const { id, isRequired } = clusterId;
   rejectLocalCluster(disk, config);
   if (!wereFormatted) checkWorkerDirectories(disk, config);
+  const storeRoot = wereFormatted ? null : nodeStoreToCreate(disk, config);
+  if (storeRoot !== null)
+    await new Promise<void>((resolve, reject) =>
+      runSteps(environment.clock, createStoreDirectory(disk, storeRoot), (error) =>
+        error === null ? resolve() : reject(error as Error),
+      ),
+    );
   const options = {
     paths: [...new Set([...logDirs, metadataLogDir])],
     nodeId,

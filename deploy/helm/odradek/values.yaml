@@ -98,6 +98,26 @@ storage:
   # Empty for the default storage class.
   className: ''
 
+remoteStorage:
+  # s3://bucket/prefix. Topics with remote.storage.enable=true move their older segments there.
+  # Changing it does not move existing objects.
+  url: ''
+  # The URL of an S3-compatible service. Empty for Amazon S3.
+  endpoint: ''
+  region: ''
+  # A secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which pods read when they start.
+  # Leave it empty to use a role that is bound to the service account NAME.
+  credentialsSecretName: ''
+  cache:
+    # Disk space per pod for segments that are read from the store.
+    sizeGiB: 2
+    # A volume source, such as `ephemeral`, with some room beyond sizeGiB. Defaults to an emptyDir.
+    volume: {}
+
+serviceAccount:
+  # Annotations of the service account NAME, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
 # If the nodes run the console or the schema registry, allow 512Mi more than odradek.memory.limit.bytes.
 resources:
   requests:

@@ -42,6 +42,7 @@ import type { SecureMode } from '../start/secure-mode.ts';
 import type { StartFlags } from '../start/flags.ts';
 import { planWorkers } from '../workers/plan.ts';
 import { type NodeEvents, NodeSupervisor } from './supervisor.ts';
+import { clusterStoreToCreate } from '../../node/store-directory.ts';
 
 interface ClusterPlan {
   /** Config shared by all nodes. */
@@ -58,7 +59,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   setProcessTitle('odradek');
   const plan = await exitOnError(planNodes(flags, count), EXIT_USAGE);
   if (flags.check === true) {
-    await printSettings(plan);
+    await exitOnError(checkNodes(plan), EXIT_USAGE);
     await exitAfterOutput(0);
   }
   const { shared, directory, nodes, secureMode } = plan;
@@ -209,15 +210,21 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
   return { shared, nodes, directory: shared.logDirs[0] ?? '', secureMode };
 }
 
-async function printSettings({ nodes }: ClusterPlan): Promise<void> {
+/** Prints the warnings, checks the remote store and prints the settings. */
+async function checkNodes({ shared, nodes }: ClusterPlan): Promise<void> {
   const out = lineSink('stdout');
   const err = lineSink('stderr');
   const listenerWarnings = await Promise.all(nodes.map(({ config }) => openListenerWarnings(config)));
   for (const warning of [...(nodes[0]?.config.warnings ?? []), ...listenerWarnings.flat()])
     err(`odradek: ${warning}`);
-  for (const { config } of nodes)
+  const { checkStore } = await import('../start/check-store.ts');
+  const configs = nodes.map(({ config }) => config);
+  const store = await checkStore(configs[0] ?? shared, (disk) => clusterStoreToCreate(disk, configs));
+  if (store.problems.length > 0) throw configError(store.problems);
+  for (const config of configs)
     for (const { name, text, origin } of config.explicitSettings)
       out(`node ${config.nodeId}: ${name} = ${printable(text, 1000)} (${origin})`);
+  for (const line of store.summary) out(line);
 }
 
 function settingsFile(directory: string, nodeId: number): string {

@@ -1,4 +1,7 @@
-/** Implements `odradek start --check`: runs the startup validation without binding ports or writing files. */
+/**
+ * Implements `odradek start --check`: runs the startup validation without binding ports. Its only write is a
+ * probe object in remote storage.
+ */
 import { BrokerError } from '../../base/broker-error.ts';
 import { printable } from '../../base/printable.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -11,6 +14,8 @@ import type { TlsSettings, TlsEndpoint } from '../../io/tls.ts';
 import { predictStartup } from '../../node/startup-prediction.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
 import { openListenerWarnings } from './open-listeners.ts';
+import { nodeStoreToCreate } from '../../node/store-directory.ts';
+import { checkStore } from './check-store.ts';
 
 /**
  * Prints the configured settings, or the problems that would prevent startup, and exits.
@@ -40,15 +45,13 @@ export async function checkConfig(
       throw new BrokerError('TLS_INVALID', 'ssl.keystore.location is not set');
   };
   const ports = createPorts({ background: true });
-  const prediction = predictStartup(options.workers?.[0] ?? config, { ...ports, loadTls });
-  for (const line of [
-    ...warnings,
-    ...prediction.warnings,
-    ...(await addressWarnings(config)),
-    ...prediction.problems,
-  ])
+  const first = options.workers?.[0] ?? config;
+  const prediction = predictStartup(first, { ...ports, loadTls });
+  const store = await checkStore(first, (disk) => nodeStoreToCreate(disk, first));
+  const problems = [...prediction.problems, ...store.problems];
+  for (const line of [...warnings, ...prediction.warnings, ...(await addressWarnings(config)), ...problems])
     err(`odradek: ${line}`);
-  if (prediction.problems.length > 0) await exitAfterOutput(EXIT_USAGE);
+  if (problems.length > 0) await exitAfterOutput(EXIT_USAGE);
   const out = lineSink('stdout');
   for (const { name, text, origin } of config.explicitSettings)
     out(`${name} = ${printable(text, 1000)} (${origin})`);
@@ -56,6 +59,7 @@ export async function checkConfig(
     out(
       `worker ${workerIndex}: broker ${nodeId}, ${listeners.advertised.map(formatEndpoint).join()}, ${logDirs.join()}`,
     );
+  for (const line of store.summary) out(line);
   return await exitAfterOutput(0);
 }
 

@@ -5,12 +5,13 @@ import { mountedConfigFile } from '../../config/sources/container/image.ts';
 import { withoutSingleNodeDefaults } from '../../config/sources/development-profile.ts';
 import { jaasFileOf } from '../../config/sources/jaas-file.ts';
 import { isClusterMember } from '../../config/validation/quorum-rules.ts';
-import type { Settings } from '../../config/settings.ts';
+import { overlay, type Settings } from '../../config/settings.ts';
 import { type ConfigFlags, loadSettings } from '../../config/sources/load-settings.ts';
 import { canonicalHostName } from '../../io/node/canonical-host.ts';
 import { availableCores, hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
 import { environment, hostName, readSmallFile, workingDirectory } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
+import { cacheDirectoryDefault } from '../../config/remote/cache-directory.ts';
 
 /**
  * Reads a node's settings. Flags override the environment, which overrides the config file or the development
@@ -44,16 +45,19 @@ export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
 
 /**
  * Like `resolveConfig`, but if the node is part of a multi-node cluster, drops the development profile's
- * single-node defaults, such as a replication factor of 1 for internal topics.
+ * single-node defaults, such as a replication factor of 1 for internal topics. Also chooses the cache
+ * directory for tiered storage.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {
   const config = await resolveConfig(settings);
   const clusterSettings = withoutSingleNodeDefaults(settings);
-  // No single-node defaults are in effect, so there is nothing to omit.
-  if (clusterSettings.size === settings.size) return config;
-  const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isLocalHost });
-  return isMember ? await resolveConfig(clusterSettings) : config;
+  const dropsDefaults =
+    clusterSettings.size < settings.size &&
+    (await isClusterMember(config, { isFormatted, hasSoleVoter, isLocalHost }));
+  const cache = cacheDirectoryDefault(config, providerSources());
+  if (!dropsDefaults && cache.size === 0) return config;
+  return await resolveConfig(overlay(cache, dropsDefaults ? clusterSettings : settings));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { describeBrokers } from '../../client/admin/cluster-description.ts';
 import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
-import { isInternalTopic } from '../../metadata/topics/internal-topics.ts';
+import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
 import { type ConnectionFlags, UsageError, parseBytes, parseInteger } from '../command-options.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
@@ -140,7 +140,7 @@ async function executeReassignment(
   await warnAboutRisks(session, { kind: 'reassign', placements: plan });
   if (flags.dryRun !== true) {
     const earlier = (await selectedReassignments(session, selected)).filter(
-      ({ topic }) => flags.internal !== true || isInternalTopic(topic),
+      ({ topic }) => flags.internal !== true || INTERNAL_REPLICATION_FACTORS.has(topic),
     );
     // Set the directories first, so that new replicas are created in them and need no second copy.
     await moveToLogDirs(session, file?.logDirs ?? []);

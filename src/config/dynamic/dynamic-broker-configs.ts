@@ -11,6 +11,7 @@ import { type IoThreadConfigName, isIoThreadConfig, KAFKA_THREAD_COUNTS } from '
 import { RESTART_REQUIRED_CONFIGS } from '../validation/ignored-configs.ts';
 import type { Setting, Settings } from '../settings.ts';
 import { isStoreLocationConfig, storePathProblem } from './keystore-paths.ts';
+import { defaultRetentionProblem } from '../remote/retention-rules.ts';
 
 /** The unparsed configs of one resource. */
 export interface RawConfigs extends Iterable<readonly [string, string]> {
@@ -246,8 +247,8 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
   if (next.cordonedLogDirs.some((path) => !knownDirs.includes(path)))
     return `Invalid value for cordoned.log.dirs; allowed: * or directories in log.dirs (${next.logDirs.join(', ')})`;
   // A retention conflict that already exists must not block unrelated updates.
-  const retention = localRetentionProblem(next);
-  return retention !== null && localRetentionProblem(current) === null ? retention : null;
+  const retention = defaultRetentionProblem(next);
+  return retention !== null && defaultRetentionProblem(current) === null ? retention : null;
 }
 
 /**
@@ -321,34 +322,4 @@ function ioThreadProblem(
   return kafkaProblem === null
     ? null
     : `${kafkaProblem} (Apache Kafka's default; this broker's is ${countOf(current)})`;
-}
-
-/**
- * Checks that the local retention limits of tiered storage do not exceed the total limits. Returns an error
- * message, or null.
- */
-function localRetentionProblem(config: BrokerConfig): string | null {
-  const limits = [
-    [
-      'log.local.retention.ms',
-      config.get('log.local.retention.ms'),
-      'log.retention.ms',
-      config.logRetentionMs,
-    ],
-    [
-      'log.local.retention.bytes',
-      config.get('log.local.retention.bytes'),
-      'log.retention.bytes',
-      config.get('log.retention.bytes'),
-    ],
-  ] as const;
-  for (const [localName, local, name, total] of limits) {
-    // A negative total limit and a local limit of -1 mean unlimited. A local limit of -2 means the same as
-    // the total.
-    if (total < 0 || local === -2) continue;
-    if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${total}`;
-    if (local > total)
-      return `Invalid value ${local} for ${localName}: it must not exceed ${name} (${total})`;
-  }
-  return null;
 }

@@ -12,6 +12,9 @@ export interface S3Settings {
   readonly partBytes: number;
 }
 
+/** The AWS SDK's variables, in order of precedence. */
+export const ENDPOINT_VARIABLES: readonly string[] = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'];
+
 const ACCESS_KEY = 'storage.aws.access.key.id';
 const SECRET_KEY = 'storage.aws.secret.access.key';
 const PROVIDER = 'storage.aws.credentials.provider.class';

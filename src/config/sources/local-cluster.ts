@@ -8,6 +8,7 @@ import { environmentSettings } from './environment.ts';
 import { type Endpoint, formatAddress, formatEndpoint, parseEndpoint } from '../endpoints.ts';
 import { RACK_AWARE_SELECTOR } from '../replica-selector.ts';
 import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Setting, type Settings } from '../settings.ts';
+import { remoteStorageConfig } from '../remote-storage.ts';
 
 export const MAX_LOCAL_NODES = 20;
 /** Maximum number of nodes that also act as controllers. */
@@ -213,7 +214,12 @@ function mapPorts(endpoints: readonly Endpoint[], assignPort: (port: number) => 
 
 function directorySettings({ settings, config }: LocalClusterOptions, index: number): Record<string, string> {
   const nodeDirectoryIn = (path: string): string => `${path}/${nodeDirectoryName(index + 1)}`;
-  const values = { 'log.dirs': config.logDirs.map(nodeDirectoryIn).join() };
+  const store = config.get('odradek.remote.storage') ? remoteStorageConfig(config)?.store : undefined;
+  const values = {
+    'log.dirs': config.logDirs.map(nodeDirectoryIn).join(),
+    // A node can be started from its properties file in any working directory.
+    ...(store?.kind === 'directory' && { 'odradek.remote.storage': store.root }),
+  };
   return settings.has('metadata.log.dir')
     ? { ...values, 'metadata.log.dir': nodeDirectoryIn(config.metadataLogDir) }
     : values;

@@ -9,25 +9,25 @@ export const remoteLogMetadataConfigs = {
     default: 120_000,
     rule: atLeast(0),
     importance: 'LOW',
-    doc: 'Maximum time to wait for a published metadata record to be consumed locally.',
+    doc: 'Has no effect: brokers wait until a published metadata record is consumed.',
   }),
   'remote.log.metadata.initialization.retry.interval.ms': long({
     default: 100,
     rule: atLeast(0),
     importance: 'LOW',
-    doc: 'Backoff before a failed initialization of the metadata manager is retried.',
+    doc: 'Has no effect: the backoff for loading the metadata is not configurable.',
   }),
   'remote.log.metadata.initialization.retry.max.timeout.ms': long({
     default: 120_000,
     rule: atLeast(0),
     importance: 'LOW',
-    doc: 'Maximum time to retry initialization of the metadata manager.',
+    doc: 'Has no effect: brokers retry until the metadata is available.',
   }),
   'remote.log.metadata.topic.min.isr': short({
     default: 2,
     rule: atLeast(1),
     importance: 'LOW',
-    doc: 'Minimum number of in-sync replicas of the remote log metadata topic.',
+    doc: 'Minimum number of in-sync replicas of __remote_log_metadata; defaults to 1 below three replicas.',
   }),
   'remote.log.metadata.topic.num.partitions': int({
     default: 50,
@@ -39,7 +39,9 @@ export const remoteLogMetadataConfigs = {
     default: 3,
     rule: atLeast(1),
     importance: 'LOW',
-    doc: 'Replication factor of __remote_log_metadata.',
+    doc:
+      'Replication factor of __remote_log_metadata. The default is capped at the larger of ' +
+      'offsets.topic.replication.factor and default.replication.factor.',
   }),
   'remote.log.metadata.topic.retention.ms': long({
     default: -1,

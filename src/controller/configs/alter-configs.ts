@@ -18,6 +18,7 @@ import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateTopicName } from '../../metadata/topics/topic-names.ts';
+import { validateTiering } from './tiering-rules.ts';
 
 /**
  * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
@@ -111,7 +112,8 @@ function changeRecords(
   const hasElr = features.level(ELR_FEATURE) > 0;
   const error =
     (hasElr ? validateMinInsyncReplicas(alteration, result) : null) ??
-    context.configRules.validate(resourceType, resourceName, toValidate);
+    context.configRules.validate(resourceType, resourceName, toValidate) ??
+    validateTiering(context, alteration, result);
   if (error !== null) return error;
   const records: MetadataRecord[] = [];
   for (const name of altered) {

@@ -14,6 +14,7 @@ import {
   isTopicConfig,
   type TopicConfigName,
   type TopicConfigValue,
+  type TopicOverrides,
   topicConfigValue,
   validateTopicConfigs,
 } from '../../config/topic-config.ts';
@@ -96,6 +97,14 @@ export class ConfigRules {
     return this.#brokerConfig.get('leader.imbalance.check.interval.seconds') * 1000;
   }
 
+  get isRemoteStorageEnabled(): boolean {
+    return this.#brokerConfig.get('remote.log.storage.system.enable');
+  }
+
+  get staticCleanupPolicy(): string {
+    return this.#brokerConfig.get('log.cleanup.policy').join();
+  }
+
   get deleteTopicEnable(): boolean {
     return this.#brokerConfig.get('delete.topic.enable');
   }
@@ -153,7 +162,15 @@ export class ConfigRules {
     topic: string,
     name: K,
   ): TopicConfigValue<K> {
-    const overrides = configs.of(ConfigResourceType.TOPIC, topic);
+    return this.valueWith(configs, configs.of(ConfigResourceType.TOPIC, topic), name);
+  }
+
+  /** Returns the value that a config would have for a topic with these overrides. */
+  valueWith<K extends TopicConfigName>(
+    configs: ConfigurationsImage,
+    overrides: TopicOverrides,
+    name: K,
+  ): TopicConfigValue<K> {
     return topicConfigValue(effectiveBrokerConfig(this.#dynamic, configs), overrides, name)
       .value as TopicConfigValue<K>;
   }

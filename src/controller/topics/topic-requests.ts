@@ -21,6 +21,7 @@ import { validateManualAssignment, newPartitionRecords, placePartitions } from '
 import { canCollide, normalizeTopicName, validateTopicName } from '../../metadata/topics/topic-names.ts';
 import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
 import { machineOf } from '../../metadata/cluster/machines.ts';
+import { isRemoteMetadataInUse } from '../configs/tiering-rules.ts';
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
@@ -302,6 +303,12 @@ function* addPartitions(
       'transactions, so existing state would become unreachable.';
     return apiError(ErrorCode.INVALID_PARTITIONS, message);
   }
+  if (isRemoteMetadataInUse(context, requested.name)) {
+    const message =
+      `Cannot change the partition count of ${requested.name} while a topic is tiered: brokers use it to ` +
+      'locate the metadata of remote segments.';
+    return apiError(ErrorCode.INVALID_PARTITIONS, message);
+  }
   const additional = requested.count - currentCount;
   if (additional > maxNewPartitions) {
     return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.');
@@ -375,7 +382,12 @@ function validateDeletion(
   }
   const invalidReason = validateTopicDeletion(deletion, deletions.countOf(deletion));
   if (invalidReason !== null) return apiError(ErrorCode.INVALID_REQUEST, invalidReason);
-  if (deletions.topicOf(deletion) !== undefined) return null;
+  const topic = deletions.topicOf(deletion);
+  if (topic !== undefined && isRemoteMetadataInUse(context, topic.name)) {
+    const message = `Cannot delete ${topic.name} while a topic is tiered: all remote segments would be lost.`;
+    return apiError(ErrorCode.INVALID_REQUEST, message);
+  }
+  if (topic !== undefined) return null;
   return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
     : apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.');

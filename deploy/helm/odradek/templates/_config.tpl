@@ -119,6 +119,9 @@ listener.name.{{ . }}.ssl.client.auth: required
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
 {{- end }}
 {{- end }}
+{{- if (.Values.remoteStorage).url }}
+{{ include "odradek.remoteStorageConfig" . }}
+{{- end }}
 {{- if (.Values.console).enabled }}
 odradek.console.enable: true
 odradek.console.read.only: {{ .Values.console.readOnly | default false }}

@@ -1,6 +1,6 @@
 {{- $name := include "odradek.name" . }}
 {{- $lookups := include "odradek.lookups" . | fromYaml }}
-{{- if $lookups }}
+{{- if include "odradek.hasServiceAccount" . }}
 # Only the init container mounts its token.
 apiVersion: v1
 kind: ServiceAccount
@@ -8,6 +8,9 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "odradek.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- end }}
 {{- range $resource, $_ := $lookups }}

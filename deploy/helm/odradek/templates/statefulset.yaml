@@ -1,4 +1,5 @@
 {{- include "odradek.validateValues" . }}
+{{- include "odradek.validateRemoteStorage" . }}
 {{- include "odradek.validateUpgrade" . }}
 {{- $prepares := include "odradek.prepareSettings" . }}
 apiVersion: apps/v1
@@ -22,7 +23,7 @@ spec:
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      {{- if include "odradek.lookups" . }}
+      {{- if include "odradek.hasServiceAccount" . }}
       serviceAccountName: {{ include "odradek.name" . }}
       {{- end }}
       automountServiceAccountToken: false
@@ -143,6 +144,13 @@ spec:
                   fieldPath: status.podIP
             - name: CLUSTER_ID
               value: {{ include "odradek.clusterId" . | quote }}
+            {{- with $secret := (.Values.remoteStorage).credentialsSecretName }}
+            {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+            - name: {{ . }}
+              valueFrom:
+                secretKeyRef: { name: {{ quote $secret }}, key: {{ . }} }
+            {{- end }}
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -161,6 +169,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/odradek }
             - { name: tmp, mountPath: /tmp }
+            {{- if (.Values.remoteStorage).url }}
+            - { name: remote-cache, mountPath: /var/cache/odradek }
+            {{- end }}
             {{- if .Values.tls.secretName }}
             - { name: tls, mountPath: /mnt/tls, readOnly: true }
             {{- end }}
@@ -170,6 +181,10 @@ spec:
       volumes:
         - name: tmp
           emptyDir: {}
+        {{- if (.Values.remoteStorage).url }}
+        - name: remote-cache
+          {{- include "odradek.remoteCacheVolume" . | nindent 10 }}
+        {{- end }}
         {{- if .Values.tls.secretName }}
         - name: tls
           secret:

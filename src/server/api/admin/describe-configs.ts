@@ -37,6 +37,9 @@ import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
 import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { type LoggerServices, resolveLogLevels } from './broker-loggers.ts';
+import { remoteStorageConfig } from '../../../config/remote-storage.ts';
+import { remoteLogMetadataConfigs } from '../../../config/tables/remote-log-metadata.ts';
+import { REMOTE_METADATA_REPLICATION_FACTOR } from '../../../protocol/internal-replication-factors.ts';
 
 /** The wire type of a config that has no definition. */
 const UNKNOWN_TYPE = 0;
@@ -152,7 +155,11 @@ class ConfigDescriber {
       return errorResult(resource, ErrorCode.INVALID_REQUEST, message);
     }
     const names = new Set([...brokerConfigNames(), ...this.#synonyms.names()]);
+    const remoteReplicas = remoteStorageConfig(this.#config)?.metadataTopic.replicationFactor;
+    if (remoteReplicas !== undefined) names.add(REMOTE_METADATA_REPLICATION_FACTOR);
     return this.#buildResult(resource, names, (name) => {
+      if (name === REMOTE_METADATA_REPLICATION_FACTOR && remoteReplicas !== undefined)
+        return this.#describeRemoteReplicas(String(remoteReplicas));
       const synonyms = this.#synonyms.of(name);
       const builtIn = brokerConfigByName(name);
       const isAlwaysListed =
@@ -162,6 +169,17 @@ class ConfigDescriber {
       const value = hasValue ? this.#config.text(name as BrokerConfigName) : (synonyms[0]?.value ?? null);
       return { name, value, definition: brokerConfigDefinition(name), synonyms, readOnly: isReadOnly(name) };
     });
+  }
+
+  /** All other plugin settings are hidden, as in Kafka. `topics reassign --internal` needs this one. */
+  #describeRemoteReplicas(value: string): DescribedConfig {
+    const name = REMOTE_METADATA_REPLICATION_FACTOR;
+    const key = 'remote.log.metadata.topic.replication.factor';
+    const isSet = this.#config.settings.has(
+      this.#config.get('remote.log.metadata.manager.impl.prefix') + key,
+    );
+    const synonyms = [{ name, value, source: isSet ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT }];
+    return { name, value, definition: remoteLogMetadataConfigs[key], synonyms, readOnly: true };
   }
 
   /** Describes only the configs that are explicitly set cluster-wide. */

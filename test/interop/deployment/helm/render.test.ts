@@ -73,6 +73,53 @@ helmTest('adding brokers does not change the pod template', async () => {
   assert.deepEqual(await renderPod({ ...values, replicas: 5 }), await renderPod(values));
 });
 
+helmTest('remoteStorage sets the store, takes credentials from a secret and mounts a cache', async () => {
+  const remoteStorage = {
+    url: 's3://b/p',
+    endpoint: 'http://s3:9000',
+    region: 'r',
+    credentialsSecretName: '123',
+  };
+  assert.partialDeepStrictEqual((await renderPod({ remoteStorage })).spec, {
+    serviceAccountName: NAME,
+    containers: [
+      {
+        args: [
+          '--set=odradek.remote.cache.bytes=2147483648',
+          '--set=odradek.remote.cache.dir=/var/cache/odradek',
+          '--set=odradek.remote.storage=s3://b/p',
+          '--set=rsm.config.storage.s3.endpoint.url=http://s3:9000',
+          '--set=rsm.config.storage.s3.region=r',
+        ],
+        env: ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].map((key) => ({
+          name: key,
+          valueFrom: { secretKeyRef: { name: '123', key } },
+        })),
+        volumeMounts: [{ name: 'remote-cache', mountPath: '/var/cache/odradek' }],
+      },
+    ],
+    volumes: [{ name: 'remote-cache', emptyDir: {} }],
+  });
+});
+
+helmTest('remoteStorage can use a role and a volume of its own, without RBAC', async () => {
+  const annotations = { 'eks.amazonaws.com/role-arn': 'arn' };
+  const volume = { hostPath: { path: '/mnt/ssd' } };
+  const values = {
+    remoteStorage: { url: 's3://b', cache: { sizeGiB: 100, volume } },
+    serviceAccount: { annotations },
+  };
+  const resources = await render(values);
+  assert.partialDeepStrictEqual(resources, [
+    { kind: 'ServiceAccount', metadata: { name: NAME, annotations } },
+  ]);
+  assert.doesNotMatch(JSON.stringify(resources), /AWS_|RoleBinding/);
+  assert.partialDeepStrictEqual((await renderPod(values)).spec, {
+    containers: [{ args: ['--set=odradek.remote.cache.bytes=107374182400'] }],
+    volumes: [{ name: 'remote-cache', ...volume }],
+  });
+});
+
 helmTest('super.users in config cannot lock out the nodes', async () => {
   const { args } = (await renderPod({ sasl, config: { 'super.users': 'User:ops' } })).spec.containers[0];
   assert.partialDeepStrictEqual(args, ['--set=super.users=User:node;User:admin;User:ops']);
@@ -150,6 +197,10 @@ const INVALID_VALUES: readonly [values: object, message: RegExp][] = [
   [{ console: { enabled: true }, tls: { secretName: 'tls' } }, /require tls.combinedKey/],
   [{ console: { enabled: true }, sasl, tls: mutualTls }, /both a password and a certificate/],
   [{ schemaRegistry: { enabled: true }, tls: mutualTls }, /cannot authenticate with a certificate/],
+  [{ remoteStorage: { region: 'r' } }, /requires remoteStorage.url/],
+  [{ remoteStorage: { url: '/mnt/store' } }, /url must be s3:/],
+  [{ remoteStorage: { url: 's3://b', endpoint: 'http://u:p@s3' } }, /URL, without credentials/],
+  [{ remoteStorage: { bucket: 'b' } }, /bucket.* not allowed/],
   [{ workers: 0 }, /between 1 and 64, or auto/],
   [{ workers: 65 }, /between 1 and 64, or auto/],
   [{ config: { 'odradek.workers': 2 } }, /set workers instead/],
