@@ -24,6 +24,7 @@ export interface S3StoreConfig {
   /** Null uses the SDK's credential chain. */
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | null;
   readonly storageClass: string | null;
+  /** Parts are buffered in memory, so this is limited to between 5 and 16 MiB. */
   readonly partBytes: number;
 }
 

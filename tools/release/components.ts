@@ -1,7 +1,7 @@
 /** Describes third-party software for the SBOM and the license files. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { linkedCrates } from './codec-crates.ts';
+import { linkedCrates, termsOf } from './codec-crates.ts';
 import type { Component } from './release.ts';
 
 /** @throws Error if the package has no license file, which must accompany its code */
@@ -9,8 +9,9 @@ export function npmComponent(directory: string): Component {
   const manifest = readFileSync(join(directory, 'package.json'), 'utf8');
   const { name, version, license } = JSON.parse(manifest) as Record<'name' | 'version' | 'license', string>;
   const file = readdirSync(directory).find((entry) => /^licen[cs]e/i.test(entry));
-  if (file === undefined) throw new Error(`${directory} has no license file`);
-  const licenseText = readFileSync(join(directory, file), 'utf8');
+  // Some packages of the AWS SDK have none. The text of their license names no copyright holder.
+  if (file === undefined && license !== 'Apache-2.0') throw new Error(`${directory} has no license file`);
+  const licenseText = file === undefined ? termsOf(license) : readFileSync(join(directory, file), 'utf8');
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   return { name, version, purl, license, licenseText, linked: linkedCrates(name) };
 }

@@ -29,7 +29,8 @@ function onMessage(message: ParentMessage): void {
 async function openBackend(config: ObjectStoreConfig, timeouts: StoreTimeouts): Promise<Backend> {
   const watch = { hungMs: timeouts.hungMs, onHung: (text: string) => parent.send({ kind: 'hung', text }) };
   if (config.kind === 'directory') return new DirectoryBackend(config.root, watch);
-  throw new Error('S3 is not supported');
+  const { S3Backend } = await import('./s3-backend.ts');
+  return new S3Backend(config, timeouts.stallMs, watch);
 }
 
 async function respond(id: number, operation: Operation): Promise<void> {
