@@ -149,6 +149,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} has stopped {{ $value }} log tasks. See its log.task_failed events.'
+      - alert: OdradekRemoteStorageFailing
+        expr: odradek_remote_failing_replicas{reason!="missing"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Tiered storage fails for {{ $value }} replicas on {{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} ({{ $labels.reason }}). Run odradek cluster health.'
+      - alert: OdradekRemoteSegmentsMissing
+        expr: odradek_remote_failing_replicas{reason="missing"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} have offsets that are neither local nor remote. Run odradek cluster health.'
+      - alert: OdradekRemoteUploadsOverdue
+        expr: max without (topic) (odradek_remote_upload_overdue_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: 'Uploads from {{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} are {{ $value | humanizeDuration }} overdue, so its local logs grow.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

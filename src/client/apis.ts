@@ -1,6 +1,7 @@
 import { VERSION } from '../base/version.ts';
 import type { SendPart } from '../io/network.ts';
 import { codecOf } from '../protocol/codec.ts';
+import { OffsetEstimatesRequest } from '../protocol/extensions/offset-estimates.ts';
 import { encodeRequest, responseBodyStart } from '../protocol/headers.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../protocol/messages/api-versions.ts';
 import { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/messages/create-partitions.ts';
@@ -11,7 +12,7 @@ import { ClusterWorkersRequest, ClusterWorkersResponse } from '../protocol/exten
 import { DescribeConfigsRequest, DescribeConfigsResponse } from '../protocol/messages/describe-configs.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { InitProducerIdRequest, InitProducerIdResponse } from '../protocol/messages/init-producer-id.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
+import { ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata.ts';
 import { ProduceRequest, ProduceResponse } from '../protocol/messages/produce.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
@@ -62,7 +63,7 @@ export function defineCall<Q extends MessageSpec, A extends MessageSpec>(
 export const PRODUCE = defineCall(ProduceRequest, ProduceResponse);
 /** The records in the response are views into the frame. */
 export const FETCH = defineCall(FetchRequest, FetchResponse, { retainsFrame: true });
-export const LIST_OFFSETS = defineCall(ListOffsetsRequest, ListOffsetsResponse);
+export const LIST_OFFSETS = defineCall(OffsetEstimatesRequest, ListOffsetsResponse);
 export const METADATA = defineCall(MetadataRequest, MetadataResponse);
 export const API_VERSIONS = defineCall(ApiVersionsRequest, ApiVersionsResponse);
 export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreatePartitionsResponse);

@@ -5,7 +5,7 @@ import { LIST_OFFSETS } from './apis.ts';
 import { responseError, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Special ListOffsets timestamps (KIP-79, KIP-734). */
+/** Special ListOffsets timestamps (KIP-79, KIP-405, KIP-734). */
 export const OffsetSpec = {
   /** The high watermark or, with `READ_COMMITTED`, the last stable offset. */
   LATEST: -1,
@@ -13,6 +13,8 @@ export const OffsetSpec = {
   EARLIEST: -2,
   /** The record with the largest timestamp. */
   MAX_TIMESTAMP: -3,
+  /** The first offset on the leader's disk. */
+  EARLIEST_LOCAL: -4,
 } as const;
 
 /** Controls which transactional records a consumer sees (KIP-98). */

@@ -2,6 +2,8 @@ import { ErrorCode } from '../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { MetadataResponse } from '../protocol/messages/metadata.ts';
 
+export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
+
 export interface BrokerAddress {
   readonly nodeId: number;
   readonly host: string;
@@ -30,6 +32,11 @@ export interface TopicInfo {
   readonly isInternal: boolean;
   /** Indexed by partition. */
   readonly partitions: readonly PartitionInfo[];
+}
+
+/** Brokers do not flag the metadata topic of tiered storage as internal, because they use it as clients. */
+export function holdsBrokerState({ name, isInternal }: MetadataResponse['topics'][number]): boolean {
+  return isInternal || name === REMOTE_METADATA_TOPIC;
 }
 
 type ClusterNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
@@ -70,7 +77,8 @@ export class MetadataCache {
         }),
       );
       partitions.sort((a, b) => a.partition - b.partition);
-      const { name, topicId, errorCode, isInternal } = topic;
+      const { name, topicId, errorCode } = topic;
+      const isInternal = holdsBrokerState(topic);
       if (topicId !== ZERO_UUID) this.#namesById.set(topicId, name);
       this.#topics.set(name, { name, topicId, errorCode, isInternal, partitions });
     }

@@ -15,6 +15,7 @@ import { toast } from '../../ui/toast.tsx';
 import { checkResults } from './problems.tsx';
 import { ReassignDialog } from './reassign-dialog.tsx';
 import { ReassignmentProgress } from './reassignment-progress.tsx';
+import { LOCAL_START_COLUMN, REMOTE_COLUMN, UPLOAD_LAG_COLUMN, withTiering } from './tiering.tsx';
 import { AddPartitionsDialog, type TopicDialogProps } from './topic-dialogs.tsx';
 import { toBigInt, topicPath } from './values.ts';
 
@@ -65,6 +66,9 @@ const COLUMNS: readonly Column<Partition>[] = [
     cell: (p) => formatBytes(p.sizeBytes),
   },
 ];
+const TIERED_COLUMNS = withTiering(COLUMNS, REMOTE_COLUMN, UPLOAD_LAG_COLUMN).flatMap((column) =>
+  column.id === 'start' ? [column, LOCAL_START_COLUMN] : column,
+);
 
 export function PartitionsTab({ topic, onChange }: Omit<TopicDialogProps, 'onClose'>): VNode {
   const [dialog, setDialog] = useState<'add' | 'reassign' | 'elect' | null>(null);
@@ -93,7 +97,7 @@ export function PartitionsTab({ topic, onChange }: Omit<TopicDialogProps, 'onClo
       <Table
         label="Partitions"
         rows={topic.partitions}
-        columns={COLUMNS}
+        columns={topic.tiering ? TIERED_COLUMNS : COLUMNS}
         rowKey={({ partition }) => partition}
         defaultSort="partition"
         toolbar={toolbar}
@@ -168,6 +172,7 @@ function needsElection({ leader, replicas, reassignment }: Partition): boolean {
 function statusOf(partition: Partition): readonly [string, Tone] {
   if (partition.leader === null) return ['Offline', 'danger'];
   if (partition.isUnderReplicated) return ['Under-replicated', 'warning'];
+  if (partition.tiering?.hasProblem) return ['Tiering problem', 'warning'];
   if (partition.reassignment !== null) return ['Reassigning', 'info'];
   return needsElection(partition) ? ['Non-preferred leader', 'neutral'] : ['Healthy', 'success'];
 }

@@ -13,7 +13,7 @@ interface RiskCheck {
   readonly requireSeen: () => Promise<void>;
 }
 
-const SEVERE_RISKS = new Set(['UNDER_MIN_ISR', 'REGISTRY_TOPIC']);
+const SEVERE_RISKS = new Set(['UNDER_MIN_ISR', 'REGISTRY_TOPIC', 'REMOTE_METADATA_TOPIC']);
 
 /** @param change null while the form is incomplete */
 export function useRisks(topic: string, change: ProposedChange | null): RiskCheck {

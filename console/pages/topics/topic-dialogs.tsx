@@ -5,11 +5,12 @@ import { navigate } from '../../shell/router.ts';
 import { api } from '../../ui/data/api.ts';
 import { ConfirmDialog, FormDialog } from '../../ui/dialog.tsx';
 import { Select, TextField } from '../../ui/form.tsx';
-import { formatBytes, formatCount } from '../../ui/format.ts';
+import { formatCount } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { checkResults } from './problems.tsx';
 import { useRisks } from './risks.tsx';
+import { describeSizes } from './tiering.tsx';
 import { topicPath } from './values.ts';
 
 export interface TopicDialogProps {
@@ -37,7 +38,8 @@ export function DeleteTopicDialog({ topic, onClose }: Omit<TopicDialogProps, 'on
     >
       <p>
         This permanently deletes <strong>{topic.name}</strong>, its records
-        {topic.sizeBytes !== null && ` (${formatBytes(topic.sizeBytes)})`} and every group’s offsets for it.
+        {topic.sizeBytes !== null && ` (${describeSizes(topic).join(', ')})`} and every group’s offsets for
+        it.
       </p>
       {topic.isInternal && <Notice tone="danger">The brokers store their own state in this topic.</Notice>}
       {risks.notices}

@@ -6,7 +6,7 @@ import { formatInt } from '../../ui/format.ts';
 /** Orders topics from healthy (0) to offline. */
 export function severity(topic: TopicSummary): number {
   if (topic.offlinePartitions > 0) return 3;
-  if (topic.underReplicatedPartitions > 0) return 2;
+  if (topic.underReplicatedPartitions > 0 || topic.tiering?.hasProblem) return 2;
   return topic.reassigningPartitions > 0 ? 1 : 0;
 }
 
@@ -16,6 +16,7 @@ export function TopicHealth({ topic }: { readonly topic: TopicSummary }): VNode 
   if (offlinePartitions > 0) return <Badge tone="danger">{formatInt(offlinePartitions)} offline</Badge>;
   if (underReplicatedPartitions > 0)
     return <Badge tone="warning">{formatInt(underReplicatedPartitions)} under-replicated</Badge>;
+  if (topic.tiering?.hasProblem) return <Badge tone="warning">Tiering problem</Badge>;
   if (reassigningPartitions > 0)
     return <Badge tone="info">{formatInt(reassigningPartitions)} reassigning</Badge>;
   return <Badge tone="success">Healthy</Badge>;

@@ -6,7 +6,7 @@ import { Badge } from '../../ui/badge.tsx';
 import { Button, CopyButton } from '../../ui/button.tsx';
 import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
-import { formatBytes, formatCount } from '../../ui/format.ts';
+import { formatCount } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import { type Tab, Tabs } from '../../ui/tabs.tsx';
@@ -18,6 +18,7 @@ import { TopicConfigsTab } from './configs.tsx';
 import { PartitionsTab } from './partitions.tsx';
 import { Warnings } from './problems.tsx';
 import { RelatedLinks } from './related-links.tsx';
+import { describeSizes } from './tiering.tsx';
 import { DeleteRecordsDialog, DeleteTopicDialog } from './topic-dialogs.tsx';
 import { severity, TopicHealth } from './topic-health.tsx';
 import { topicPath } from './values.ts';
@@ -72,7 +73,11 @@ export function TopicPage({ params }: PageProps): VNode {
           <>
             <Warnings warnings={loaded.warnings} />
             {(severity(loaded) > 1 || loaded.isInternal) && (
-              <RelatedFindings concerns={({ topics }) => topics?.includes(name)} />
+              <RelatedFindings
+                concerns={({ code, topics }) =>
+                  code.startsWith('remote_') ? loaded.tiering?.hasProblem : topics?.includes(name)
+                }
+              />
             )}
             <Tabs key={deletionCount} label="Topic" tabs={tabsOf(loaded, query.refresh)} />
             {dialog === 'records' && (
@@ -101,12 +106,12 @@ function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
   ];
 }
 
-function summary({ partitionCount, replicationFactor, sizeBytes, topicId }: TopicDetail): string {
-  const size = sizeBytes === null ? [] : [formatBytes(sizeBytes)];
+function summary(topic: TopicDetail): string {
+  const { partitionCount, replicationFactor, topicId } = topic;
   return [
     formatCount(partitionCount, 'partition'),
     `replication factor ${replicationFactor}`,
-    ...size,
+    ...describeSizes(topic),
     `ID ${topicId}`,
   ].join(' · ');
 }

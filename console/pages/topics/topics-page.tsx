@@ -18,6 +18,7 @@ import { Table } from '../../ui/table/table.tsx';
 import { ACTIVITY_COLUMNS, type TopicRow } from './activity-columns.tsx';
 import { CreateTopicDialog } from './create-topic.tsx';
 import { Warnings } from './problems.tsx';
+import { REMOTE_COLUMN, RemoteTotal, withTiering } from './tiering.tsx';
 import { severity, TopicHealth } from './topic-health.tsx';
 import { toBigInt, topicPath } from './values.ts';
 
@@ -116,6 +117,8 @@ function Topics({
   const warnings = activity.error ? [activity.error] : (current?.warnings ?? []);
   const failures = warnings.filter(({ code }) => code !== 'TRAFFIC_UNAVAILABLE');
   const hasLongStatus = list.topics.some((topic) => severity(topic) > 0);
+  const isTiered = list.topics.some(({ tiering }) => tiering);
+  const columns = useMemo(() => columnsFor(hasLongStatus, isTiered), [hasLongStatus, isTiered]);
   const toolbar = (
     <>
       <Checkbox label="Show internal topics" checked={showsInternal} onChange={setShowsInternal} />
@@ -140,11 +143,11 @@ function Topics({
     <>
       <Warnings warnings={[...list.warnings, ...failures]} />
       <Totals topics={topics} hiddenCount={list.topics.length - topics.length} />
-      <div class={hasLongStatus ? 'topics-list topics-long-status' : 'topics-list'}>
+      <div class={hasLongStatus && !isTiered ? 'topics-list topics-long-status' : 'topics-list'}>
         <Table
           label="Topics"
           rows={rows}
-          columns={hasLongStatus ? COLUMNS : HEALTHY_COLUMNS}
+          columns={columns}
           rowKey={FILTER.text}
           defaultSort="name"
           filter={FILTER}
@@ -155,6 +158,12 @@ function Topics({
       </div>
     </>
   );
+}
+
+/** The remote size takes the place of the growth, which covers only local segments. */
+function columnsFor(hasLongStatus: boolean, isTiered: boolean): readonly Column<TopicRow>[] {
+  const columns = hasLongStatus ? COLUMNS : HEALTHY_COLUMNS;
+  return isTiered ? withTiering(columns, REMOTE_COLUMN).filter(({ id }) => id !== 'growth') : columns;
 }
 
 function Totals({
@@ -168,6 +177,7 @@ function Totals({
     topics.reduce((total, topic) => total + valueOf(topic), 0);
   const underReplicated = sum((topic) => topic.underReplicatedPartitions);
   const offline = sum((topic) => topic.offlinePartitions);
+  const tiered = topics.flatMap(({ tiering }) => tiering ?? []);
   const unsized = sum((topic) => Number(topic.sizeBytes === null));
   return (
     <Stats>
@@ -184,12 +194,13 @@ function Totals({
       />
       <Stat label="Offline" value={formatInt(offline)} tone={offline > 0 ? 'danger' : undefined} />
       <Stat
-        label="Size"
+        label={tiered.length > 0 ? 'Local size' : 'Size'}
         value={formatBytes(
           unsized > 0 && unsized === topics.length ? null : sum((topic) => Number(topic.sizeBytes)),
         )}
         hint={unsized > 0 ? `Unknown for ${formatCount(unsized, 'topic')}` : 'Before replication'}
       />
+      {tiered.length > 0 && <RemoteTotal topics={tiered} />}
     </Stats>
   );
 }

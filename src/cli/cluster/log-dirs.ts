@@ -13,6 +13,7 @@ import { withSession, type Session } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize, formatBytes } from '../../base/units.ts';
 import { type Example, withExamples } from '../help-examples.ts';
+import { sizeCell } from '../topics/tiering.ts';
 
 const EXAMPLES: readonly Example[] = [
   ['Show the used and free space of every log directory', 'odradek log-dirs --summary'],
@@ -111,14 +112,19 @@ function printLogDir(
   if (flags.summary === true || replicas.length === 0) return;
   const sizes = replicas.map((replica) => formatBytes(replica.sizeBytes));
   const width = Math.max(...sizes.map((text) => text.length));
-  const rows = replicas.map(({ topic, partition, lag, isFuture }, i) => [
+  const isTiered = replicas.some(({ tiering }) => tiering !== undefined);
+  const rows = replicas.map(({ topic, partition, lag, isFuture, tiering }, i) => [
     topic,
     partition,
     sizes[i]?.padStart(width) ?? '',
     lag,
+    ...(isTiered ? [sizeCell(tiering?.remoteBytes)] : []),
     ...(replicas.some((replica) => replica.isFuture) ? [isFuture ? 'future' : 'current'] : []),
   ]);
   // The REPLICA column appears only while a replica is being moved to this directory.
-  const header = ['TOPIC', 'PARTITION', 'SIZE', 'LAG', 'REPLICA'].slice(0, rows[0]?.length);
+  const header = ['TOPIC', 'PARTITION', 'SIZE', 'LAG', ...(isTiered ? ['REMOTE'] : []), 'REPLICA'].slice(
+    0,
+    rows[0]?.length,
+  );
   for (const line of formatTable(header, rows)) session.out(`  ${line}`);
 }

@@ -66,6 +66,7 @@ export async function consumeInGroup(
   try {
     // Each iteration consumes one assignment, until the group rebalances.
     for (let done = false; !done && !shouldStop(); ) {
+      consumer.assign([]);
       topics = subscription.topics;
       const partitions = await member.join([...topics.keys()]);
       const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });
@@ -81,7 +82,6 @@ export async function consumeInGroup(
         nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
       }
       await commitPrinted();
-      consumer.assign([]);
     }
     await member.leave();
   } catch (error) {

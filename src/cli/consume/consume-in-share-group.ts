@@ -1,3 +1,6 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
+import { GroupAdmin } from '../../client/admin/group-admin.ts';
+import type { Position } from '../../client/admin/groups/next-record.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { AcknowledgeType } from '../../client/consumer/share/acknowledgements.ts';
 import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
@@ -11,6 +14,7 @@ import { ShutdownSignal } from '../shutdown-signal.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
 import { formatRecords, type RecordFormatter } from './printer.ts';
+import { remotePositions, remoteTimeoutError } from './remote-wait.ts';
 
 export interface ShareGroupFlags {
   readonly shareGroup?: string;
@@ -121,7 +125,7 @@ async function printRecords(
       Math.min(remaining, MAX_RECORDS_PER_POLL),
       remaining,
     );
-    if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
+    if (shutdown.isRequested || (records.length === 0 && (await idle.hasExpired()))) break;
     if (records.length === 0) continue;
     await options.schemaEpoch?.onShareFetch(records.map(({ record }) => record.timestampMs));
     const { lines, failure } = await formatRecords(records, formatRecord, remaining);
@@ -160,19 +164,48 @@ class IdleTimer {
   }
 
   /** @throws ClientError if the partitions cannot be fetched, which must not look like the end of the data */
-  hasExpired(): boolean {
+  async hasExpired(): Promise<boolean> {
     const { idleTimeoutMs, groupId } = this.#options;
     if (idleTimeoutMs === null) return false;
     const { ports, timeoutMs } = this.#session;
     const nowMs = ports.clock.monotonicMs();
     this.#drainedSinceMs = this.#consumer.isDrained ? (this.#drainedSinceMs ?? nowMs) : null;
-    if (this.#drainedSinceMs !== null) return nowMs - this.#drainedSinceMs >= idleTimeoutMs;
-    if (nowMs - this.#lastRecordMs < timeoutMs + idleTimeoutMs) return false;
+    const hasTimedOut = nowMs - this.#lastRecordMs >= timeoutMs + idleTimeoutMs;
+    if (this.#drainedSinceMs !== null) {
+      if (nowMs - this.#drainedSinceMs < idleTimeoutMs) return false;
+      const remote = await this.#remoteStartOffsets();
+      if (remote.length > 0 && hasTimedOut) throw remoteTimeoutError(remote);
+      this.#drainedSinceMs = null;
+      return remote.length === 0;
+    }
+    if (!hasTimedOut) return false;
     const problem =
       this.#consumer.assignment.length === 0
         ? 'no partitions were assigned'
         : 'some partitions are unavailable';
     throw new ClientError('REQUEST_TIMEOUT', `consume in share group ${groupId}: ${problem}`);
+  }
+
+  /** Returns the assigned partitions in which the group has yet to consume remote records. */
+  async #remoteStartOffsets(): Promise<Position[]> {
+    const session = this.#session;
+    const tiered = await remotePositions(
+      session,
+      this.#consumer.assignment.map((partition) => ({ ...partition, offset: 0 })),
+    );
+    if (tiered.length === 0) return [];
+    const groups = new GroupAdmin(session.ports, session.clientOptions);
+    try {
+      const described = await groups.shareOffsets.describe(this.#options.groupId);
+      const starts = new Map(described.map((start) => [partitionKeyOf(start), start]));
+      // A partition without a start offset may be waiting for a remote timestamp lookup.
+      return await remotePositions(
+        session,
+        tiered.map((partition) => starts.get(partitionKeyOf(partition)) ?? partition),
+      );
+    } finally {
+      groups.close();
+    }
   }
 }
 

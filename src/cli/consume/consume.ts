@@ -19,6 +19,7 @@ import { parseStartPosition, type StartPosition, type StartPositionFlags } from 
 import { type RecordFormatter, RecordPrinter } from './printer.ts';
 import { consumeWithoutGroup } from './consume-without-group.ts';
 import { POLL_TIMEOUT_MS, type ConsumeContext } from './poll.ts';
+import { RemoteWait } from './remote-wait.ts';
 import { checkSearchOptions, type SearchFlags } from './search-options.ts';
 import { Subscription, type TopicFinder } from './subscription.ts';
 
@@ -138,6 +139,7 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
   const context: ConsumeContext = {
     session,
     consumer,
+    remoteWait: new RemoteWait(session, consumer),
     printer,
     subscription,
     schemaEpoch: plan.schemaEpoch,
@@ -150,6 +152,7 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
     await subscription.start();
     if (group !== null) await consumeInGroup(context, { ...group, start });
     else await consumeWithoutGroup(context, partitions, start);
+    if (!shutdown.isRequested && !printer.isDone && isIdle()) await context.remoteWait.onIdleTimeout();
   } finally {
     subscription.close();
     consumer.close();

@@ -8,6 +8,7 @@ import { showProgress } from '../output/progress.ts';
 import type { Session } from '../session.ts';
 import { type OffsetRange, resolveStartOffsets, type StartPosition } from './offset-ranges.ts';
 import type { RecordPrinter } from './printer.ts';
+import type { RemoteWait } from './remote-wait.ts';
 import type { Subscription } from './subscription.ts';
 
 /** Maximum time a poll blocks before the command checks whether it should stop. */
@@ -17,6 +18,7 @@ export const POLL_TIMEOUT_MS = 200;
 export interface ConsumeContext {
   readonly session: Session;
   readonly consumer: Consumer;
+  readonly remoteWait: RemoteWait;
   readonly printer: RecordPrinter;
   readonly subscription: Subscription;
   readonly schemaEpoch: SchemaEpoch | undefined;
@@ -35,10 +37,13 @@ export async function pollAndPrint(context: ConsumeContext): Promise<void> {
   const { consumer, printer, subscription, follow } = context;
   if (follow) subscription.refreshIfDue();
   const { topics } = subscription;
+  const { clock } = context.session.ports;
+  const startMs = clock.monotonicMs();
   const chunks = await consumer.fetch(POLL_TIMEOUT_MS).catch((error: unknown) => {
     if (isIgnoredDeletion(context, error)) return [];
     throw error;
   });
+  const polledMs = clock.monotonicMs() - startMs;
   if (follow)
     await context.schemaEpoch?.onFetch(
       chunks.map((chunk) => ({ ...chunk, nextOffset: consumer.position(chunk.topic, chunk.partition) })),
@@ -50,6 +55,7 @@ export async function pollAndPrint(context: ConsumeContext): Promise<void> {
     if (!isRecreated) await printer.print(chunk);
   }
   showProgress(`${printer.count} records read`, { printing: true });
+  await context.remoteWait.onPoll(polledMs, follow);
 }
 
 export function isIgnoredDeletion({ ignoresDeletedTopics }: ConsumeContext, error: unknown): boolean {

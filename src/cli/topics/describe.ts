@@ -1,6 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { partitionKey } from '../../base/partition-key.ts';
 import type { TopicConfigs } from '../../client/admin/admin.ts';
+import type { PartitionTiering, TieringReport } from '../../client/admin/tiering-report.ts';
 import { responseError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
@@ -14,6 +15,7 @@ import { topicSummary } from './list.ts';
 import { type RegexFlags, selectTopics, visibleTopics } from './matching.ts';
 import type { ReplicaFilterFlags } from '../../client/admin/partition-filter.ts';
 import { describeFilteredPartitions, hasReplicaFilter } from './replica-filter.ts';
+import { fetchTiering, TIERING_HEADER, tieringCells } from './tiering.ts';
 
 export interface DescribeTopicsFlags extends ConnectionFlags, RegexFlags, ReplicaFilterFlags {
   readonly internal?: boolean;
@@ -29,6 +31,7 @@ interface DescribedPartition extends EligibleReplicas {
   readonly isr: readonly number[];
   readonly earliest: number | null;
   readonly latest: number | null;
+  readonly tiering: PartitionTiering | undefined;
 }
 
 /** Implements `odradek topics describe`. */
@@ -53,9 +56,13 @@ export function describeTopics(names: readonly string[], flags: DescribeTopicsFl
       await describeFilteredPartitions(session, existing, configs, flags);
       return;
     }
-    const partitions = await describePartitions(session, existing);
+    const tiered = existing.filter(
+      (_, i) => selectConfigs(configs[i], true)['remote.storage.enable']?.toLowerCase() === 'true',
+    );
+    const report = await fetchTiering(session, tiered);
+    const partitions = await describePartitions(session, existing, report);
     const described = existing.map((topic, i) => ({
-      ...topicSummary(topic),
+      ...topicSummary(topic, report),
       configs: selectConfigs(configs[i], flags.allConfigs ?? false),
       partitions: partitions.get(topic.name) ?? [],
     }));
@@ -84,6 +91,7 @@ function selectConfigs(
 async function describePartitions(
   session: Session,
   topics: readonly TopicInfo[],
+  report: TieringReport,
 ): Promise<Map<string, DescribedPartition[]>> {
   const withLeader = topics.flatMap(({ name, partitions }) =>
     partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic: name, partition })),
@@ -112,6 +120,7 @@ async function describePartitions(
         ...elrFor(name, partition),
         earliest: earliest.get(partitionKey(name, partition)) ?? null,
         latest: latest.get(partitionKey(name, partition)) ?? null,
+        tiering: report.partition(name, partition),
       })),
     ]),
   );
@@ -125,6 +134,7 @@ function printTopic(session: Session, topic: DescribedTopic, isFirst: boolean): 
     `${name}  ${pluralize(partitions.length, 'partition')}, replication factor ${replicationFactor}${kind}, id ${topicId}`,
   );
   for (const [config, value] of Object.entries(topic.configs)) session.out(`  ${config}=${value ?? ''}`);
+  const isTiered = partitions.some(({ tiering }) => tiering !== undefined);
   const rows = partitions.map((partition) => [
     partition.partition,
     partition.leader,
@@ -132,7 +142,9 @@ function printTopic(session: Session, topic: DescribedTopic, isFirst: boolean): 
     partition.isr.join(','),
     partition.earliest,
     partition.latest,
+    ...(isTiered ? [partition.tiering?.localStartOffset ?? null, ...tieringCells(partition.tiering)] : []),
   ]);
   const header = ['PARTITION', 'LEADER', 'REPLICAS', 'IN SYNC', 'EARLIEST', 'LATEST'];
+  if (isTiered) header.push('LOCAL START', ...TIERING_HEADER);
   for (const line of formatTableWithElr(header, rows, partitions)) session.out(`  ${line}`);
 }

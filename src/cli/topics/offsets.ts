@@ -32,7 +32,10 @@ export async function printTopicOffsets(args: readonly string[], flags: TopicOff
       // The `at` column is null if no record is at or after the timestamp.
       ...(offsetsForTime === null ? {} : { at: offsetOrNull(offsetsForTime[i]) }),
     }));
-    for (const { error } of latest) if (error !== null) session.fail(error);
+    for (const [i, result] of latest.entries()) {
+      const error = result.error ?? offsetsForTime?.[i]?.error ?? null;
+      if (error !== null) session.fail(error);
+    }
     if (session.json) {
       session.out(JSON.stringify(rows, null, 2));
       return;

@@ -10,6 +10,7 @@ import type { Call } from '../call.ts';
 import { ClientError, type Done, responseError } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
+import { OffsetSpec } from '../list-offsets.ts';
 import { withRetries } from '../retry.ts';
 import { groupByTopic } from './offset-results.ts';
 
@@ -17,6 +18,8 @@ import { groupByTopic } from './offset-results.ts';
 export const BROKER_TIMEOUT_MS = 5_000;
 /** Long enough to try another broker after one has timed out. */
 const METADATA_TIMEOUT_MS = 2 * BROKER_TIMEOUT_MS;
+/** Before version 8, a broker takes `EARLIEST_LOCAL` for a time. */
+const LIST_LOCAL_OFFSETS = { ...LIST_OFFSETS, minVersion: 8 };
 
 export type TopicMetadata = MetadataResponse['topics'][number];
 export type PartitionMetadata = TopicMetadata['partitions'][number];
@@ -91,8 +94,9 @@ export class BestEffortAdmin {
       )
       .filter((query) => query.leaderId >= 0 && wanted.has(partitionKeyOf(query)));
     const offsets = new Map<string, number>();
+    const call = timestampMs === OffsetSpec.EARLIEST_LOCAL ? LIST_LOCAL_OFFSETS : LIST_OFFSETS;
     const lookUp = async (leader: number, led: readonly TopicPartition[]): Promise<ClientError | null> => {
-      const response = await this.send(leader, LIST_OFFSETS, () => ({
+      const response = await this.send(leader, call, () => ({
         replicaId: -1,
         timeoutMs: BROKER_TIMEOUT_MS,
         topics: groupByTopic(led, ({ partition }) => ({ partitionIndex: partition, timestamp: timestampMs })),

@@ -1,17 +1,15 @@
 import { ErrorCode } from '../../base/errors.ts';
-import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
-} from '../../protocol/messages/describe-log-dirs.ts';
 import type { ClusterWorkersResponse } from '../../protocol/extensions/cluster-workers.ts';
+import { TieredReplicasRequest, TieredReplicasResponse } from '../../protocol/extensions/tiered-replicas.ts';
 import type { MessageOf } from '../../protocol/schema.ts';
 import type { BrokerLocation } from '../machines.ts';
 import type { Admin } from './admin.ts';
 import { API_VERSIONS, defineCall, DESCRIBE_CLUSTER } from '../apis.ts';
 import { responseError, ClientError } from '../client-error.ts';
 import type { BrokerAddress } from '../metadata-cache.ts';
+import { type PartitionTiering, TieringReport } from './tiering-report.ts';
 
-const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
+export const DESCRIBE_LOG_DIRS = defineCall(TieredReplicasRequest, TieredReplicasResponse);
 /** Short, because the brokers must be listed even if their advertised addresses are wrong. */
 const WORKER_QUERY_TIMEOUT_MS = 2_000;
 
@@ -123,6 +121,8 @@ export interface LogDirReplica {
   readonly lag: number;
   /** Whether this copy will replace the current replica, which is in another log directory of the broker. */
   readonly isFuture: boolean;
+  /** Set if the replica is tiered. `sizeBytes` then covers only its local segments. */
+  readonly tiering?: PartitionTiering | undefined;
 }
 
 export interface LogDirDescription {
@@ -142,11 +142,15 @@ export interface LogDirDescription {
  * @throws ClientError
  */
 export async function describeLogDirs(admin: Admin, broker: number): Promise<LogDirDescription[]> {
-  const operation = `log directories of broker ${broker}`;
-  const response = await admin.request(DESCRIBE_LOG_DIRS, () => ({ topics: null }), broker);
-  if (response.errorCode !== ErrorCode.NONE) throw responseError(operation, response.errorCode);
-  // Brokers send an empty result to unauthorized clients.
-  if (response.results.length === 0) throw responseError(operation, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+  const response = await admin.request(
+    DESCRIBE_LOG_DIRS,
+    () => ({ topics: null, includeTiering: true }),
+    broker,
+  );
+  const error = logDirsError(`log directories of broker ${broker}`, response);
+  if (error !== null) throw error;
+  const tiering = new TieringReport();
+  tiering.add(response.tieredReplicas);
   return response.results
     .map(({ errorCode, logDir, topics, totalBytes, usableBytes, isCordoned }) => ({
       path: logDir,
@@ -160,9 +164,19 @@ export async function describeLogDirs(admin: Admin, broker: number): Promise<Log
           sizeBytes: partitionSize,
           lag: offsetLag,
           isFuture: isFutureKey,
+          tiering: isFutureKey ? undefined : tiering.partition(name, partitionIndex),
         })),
       ),
       error: errorCode === ErrorCode.NONE ? null : responseError(logDir, errorCode),
     }))
     .sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+export function logDirsError(
+  operation: string,
+  { errorCode, results }: TieredReplicasResponse,
+): ClientError | null {
+  if (errorCode !== ErrorCode.NONE) return responseError(operation, errorCode);
+  // Before version 3, an empty result is the only sign of an authorization failure.
+  return results.length === 0 ? responseError(operation, ErrorCode.CLUSTER_AUTHORIZATION_FAILED) : null;
 }

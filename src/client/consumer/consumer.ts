@@ -173,6 +173,15 @@ export class Consumer {
     return this.#partitions.get(partitionKey(topic, partition))?.position ?? -1;
   }
 
+  /** Returns the resolved positions that are not known to have reached the high watermark. */
+  unreadPositions(): (Assignment & { readonly offset: number })[] {
+    return [...this.#partitions.values()]
+      .filter(
+        ({ position, highWatermark }) => position >= 0 && (highWatermark < 0 || position < highWatermark),
+      )
+      .map(({ topic, partition, position }) => ({ topic, partition, offset: position }));
+  }
+
   /** Returns the ID under which the topic is being fetched, or `ZERO_UUID` if it is unknown. */
   topicId(topic: string): Uuid {
     return this.#cluster.metadata.topicId(topic);

@@ -6,6 +6,7 @@ import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
+import { tieringFindings } from './tiering-findings.ts';
 import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
@@ -16,6 +17,8 @@ const CHECKS: readonly Check[] = [
   diskFindings,
   memoryFindings,
   quarantinedTaskFindings,
+  ({ tiering }, { config, ports }) =>
+    tieringFindings([...(tiering?.replicas() ?? [])], config.nodeId, ports.clock.wallMs()),
   unenforcedMachineFindings,
 ];
 

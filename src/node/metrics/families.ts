@@ -12,6 +12,7 @@ import { REPLICA_METRICS } from './replica-metrics.ts';
 import { type Scrape, type ScrapeFamily, seriesByKey } from './scrape.ts';
 import { SYSTEM_FAMILIES } from './system-families.ts';
 import { TELEMETRY_FAMILIES } from './telemetry-families.ts';
+import { TIERING_FAMILIES } from './tiering-families.ts';
 import { TOPIC_FAMILIES } from './topic-families.ts';
 import { MEMORY_FAMILIES } from './memory-families.ts';
 
@@ -32,6 +33,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   'Memory budget': MEMORY_FAMILIES,
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
+  'Tiered storage': TIERING_FAMILIES,
   'Consumer groups': LAG_FAMILIES,
   'Share groups and streams groups': GROUP_FAMILIES,
   'Client telemetry': TELEMETRY_FAMILIES,

@@ -3,6 +3,7 @@ import { renderFamilies } from './exposition.ts';
 import { FAMILIES } from './families.ts';
 import type { ScrapeSampler } from './scrape-sampler.ts';
 import { pushedFamilies } from './telemetry-families.ts';
+import { TIERING_FAMILIES } from './tiering-families.ts';
 
 /** Renders the metrics in time slices. Requests that arrive during a scrape share its result. */
 export class MetricsPage {
@@ -30,11 +31,9 @@ export class MetricsPage {
   *#scrape(): Steps<Buffer[]> {
     const scrape = yield* this.#sampler.sample();
     const pushed = yield* pushedFamilies(scrape.telemetry?.clients ?? []);
-    return yield* renderFamilies(
-      [...Object.values(FAMILIES).flat(), ...pushed],
-      scrape,
-      this.#maxSeries,
-      this.#commonLabel,
+    const sections = Object.values(FAMILIES).filter(
+      (section) => section !== TIERING_FAMILIES || scrape.tiering !== null,
     );
+    return yield* renderFamilies([...sections.flat(), ...pushed], scrape, this.#maxSeries, this.#commonLabel);
   }
 }

@@ -13,6 +13,7 @@ import type { Gauges } from './metric.ts';
 import { RecentRate } from './recent-rate.ts';
 import { ReplicaCounter } from './replica-counts.ts';
 import type { DirectorySpace, Scrape } from './scrape.ts';
+import { sampleTiering } from './tiering-sample.ts';
 import { sampleTopics } from './topic-sample.ts';
 import { seriesLimit } from './series-limit.ts';
 
@@ -88,6 +89,7 @@ export class ScrapeSampler {
       failedHandshakes: tls.failedHandshakes,
       raftAppendRate: 1000 * this.#raftAppends.update(elapsedMs, quorum?.appendedRecords ?? 0),
       raftFetchRate: 1000 * this.#raftFetches.update(elapsedMs, quorum?.fetchedRecords ?? 0),
+      tiering: parts.tiering && (yield* sampleTiering(parts.tiering)),
       topics: yield* sampleTopics({
         nodeId,
         partitions: parts.partitions,

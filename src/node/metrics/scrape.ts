@@ -6,6 +6,7 @@ import type { Family, Series } from './exposition.ts';
 import type { GroupSample } from './group-sample.ts';
 import type { LagSample } from './lag/lag-sample.ts';
 import type { Gauges } from './metric.ts';
+import type { TieringSample } from './tiering-sample.ts';
 import type { TopicSample } from './topic-sample.ts';
 
 export interface DirectorySpace {
@@ -29,6 +30,8 @@ export interface Scrape {
   readonly counters: Counters;
   readonly gauges: Gauges;
   readonly topics: TopicSample;
+  /** Null unless tiered storage is enabled. */
+  readonly tiering: TieringSample | null;
   readonly lag: LagSample;
   /** Both null until the node serves as a broker. */
   readonly groups: GroupSample | null;

@@ -19,6 +19,8 @@ const REFRESH_INTERVAL_MS = 2000;
 const RETRY_BACKOFF_MS = 250;
 /** A partition is reported only after it has been failing for longer than a leader change takes. */
 const ERROR_GRACE_MS = 1000;
+/** How long a leader may wait for remote storage before the partition is reported. */
+const REMOTE_GRACE_MS = 2000;
 
 interface Failure {
   readonly error: ClientError;
@@ -167,8 +169,15 @@ export class TopicFollower {
         this.#idle.add(partition);
         continue;
       }
-      this.#failures.delete(partition);
+      const position = this.positionOf(partition);
       this.#onFetched(result, leaderEpochs.get(partition) as number);
+      // Size limits never withhold the first batch of a response.
+      if (result.nextOffset === position && position < result.endOffset && chunks.length === 0)
+        this.#onEmptyFetch(partition);
+      else {
+        this.#failures.delete(partition);
+        if (result.nextOffset === position && result.endOffset >= 0) this.#unfetched.delete(partition);
+      }
       if (result.nextOffset > this.positionOf(partition)) chunks.push(result);
       else this.#idle.add(partition);
     }
@@ -193,7 +202,6 @@ export class TopicFollower {
       this.positions.set(partition, nextOffset);
     }
     if (endOffset < 0) return;
-    if (nextOffset === position) this.#unfetched.delete(partition);
     this.#endOffsets.set(partition, endOffset);
     this.#unstable.set(partition, unstableOffsets(partition, endOffset, highWatermark));
   }
@@ -210,6 +218,15 @@ export class TopicFollower {
     if (this.#hasEpoch(partition)) this.omissions.add(truncatedOffsets(partition, end, position));
     this.#epochs.delete(partition);
     this.positions.set(partition, Math.min(end, position));
+  }
+
+  /** The partition counts as fetched only once its error is reported, or it would seem to have no records. */
+  #onEmptyFetch(partition: number): void {
+    const error = this.#reader.emptyFetchError(partition, this.positionOf(partition));
+    const reportAtMs = this.#failures.get(partition)?.reportAtMs ?? this.#nowMs + REMOTE_GRACE_MS;
+    const retryAtMs = this.#fetchWaitMs === 0 ? this.#nowMs + RETRY_BACKOFF_MS : 0;
+    this.#failures.set(partition, { error, reportAtMs, retryAtMs });
+    if (reportAtMs <= this.#nowMs) this.#unfetched.delete(partition);
   }
 
   #onFailure(partition: number, error: ClientError, graceMs: number): void {

@@ -60,6 +60,8 @@ export type ByPartition<T> = Map<number, T | ClientError>;
 
 /** Limit on one Fetch response. The broker exceeds it only to return a larger first batch. */
 export const MAX_FETCH_BYTES = 4 * 1024 * 1024;
+/** How long a fetch of existing records waits for remote storage. Short, because connections are shared. */
+const REMOTE_WAIT_MS = 250;
 const MAX_THROTTLE_MS = 30_000;
 const LAST_VERSION_WITH_TOPIC_NAMES = 12;
 const FIRST_VERSION_WITH_DIVERGENCE = 12;
@@ -228,8 +230,17 @@ export class TopicReader {
     return await this.#toResults(targets, await this.#send(leader, targets, maxWaitMs));
   }
 
+  /** The error for a fetch that returned nothing although the offset is below the end of the partition. */
+  emptyFetchError(partition: number, offset: number): ClientError {
+    return responseError(
+      `fetch from ${this.topic}-${partition}`,
+      ErrorCode.OFFSET_NOT_AVAILABLE,
+      `the leader returned no records at offset ${offset}; it may be new, or waiting for remote storage`,
+    );
+  }
+
   async #fetchExisting(leader: number, targets: readonly FetchTarget[]): Promise<ByPartition<Fetched>> {
-    const response = await this.#send(leader, targets, 0);
+    const response = await this.#send(leader, targets, REMOTE_WAIT_MS);
     const results = await this.#toResults(targets, response);
     const isEmpty = ({ partition, offset }: FetchTarget): boolean => {
       const result = results.get(partition);
@@ -237,8 +248,8 @@ export class TopicReader {
     };
     // A new leader's high watermark may lag, and a read from remote storage may time out. Neither is a gap.
     if (!(response instanceof ClientError) && response.throttleTimeMs === 0 && targets.every(isEmpty)) {
-      for (const { partition } of targets)
-        results.set(partition, this.#fetchError(partition, ErrorCode.OFFSET_NOT_AVAILABLE));
+      for (const { partition, offset } of targets)
+        results.set(partition, this.emptyFetchError(partition, offset));
     }
     return results;
   }

@@ -5,9 +5,16 @@ import { JOB, MONITORING_DIRECTORY } from './prometheus.ts';
 
 const VARIABLES = { __rate_interval: '10s', job: JOB, instance: '.*', topic: '.*', group: '.*' };
 
+interface Panel {
+  readonly title: string;
+  readonly targets?: readonly { expr: string }[];
+  /** The panels of a collapsed row. */
+  readonly panels?: readonly Panel[];
+}
+
 interface Dashboard {
   readonly templating: { readonly list: readonly { readonly type: string; readonly query: string }[] };
-  readonly panels: readonly { readonly title: string; readonly targets?: readonly { expr: string }[] }[];
+  readonly panels: readonly Panel[];
 }
 
 /** Returns the title and query of every panel and variable, with the variables filled in. */
@@ -29,8 +36,8 @@ export function dashboardQueries(): [string, string][] {
     });
   return [
     ...variables,
-    ...panels.flatMap(({ title, targets = [] }) =>
-      targets.map(({ expr }): [string, string] => [title, expr]),
-    ),
+    ...panels
+      .flatMap((panel) => [panel, ...(panel.panels ?? [])])
+      .flatMap(({ title, targets = [] }) => targets.map(({ expr }): [string, string] => [title, expr])),
   ];
 }

@@ -47,6 +47,16 @@ const SERIES: readonly [name: string, labelSets: readonly string[], values: stri
   ['odradek_worker_restarts_total', [TWO_1], '0x200 3x40'],
   ['odradek_worker_up', [RECOVERING, FROZEN], '0x240'],
   ['odradek_worker_restarts_total', [RECOVERING, FROZEN], '0x240'],
+  ['odradek_remote_failing_replicas', [`${TWO_1},reason="store"`, `${ONE},reason="missing"`], '2x240'],
+  ['odradek_remote_failing_replicas', [`${TWO_0},reason="store"`], '0x220 2x20'],
+  ['odradek_remote_upload_overdue_seconds', [`${ONE},topic="a"`, `${ONE},topic="b"`], '0+5x240'],
+  ['odradek_remote_upload_overdue_seconds', [`${TWO_0},topic="a"`], '600x240'],
+  ['odradek_remote_cache_used_bytes', BROKERS, '7x240'],
+  [
+    'kafka_server_brokertopicmetrics_remotecopylagbytes',
+    [ONE, `${ONE},topic="a"`, `${TWO_0},topic="a"`],
+    '4x240',
+  ],
 ];
 
 /** No other alert may fire. */
@@ -59,6 +69,9 @@ const FIRING: Readonly<Record<string, readonly string[]>> = {
   OdradekHeapNearlyFull: [ONE, TWO_1],
   OdradekWorkerDown: [TWO_1, FROZEN],
   OdradekWorkerRestarting: [TWO_1],
+  OdradekRemoteStorageFailing: [TWO_1],
+  OdradekRemoteSegmentsMissing: [ONE],
+  OdradekRemoteUploadsOverdue: [ONE],
 };
 
 /** The result of each panel's first query. */
@@ -69,6 +82,8 @@ const PANELS: Readonly<Record<string, Samples>> = {
   Memory: { [ONE]: 200, [TWO]: 400 },
   Connections: { [ONE]: 3, [TWO]: 6 },
   'Time until certificate expiry': { [ONE]: 300, [TWO]: 300 },
+  'Remote cache size': { [ONE]: 7, [TWO]: 14 },
+  'Upload lag': { 'topic="a"': 8 },
   'Running workers': { [ONE]: 1, [TWO]: 1, 'instance="starting"': 0 },
   'Worker restarts': { [ONE]: 0, [TWO_0]: 2, [TWO_1]: 3, [RECOVERING]: 0, [FROZEN]: 0 },
 };

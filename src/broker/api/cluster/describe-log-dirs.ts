@@ -8,11 +8,11 @@ import type { LogDirectory } from '../../../log/directory/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
+import type { TrafficReport } from '../../../protocol/extensions/client-traffic.ts';
 import {
-  ClientTrafficRequest,
-  ClientTrafficResponse,
-  type TrafficReport,
-} from '../../../protocol/extensions/client-traffic.ts';
+  TieredReplicasRequest,
+  TieredReplicasResponse,
+} from '../../../protocol/extensions/tiered-replicas.ts';
 import type {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
@@ -26,6 +26,7 @@ import {
   ResourceType,
 } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
+import { reportTieredReplica } from './tiering-report.ts';
 
 type LocalLog = Pick<PartitionLog, 'topic' | 'partition' | 'directory'>;
 type Result = InputOf<typeof DescribeLogDirsResponse>['results'][number];
@@ -37,8 +38,8 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
     apiKey: ApiKey.DESCRIBE_LOG_DIRS,
     minVersion: 1,
     maxVersion: 5,
-    request: ClientTrafficRequest,
-    response: ClientTrafficResponse,
+    request: TieredReplicasRequest,
+    response: TieredReplicasResponse,
     handle(context, request) {
       const canDescribe = services.authorizer.authorize(
         context,
@@ -69,6 +70,9 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
           throttleTimeMs: 0,
           errorCode: ErrorCode.NONE,
           results: logs.directories.map((directory) => describeLogDir(directory, logs, isRequested)),
+          tieredReplicas: request.includeTiering
+            ? [...(services.tiering?.replicas() ?? [])].filter(isRequested).map(reportTieredReplica)
+            : [],
         });
       // Logs may still have to be created or deleted.
       services.partitions.onceSettled(() => {
@@ -90,7 +94,9 @@ function reportTraffic(
 }
 
 /** Returns a predicate that matches the requested logs. A null topic list matches all logs. */
-function requestedLogFilter({ topics }: DescribeLogDirsRequest): (log: LocalLog) => boolean {
+function requestedLogFilter({
+  topics,
+}: DescribeLogDirsRequest): (log: Omit<LocalLog, 'directory'>) => boolean {
   if (topics === null) return () => true;
   const requested = new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
   return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false;

@@ -40,6 +40,8 @@ const MAX_FETCHES_PER_LEADER = 32;
 const MAX_CONCURRENT_LEADERS = 4;
 /** Doubles with each fetch. Most searches end in the first batch. */
 const INITIAL_PARTITION_BYTES = 16 * 1024;
+/** After the first fetch, the offsets are known to exist, so only a read from remote storage waits. */
+const FETCH_WAIT_MS = 250;
 /** The last version that identifies topics by name. */
 const FETCH_MAX_VERSION = 12;
 
@@ -114,8 +116,8 @@ class Search {
         partitionMaxBytes,
       }));
       const request = {
-        maxWaitMs: 0,
-        minBytes: 0,
+        maxWaitMs: round === 0 ? 0 : FETCH_WAIT_MS,
+        minBytes: 1,
         maxBytes: MAX_FETCH_BYTES,
         isolationLevel,
         topics: topics.map(({ name, partitions }) => ({ topic: name, partitions })),

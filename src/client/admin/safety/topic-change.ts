@@ -36,6 +36,7 @@ export interface Risk {
     | 'MIN_ISR_ABOVE_REPLICAS'
     | 'NO_SPARE_REPLICA'
     | 'REGISTRY_TOPIC'
+    | 'REMOTE_METADATA_TOPIC'
     | 'CHECK_FAILED';
   readonly message: string;
 }

@@ -25,7 +25,7 @@ export async function listLeaderOffsets(
   const offsets = new Map<string, FoundOffset>();
   if (partitions.length === 0) return offsets;
   const topics = groupByTopic(partitions, ({ partition }) => ({ partitionIndex: partition, timestamp }));
-  const request = { replicaId: -1, topics, timeoutMs: VIEW_TIMEOUT_MS };
+  const request = { replicaId: -1, topics, timeoutMs: VIEW_TIMEOUT_MS, estimatesRemote: true };
   const call = timestamp === OffsetSpec.MAX_TIMESTAMP ? LIST_MAX_TIMESTAMPS : LIST_OFFSETS;
   const response = await orClientError(view.admin.request(call, () => request, leader));
   for (const topic of response instanceof ClientError ? [] : response.topics)

@@ -28,3 +28,8 @@ test('compaction, truncation and a new leader with a larger log are not throughp
   assert.deepEqual(ratesAfter({ endOffset: 50, sizeBytes: 500 }), [0, 0]);
   assert.deepEqual(ratesAfter({ leader: 2, sizeBytes: 9_000 }), [0, 0]);
 });
+
+test('the size of a tiered partition covers only its local records', () => {
+  assert.deepEqual(ratesAfter({ localStartOffset: 100, endOffset: 120, sizeBytes: 200 }), [10, 100]);
+  assert.deepEqual(ratesAfter({ localStartOffset: 10, endOffset: 120, sizeBytes: 1_100 }), [10, 100]);
+});

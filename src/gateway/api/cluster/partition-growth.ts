@@ -5,6 +5,8 @@ export interface PartitionReading {
   readonly timeMs: number;
   readonly leader: number;
   readonly startOffset: number;
+  /** For a tiered partition, the first offset that `sizeBytes` covers. */
+  readonly localStartOffset?: number | undefined;
   readonly endOffset: number;
   /** The size of the leader's log, or null if it is unknown. */
   readonly sizeBytes: number | null;
@@ -27,10 +29,15 @@ export function growthBetween(before: PartitionReading, after: PartitionReading)
 function appendedBytes(before: PartitionReading, after: PartitionReading): number | null {
   if (before.sizeBytes === null || after.sizeBytes === null || after.sizeBytes < before.sizeBytes)
     return null;
-  const isSameLog = before.leader === after.leader && before.startOffset === after.startOffset;
+  const isSameLog = before.leader === after.leader && localStartOf(before) === localStartOf(after);
   return isSameLog ? after.sizeBytes - before.sizeBytes : null;
 }
 
-function recordSize({ startOffset, endOffset, sizeBytes }: PartitionReading): number | null {
-  return sizeBytes === null || endOffset <= startOffset ? null : sizeBytes / (endOffset - startOffset);
+function recordSize(reading: PartitionReading): number | null {
+  const records = reading.endOffset - localStartOf(reading);
+  return reading.sizeBytes === null || records <= 0 ? null : reading.sizeBytes / records;
+}
+
+function localStartOf({ startOffset, localStartOffset }: PartitionReading): number {
+  return localStartOffset ?? startOffset;
 }

@@ -3,7 +3,7 @@
  * Kafka cluster. Samples are taken only on request: a console that is not open causes no load.
  */
 import { partitionKey } from '../../../base/partition-key.ts';
-import { describeLogDirs } from '../../../client/admin/cluster-description.ts';
+import { describeLogDirs, type LogDirReplica } from '../../../client/admin/cluster-description.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -181,7 +181,9 @@ export class ThroughputSampler {
         firstRecent.get(name)?.offset,
       ];
       if (startOffset === undefined || endOffset === undefined) return [];
-      const after = { timeMs, leader, startOffset, endOffset, sizeBytes: sizes.get(name) ?? null };
+      const { sizeBytes = null, tiering } = sizes.get(name) ?? {};
+      const localStartOffset = tiering?.localStartOffset;
+      const after = { timeMs, leader, startOffset, localStartOffset, endOffset, sizeBytes };
       const before =
         previous !== null && recentOffset !== undefined
           ? { ...after, timeMs: previous.timeMs, endOffset: recentOffset, sizeBytes: null }
@@ -191,13 +193,13 @@ export class ThroughputSampler {
   }
 
   /** Bypasses the view's cache, because the sizes must be as recent as the offsets. */
-  async #sizes(leader: number): Promise<Map<string, number>> {
+  async #sizes(leader: number): Promise<Map<string, LogDirReplica>> {
     const logDirs = await orClientError(describeLogDirs(this.#view.admin, leader));
     const replicas = logDirs instanceof ClientError ? [] : logDirs.flatMap((logDir) => logDir.replicas);
     return new Map(
       replicas
         .filter(({ isFuture }) => !isFuture)
-        .map(({ topic, partition, sizeBytes }) => [partitionKey(topic, partition), sizeBytes]),
+        .map((replica) => [partitionKey(replica.topic, replica.partition), replica]),
     );
   }
 }

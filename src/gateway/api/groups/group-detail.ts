@@ -7,6 +7,7 @@ import {
   type PartitionProgress,
   type StallTracker,
 } from '../../../client/admin/groups/stall-tracker.ts';
+import { findRemotePositions } from '../../../client/admin/remote-positions.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { toInt64, toProblem } from '../topics/partial-results.ts';
 import { describeGroup, type GroupSnapshot } from './group-state.ts';
@@ -48,16 +49,19 @@ function observe(
   caller: Caller,
   stalls: StallTracker,
   { lag, metadata }: GroupSnapshot,
-  searchesMoving: boolean,
+  isViewed: boolean,
 ): Promise<PartitionProgress[]> {
   const gate = searchGates.get(caller.ports) ?? new SearchGate(caller.ports.clock);
   searchGates.set(caller.ports, gate);
   const findNext: FindNextRecords = async (backlogs) => {
     if (backlogs.length === 0) return new Map();
     const admin = caller.shared(createSearchAdmin);
-    return (await gate.run(caller.name, () => findNextRecords(admin, metadata, backlogs))) ?? new Map();
+    // Background samples must not cause downloads from remote storage.
+    const skipped = new Set(isViewed ? [] : await findRemotePositions(admin, metadata, backlogs));
+    const searched = backlogs.filter((backlog) => !skipped.has(backlog));
+    return (await gate.run(caller.name, () => findNextRecords(admin, metadata, searched))) ?? new Map();
   };
-  return stalls.observe(lag, findNext, searchesMoving);
+  return stalls.observe(lag, findNext, isViewed);
 }
 
 /** Fetches have their own connections, because they can wait for a disk or a quota. */

@@ -28,6 +28,15 @@ export const TopicListQuery = z.object({
     .describe('Covers only the partitions with a replica on this broker'),
 });
 
+export const TopicTiering = z.object({
+  remoteBytes: Size.describe('Includes the segments that are also local. Null if unknown'),
+  uploadLagBytes: Size.describe('The rolled segments that have not been uploaded. Null if unknown'),
+  hasProblem: z.boolean().describe('Whether the health check has a finding about it'),
+});
+export type TopicTiering = z.infer<typeof TopicTiering>;
+
+const TIERING = 'Present if an Odradek broker reports it as tiered. `sizeBytes` is then the local size';
+
 export const TopicSummary = z.object({
   name: z.string(),
   isInternal: z.boolean(),
@@ -37,6 +46,7 @@ export const TopicSummary = z.object({
   offlinePartitions: z.int(),
   reassigningPartitions: z.int(),
   sizeBytes: Size.describe('The size of one copy of the topic, or null if a partition reports no size'),
+  tiering: TopicTiering.optional().describe(TIERING),
 });
 export type TopicSummary = z.infer<typeof TopicSummary>;
 
@@ -60,6 +70,7 @@ export const Partition = z.object({
   startOffset: Int64.nullable(),
   endOffset: Int64.nullable().describe('The high watermark'),
   sizeBytes: Size.describe("The size of the leader's replica or, failing that, the largest one"),
+  tiering: TopicTiering.extend({ localStartOffset: Int64 }).optional().describe(TIERING),
   reassignment: Reassignment.nullable(),
 });
 export type Partition = z.infer<typeof Partition>;

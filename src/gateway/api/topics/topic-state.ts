@@ -6,29 +6,27 @@ import type {
   PartitionMetadata,
   TopicMetadata,
 } from '../../../client/admin/best-effort-admin.ts';
+import { DESCRIBE_LOG_DIRS, logDirsError } from '../../../client/admin/cluster-description.ts';
 import {
   LIST_REASSIGNMENTS,
   type OngoingReassignment,
   toOngoingReassignments,
 } from '../../../client/admin/reassignments.ts';
-import { defineCall } from '../../../client/apis.ts';
+import { type TieredSizes, TieringReport } from '../../../client/admin/tiering-report.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
-import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
-} from '../../../protocol/messages/describe-log-dirs.ts';
+import { holdsBrokerState } from '../../../client/metadata-cache.ts';
+import type { TieredReplicasResponse } from '../../../protocol/extensions/tiered-replicas.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import { kafkaError } from '../../http/api-error.ts';
-import type { Partition, TopicDetail, TopicList, TopicSummary } from './model.ts';
+import type { Partition, TopicDetail, TopicList, TopicSummary, TopicTiering } from './model.ts';
 import { toInt64, toWarnings } from './partial-results.ts';
-
-const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
 
 /** What Metadata does not report. The maps are keyed by `partitionKey`. */
 interface ReplicaState {
   /** Replica sizes by broker. */
   readonly sizes: Map<string, Map<number, number>>;
+  readonly tiering: TieringReport;
   readonly reassignments: Map<string, OngoingReassignment>;
   readonly failures: ClientError[];
 }
@@ -41,7 +39,7 @@ export async function listTopics(admin: BestEffortAdmin, broker?: number): Promi
   const isSelected = ({ replicas }: PartitionState): boolean =>
     broker === undefined || replicas.includes(broker);
   const topics = metadata.topics
-    .map((topic) => summarize(topic, describePartitions(topic, state).filter(isSelected)))
+    .map((topic) => summarize(topic, describePartitions(topic, state).filter(isSelected), state))
     .filter(({ partitionCount }) => broker === undefined || partitionCount > 0)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   return { topics, warnings: toWarnings(state.failures) };
@@ -66,7 +64,7 @@ export async function describeTopic(admin: BestEffortAdmin, name: string): Promi
     };
   });
   return {
-    ...summarize(topic, partitions),
+    ...summarize(topic, partitions, state),
     topicId: topic.topicId,
     partitions: partitions.sort((a, b) => a.partition - b.partition),
     brokers: metadata.brokers.map(({ nodeId, rack }) => ({ id: nodeId, rack })).sort((a, b) => a.id - b.id),
@@ -103,11 +101,19 @@ async function fetchReplicaState(
   { brokers, topics }: MetadataResponse,
   filter: { readonly topic: string; readonly partitions: number[] }[] | null,
 ): Promise<ReplicaState> {
-  const state: ReplicaState = { sizes: new Map(), reassignments: new Map(), failures: [] };
+  const state: ReplicaState = {
+    sizes: new Map(),
+    tiering: new TieringReport(),
+    reassignments: new Map(),
+    failures: [],
+  };
   const partitions = topics.flatMap((topic) => topic.partitions);
   const hosts = new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes));
   const fetchSizes = async (broker: number): Promise<void> => {
-    const response = await admin.send(broker, DESCRIBE_LOG_DIRS, () => ({ topics: filter }));
+    const response = await admin.send(broker, DESCRIBE_LOG_DIRS, () => ({
+      topics: filter,
+      includeTiering: true,
+    }));
     if (response instanceof ClientError) state.failures.push(response);
     else addSizes(state, broker, response);
   };
@@ -130,15 +136,13 @@ async function fetchReplicaState(
 }
 
 function addSizes(
-  { sizes, failures }: ReplicaState,
+  { sizes, tiering, failures }: ReplicaState,
   broker: number,
-  response: DescribeLogDirsResponse,
+  response: TieredReplicasResponse,
 ): void {
-  // Before version 3, an empty result is the only sign of an authorization failure.
-  const errorCode =
-    response.errorCode ||
-    (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : ErrorCode.NONE);
-  if (errorCode !== ErrorCode.NONE) failures.push(responseError('describe log directories', errorCode));
+  const error = logDirsError('describe log directories', response);
+  if (error !== null) failures.push(error);
+  tiering.add(response.tieredReplicas);
   for (const { name: topic, partitions } of response.results.flatMap(({ topics }) => topics)) {
     for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
       if (isFutureKey) continue;
@@ -151,7 +155,13 @@ function addSizes(
 function describePartitions({ name, partitions }: TopicMetadata, state: ReplicaState): PartitionState[] {
   return partitions.map((partition) => {
     const key = partitionKeyOf({ topic: name ?? '', partition: partition.partitionIndex });
-    return describePartition(partition, state.sizes.get(key), state.reassignments.get(key));
+    const tiering = state.tiering.partition(name ?? '', partition.partitionIndex);
+    return {
+      ...describePartition(partition, state.sizes.get(key), state.reassignments.get(key)),
+      ...(tiering && {
+        tiering: { ...toTiering(tiering), localStartOffset: String(tiering.localStartOffset) },
+      }),
+    };
   });
 }
 
@@ -184,13 +194,19 @@ function describePartition(
   };
 }
 
-function summarize({ name, isInternal }: TopicMetadata, partitions: readonly PartitionState[]): TopicSummary {
+function summarize(
+  topic: TopicMetadata,
+  partitions: readonly PartitionState[],
+  state: ReplicaState,
+): TopicSummary {
+  const name = topic.name ?? '';
+  const tiering = state.tiering.topic(name, partitions);
   const count = (matches: (partition: PartitionState) => boolean): number =>
     partitions.filter(matches).length;
   const isSizeKnown = partitions.every(({ sizeBytes }) => sizeBytes !== null);
   return {
-    name: name ?? '',
-    isInternal,
+    name,
+    isInternal: holdsBrokerState(topic),
     partitionCount: partitions.length,
     replicationFactor: partitions.reduce(
       (max, { replicas, reassignment }) => Math.max(max, (reassignment?.target ?? replicas).length),
@@ -202,5 +218,10 @@ function summarize({ name, isInternal }: TopicMetadata, partitions: readonly Par
     sizeBytes: isSizeKnown
       ? String(partitions.reduce((sum, { sizeBytes }) => sum + Number(sizeBytes), 0))
       : null,
+    ...(tiering && { tiering: toTiering(tiering) }),
   };
+}
+
+function toTiering({ remoteBytes, uploadLagBytes, hasProblem }: TieredSizes): TopicTiering {
+  return { remoteBytes: toInt64(remoteBytes), uploadLagBytes: toInt64(uploadLagBytes), hasProblem };
 }

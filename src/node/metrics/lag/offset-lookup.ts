@@ -160,7 +160,12 @@ export class OffsetLookup {
         timestamp: timestampMs,
       })),
     }));
-    const request = { replicaId: CONSUMER_REPLICA_ID, topics, timeoutMs: LOOKUP_TIMEOUT_MS };
+    const request = {
+      replicaId: CONSUMER_REPLICA_ID,
+      topics,
+      timeoutMs: LOOKUP_TIMEOUT_MS,
+      estimatesRemote: true,
+    };
     const onResponse = round.expect((response: ListOffsetsResponse | ClientError) => {
       if (!(response instanceof ClientError)) this.#deliver(queries, response);
     });
