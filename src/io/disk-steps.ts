@@ -1,5 +1,5 @@
 import { awaitResult, type Steps } from '../base/steps.ts';
-import { ColdRead, type Disk, type DiskCallback, type DiskError } from './disk.ts';
+import { ColdRead, type Disk, type DiskCallback, type DiskError, type FileRange } from './disk.ts';
 
 /** Maximum number of non-blocking attempts before falling back to blocking reads. */
 export const MAX_COLD_READS = 64;
@@ -30,4 +30,22 @@ export function* retryOnColdRead<T>(disk: Disk, work: () => T): Steps<T> {
     }
   }
   return work();
+}
+
+/**
+ * Fills `target` from `offset` within the range, if possible without blocking on the disk.
+ * @throws DiskError
+ */
+export function* readLeased(range: FileRange, target: Buffer, offset: number): Steps<void> {
+  if (range.readAsync !== undefined)
+    return yield* completeDisk((done) => range.readAsync?.(target, offset, done));
+  for (let tries = 0; range.readNonBlocking !== undefined && tries < MAX_COLD_READS; tries++) {
+    try {
+      return range.readNonBlocking(target, 0, offset, target.length);
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error;
+      yield (resume) => error.warm(resume);
+    }
+  }
+  return range.read(target, 0, offset, target.length);
 }

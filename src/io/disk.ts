@@ -73,6 +73,8 @@ export interface FileRange {
   trailingZeroBytes: number;
   /** Whether the bytes may no longer be sent, because the range was truncated or the lease expired. */
   readonly revoked: boolean;
+  /** Whether the last reference has been dropped. */
+  readonly released: boolean;
   /** Adds a reference. */
   retain(): void;
   /** Drops a reference. Asserts that one is still held. */

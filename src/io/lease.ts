@@ -52,6 +52,10 @@ export class Lease implements FileRange {
     return this.#revoked;
   }
 
+  get released(): boolean {
+    return this.#references === 0;
+  }
+
   retain(): void {
     assert(this.#references > 0, 'cannot retain a released lease');
     this.#references++;

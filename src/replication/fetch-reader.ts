@@ -10,9 +10,11 @@ import {
   type PartitionReadOptions,
   type ReadIsolation,
 } from './partition-read.ts';
+import type { RemoteReads, RemoteWaiter } from './remote-reads.ts';
 
-/** The offsets that bound a fetch. */
-export interface FetchBounds {
+/** The offsets that bound a fetch, and the remote tier below them. */
+export interface FetchBounds extends RemoteWaiter {
+  readonly remoteReads: RemoteReads | null;
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   upperBound(isolation: ReadIsolation): number;
@@ -65,6 +67,8 @@ export class FetchReader {
     }
     const { lastFetchedEpoch } = options;
     if (lastFetchedEpoch >= 0 && this.#checkDivergence(log, fetchOffset, lastFetchedEpoch, result)) return;
+    if (fetchOffset < log.localStartOffset && fetchOffset >= log.logStartOffset)
+      return this.#readRemote(log, fetchOffset, options, result);
     if (follower !== null && isInRange(log, fetchOffset))
       this.#leader.onFollowerFetch(follower, log.logEndOffset);
     else if (this.#abandonedReads?.shouldVerify(fetchOffset))
@@ -97,6 +101,35 @@ export class FetchReader {
     result.range = read.range;
     result.cold = read.cold;
     result.lengthBytes = read.lengthBytes;
+  }
+
+  #readRemote(
+    log: PartitionLog,
+    fetchOffset: number,
+    options: PartitionReadOptions,
+    result: PartitionRead,
+  ): void {
+    const { maxBytes, minOneBatch, isolation } = options;
+    const { remoteReads } = this.#bounds;
+    this.#fillOffsets(log, result);
+    if (isolation === 'log-end') {
+      result.errorCode = ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE;
+      return;
+    }
+    // The records exist, but this broker has no remote storage configured.
+    if (remoteReads === null) return failRead(result, ErrorCode.KAFKA_STORAGE_ERROR);
+    if (maxBytes <= 0 && !minOneBatch) return;
+    if (this.#abandonedReads?.shouldVerify(fetchOffset)) remoteReads.invalidate(log, fetchOffset);
+    const upperBoundOffset = Math.min(this.#bounds.upperBound(isolation), this.#withheldFrom);
+    const isReadCommitted = isolation === 'last-stable';
+    const query = { fetchOffset, maxBytes, minOneBatch, upperBoundOffset, isReadCommitted };
+    const remote = remoteReads.read(log, query, this.#bounds);
+    if (remote === 'local')
+      return this.read(log, log.localStartOffset, { ...options, lastFetchedEpoch: -1 }, result);
+    result.remote = remote;
+    if (remote === null || typeof remote === 'string') return;
+    result.range = remote.range;
+    result.lengthBytes = remote.range.lengthBytes;
   }
 
   /** A follower refetches a gap, unless it is below the high watermark of a compacted log. */

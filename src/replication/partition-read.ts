@@ -2,6 +2,7 @@ import type { ErrorCode } from '../base/errors.ts';
 import type { ColdRead, FileRange } from '../io/disk.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { FollowerFetch } from './leader-state.ts';
+import type { RemoteMiss, RemoteRecords } from './remote-reads.ts';
 
 /**
  * The upper bound of a read: the high watermark or last stable offset for consumers, the log end for
@@ -31,7 +32,7 @@ export interface PartitionReadOptions {
 /** The result of a read. The caller reuses one instance for many reads. */
 export interface PartitionRead {
   errorCode: ErrorCode;
-  /** The offsets are -1 if `errorCode` is set. */
+  /** The offsets are -1 if `errorCode` is set, except to OFFSET_MOVED_TO_TIERED_STORAGE. */
   highWatermark: number;
   lastStableOffset: number;
   logStartOffset: number;
@@ -40,6 +41,8 @@ export interface PartitionRead {
   lengthBytes: number;
   /** Set if the read would have blocked on the disk; see `ReadResult.cold`. */
   cold: ColdRead | null;
+  /** Describes a remote `range`, or why there is none yet. Watchers are notified when a miss may be over. */
+  remote: RemoteRecords | RemoteMiss | null;
   /**
    * Where the fetcher's log diverges from this one, or null if it does not. It diverges if this log lacks its
    * last epoch, or ends that epoch below the fetch offset.

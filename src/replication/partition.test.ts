@@ -131,6 +131,7 @@ function newRead(): PartitionRead {
     range: null,
     lengthBytes: 0,
     cold: null,
+    remote: null,
     divergingEpoch: null,
   };
 }

@@ -3,6 +3,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import type { LookupCallback } from '../log/read/timestamp-lookup.ts';
 import type { AcknowledgementWaiter } from './acknowledgement.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { Follower } from './follower.ts';
@@ -17,6 +18,7 @@ import {
 } from './partition-read.ts';
 import type { LeaderAppend } from './leader-append.ts';
 import { type ProgressLink, ProgressList } from './progress-watcher.ts';
+import type { RemoteReads, TimestampQuery } from './remote-reads.ts';
 import type { ReadReplica } from './replica-selector.ts';
 import type { ReplicaHost } from './replica-host.ts';
 import { TopicTraffic } from './topic-traffic.ts';
@@ -88,6 +90,11 @@ export class Partition {
   /** Null before `attach` and after `stop`. */
   get log(): PartitionLog | null {
     return this.#log;
+  }
+
+  /** Null unless tiered storage is enabled on this broker. */
+  get remoteReads(): RemoteReads | null {
+    return this.#host.remoteReads ?? null;
   }
 
   /** Whether the replica was removed from this broker. If so, callers must look up the partition again. */
@@ -194,6 +201,10 @@ export class Partition {
   /** Called when fetches should check the partition again; see `ProgressWatcher`. */
   notifyWatchers(): void {
     this.#watchers?.notify();
+  }
+
+  onRemoteProgress(): void {
+    this.notifyWatchers();
   }
 
   onIsrCommitted(isr: readonly number[], partitionEpoch: number): void {
@@ -410,10 +421,23 @@ export class Partition {
     result.range = null;
     result.lengthBytes = 0;
     result.cold = null;
+    result.remote = null;
     result.divergingEpoch = null;
     const errorCode = this.checkReadable(options.currentLeaderEpoch, options.anyReplica === true);
     if (errorCode !== ErrorCode.NONE) failRead(result, errorCode);
     else this.#getReader().read(this.#log as PartitionLog, fetchOffset, options, result);
+  }
+
+  /** Searches the log, including its remote part. Calls `done` once, possibly synchronously. */
+  findTimestamp(query: TimestampQuery, done: LookupCallback): void {
+    const { log, remoteReads } = this;
+    if (log === null) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    const hasRemoteOffsets = log.logStartOffset < log.localStartOffset;
+    if (remoteReads !== null && (hasRemoteOffsets || log.config.tiering !== null))
+      return remoteReads.findTimestamp(log, query, done);
+    if (hasRemoteOffsets) return done(ErrorCode.OFFSET_NOT_AVAILABLE, null);
+    if (query.timestampMs === 'max') return log.offsetForMaxTimestamp(done);
+    return log.offsetForTimestamp(query.timestampMs, done);
   }
 
   /**

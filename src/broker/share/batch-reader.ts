@@ -1,10 +1,12 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { BatchOffsets } from '../../coordinator/share/share-partition.ts';
 import { ColdRead, type FileRange } from '../../io/disk.ts';
+import type { AbortedTransaction } from '../../log/index/transaction-index.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { BatchHeader } from '../../log/read/batch-headers.ts';
 import type { PartitionRead } from '../../replication/partition-read.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { RemoteMiss } from '../../replication/remote-reads.ts';
 
 export interface BatchQuery {
   readonly fetchOffset: number;
@@ -21,6 +23,8 @@ export interface ReadBatches {
   /** Begins with the first batch. The caller must release it. */
   readonly range: FileRange;
   readonly batches: readonly Batch[];
+  /** Leases a part of `range`. */
+  lease(first: BatchHeader, last: BatchHeader): FileRange;
 }
 
 /** Locates the records at an offset on the leader. The caller must release the range. */
@@ -35,6 +39,7 @@ function readRange(replica: Partition, query: BatchQuery): PartitionRead {
     range: null,
     lengthBytes: 0,
     cold: null,
+    remote: null,
     divergingEpoch: null,
   };
   replica.read(
@@ -53,12 +58,22 @@ export function readBatches(
   replica: Partition,
   query: BatchQuery,
   untilOffset: number,
-): ReadBatches | ColdRead | ErrorCode {
-  const { errorCode, range, cold } = readRange(replica, query);
+): ReadBatches | ColdRead | RemoteMiss | ErrorCode {
+  const { errorCode, range, cold, remote } = readRange(replica, query);
+  if (typeof remote === 'string') return remote;
   if (range === null) return cold ?? errorCode;
-  const batches = classify(replica, query, { range, untilOffset });
-  if (Array.isArray(batches) && !isWithheld(replica, query, batches))
-    return { fetchOffset: query.fetchOffset, range, batches };
+  const { fetchOffset } = query;
+  if (remote !== null)
+    return { ...remote, fetchOffset, batches: markAborted(remote.headers(untilOffset), remote.aborted) };
+  const log = replica.log as PartitionLog;
+  // The read may have skipped a compaction gap at the end of the remote segments.
+  const local = { ...query, fetchOffset: Math.max(fetchOffset, log.localStartOffset), range };
+  const batches = classify(replica, local, {
+    range,
+    untilOffset: Math.max(untilOffset, local.fetchOffset + 1),
+  });
+  if (Array.isArray(batches) && !isWithheld(replica, local, batches))
+    return { fetchOffset, range, batches, lease: (first, last) => log.leaseBatches(local, first, last) };
   range.release();
   if (batches === null) return ErrorCode.KAFKA_STORAGE_ERROR;
   return batches instanceof ColdRead ? batches : ErrorCode.NONE;
@@ -77,7 +92,10 @@ function classify(
     isReadCommitted && headers.some(({ transactionalProducerId }) => transactionalProducerId >= 0);
   const { endOffset } = headers.at(-1) as BatchHeader;
   const aborted = mayBeAborted ? log.abortedTransactions(fetchOffset, range, endOffset, nonBlocking) : [];
-  if (!Array.isArray(aborted)) return aborted;
+  return Array.isArray(aborted) ? markAborted(headers, aborted) : aborted;
+}
+
+function markAborted(headers: readonly BatchHeader[], aborted: readonly AbortedTransaction[]): Batch[] {
   const byProducer = Map.groupBy(aborted, ({ producerId }) => producerId);
   return headers.map((header) => {
     const { baseOffset, transactionalProducerId, hasData } = header;

@@ -41,12 +41,13 @@ const HEADER_OVERHEAD_BYTES = 6;
 interface Originals {
   readonly endOffset: number;
   readonly isCorrupt: boolean;
+  readonly isUnavailable: boolean;
   readonly records: ReadonlyMap<number, RecordView>;
 }
 
 /**
  * Builds one batch for the dead-letter topic (KIP-1191) from a prefix of `letters`. It ends before a corrupt
- * original that another replica may have, so it can be empty.
+ * original that another replica may have, or a remote one that is unavailable, so it can be empty.
  */
 export function* buildDeadLetters(
   source: DeadLetterSource,
@@ -59,12 +60,13 @@ export function* buildDeadLetters(
   let originals: Originals = {
     endOffset: copiesRecords ? -1 : Infinity,
     isCorrupt: false,
+    isUnavailable: false,
     records: new Map(),
   };
   for (const letter of letters) {
     for (let offset = letter.first; offset < letter.end; offset++) {
       if (offset >= originals.endOffset) originals = yield* readOriginals(source.replica, offset, compute);
-      if (originals.isCorrupt && source.isReplicated()) return batch;
+      if (originals.isUnavailable || (originals.isCorrupt && source.isReplicated())) return batch;
       const { key = null, value = null } = originals.records.get(offset) ?? {};
       const headers = headersFor(source, letter, offset);
       let record: RecordInput = { key, value, timestampMs, headers };
@@ -114,7 +116,12 @@ function sizeOf({ key, value, headers = [] }: RecordInput): number {
 }
 
 function* readOriginals(replica: Partition, offset: number, compute: Compute): Steps<Originals> {
-  const { buffer, endOffset, isCorrupt } = yield* readVerifiedBatch(replica, offset, compute);
+  const {
+    buffer,
+    endOffset,
+    isCorrupt,
+    isUnavailable = false,
+  } = yield* readVerifiedBatch(replica, offset, compute);
   const records = new Map<number, RecordView>();
   if (buffer !== null)
     yield (resume) =>
@@ -123,7 +130,7 @@ function* readOriginals(replica: Partition, offset: number, compute: Compute): S
         resume();
       });
   // The batches after an unreadable one may be intact.
-  return { endOffset: endOffset === Infinity ? offset + 1 : endOffset, isCorrupt, records };
+  return { endOffset: endOffset === Infinity ? offset + 1 : endOffset, isCorrupt, isUnavailable, records };
 }
 
 /** A name and an offset alone refer to another record once the topic is recreated or its log truncated. */

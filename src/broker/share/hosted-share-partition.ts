@@ -90,6 +90,8 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   readonly waiters = new Set<ShareWaiter>();
   readonly writeWaiters = new Set<WriteWaiter>();
   wakePending = false;
+  /** Whether the last read found that the next records have to be downloaded first. */
+  isDownloading = false;
   /** Set once the partition is closed. A later fetch loads it again. */
   error: ShareError | null = null;
   readonly #host: SharePartitionHost;
@@ -215,6 +217,8 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     );
     if (read instanceof ColdRead) return this.#warm(read);
     this.#coldReads = 0;
+    this.isDownloading = typeof read === 'string';
+    if (typeof read === 'string') return null;
     if (typeof read === 'number') {
       if (read !== ErrorCode.NONE) this.close({ errorCode: read, errorMessage: null });
       return null;
@@ -224,7 +228,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
       this.#wake();
       if (acquired === null) return null;
       this.#armLockTimer(request.lock.deadlineMs);
-      return { ...acquired, range: log.leaseBatches(read, acquired.firstBatch, acquired.lastBatch) };
+      return { ...acquired, range: read.lease(acquired.firstBatch, acquired.lastBatch) };
     } finally {
       read.range.release();
     }
@@ -384,7 +388,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   #resetOffset(): void {
     this.#needsOffsetReset = false;
     const reset = { strategy: this.#settings.autoOffsetReset, wallMs: this.#host.clock.wallMs() };
-    findStartOffset(this.replica.log as PartitionLog, reset, (errorCode, startOffset) => {
+    findStartOffset(this.replica, reset, (errorCode, startOffset) => {
       if (errorCode !== ErrorCode.NONE) this.close({ errorCode, errorMessage: null });
       if (this.error !== null) return;
       this.#start(startOffset, []);

@@ -364,3 +364,14 @@ function updateChecksum(checksum: number, bytes: Buffer, start: number): number 
     checksum = Math.imul(checksum ^ (bytes[i] as number), FNV_PRIME) >>> 0;
   return checksum;
 }
+
+/** Reads entry `i` from the contents of a transaction index. */
+export function parseTxnEntry(entries: Buffer, i: number): AbortedTransaction {
+  const start = i * TXN_ENTRY_BYTES;
+  return {
+    producerId: readInt64(entries, start + Field.producerId),
+    firstOffset: readInt64(entries, start + Field.firstOffset),
+    lastOffset: readInt64(entries, start + Field.lastOffset),
+    lastStableOffset: readInt64(entries, start + Field.lastStableOffset),
+  };
+}

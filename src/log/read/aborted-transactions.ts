@@ -13,13 +13,42 @@ interface FetchedRange {
   readonly nonBlocking: boolean;
 }
 
+/** The offsets `[fetchOffset, endOffset)`, which may precede the local log. */
+export interface MarkerQuery {
+  readonly fetchOffset: number;
+  readonly endOffset: number;
+  /** Earlier markers are omitted. At least the local start offset. */
+  readonly markerOffset: number;
+  readonly nonBlocking: boolean;
+}
+
 /** Implements `PartitionLog.abortedTransactions`. */
 export function findAbortedTransactions(
   core: LogCore,
   fetched: FetchedRange,
 ): AbortedTransaction[] | ColdRead | null {
   const { fetchOffset, range, upperBoundOffset, nonBlocking } = fetched;
-  const lookUp = () => abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset);
+  return runLookup(core, fetchOffset, nonBlocking, () =>
+    abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset),
+  );
+}
+
+/** Implements `PartitionLog.abortedTransactionsBetween`. */
+export function findLocalMarkers(core: LogCore, query: MarkerQuery): AbortedTransaction[] | ColdRead | null {
+  const { fetchOffset, endOffset, markerOffset, nonBlocking } = query;
+  if (core.offline || core.gaps.firstUndecidedOffset(fetchOffset) < endOffset) return null;
+  const first = Math.max(core.segments.floor(markerOffset), 0);
+  return runLookup(core, markerOffset, nonBlocking, () =>
+    collect(core.segments, first, markerOffset, endOffset),
+  );
+}
+
+function runLookup(
+  core: LogCore,
+  fetchOffset: number,
+  nonBlocking: boolean,
+  lookUp: () => AbortedTransaction[] | null,
+): AbortedTransaction[] | ColdRead | null {
   try {
     return nonBlocking ? core.resources.environment.disk.nonBlocking(lookUp) : lookUp();
   } catch (error) {
@@ -44,15 +73,25 @@ function abortedTransactionsIn(
   upperBoundOffset: number,
 ): AbortedTransaction[] | null {
   const { segments } = core;
-  const found: AbortedTransaction[] = [];
   let first = Math.max(segments.floor(fetchOffset), 0);
   const undecidedOffset = core.gaps.firstUndecidedOffset(fetchOffset);
-  if (undecidedOffset >= upperBoundOffset && !hasAbortedTransactions(segments, first)) return found;
+  if (undecidedOffset >= upperBoundOffset && !hasAbortedTransactions(segments, first)) return [];
   // The range is in a later segment if the read skipped a gap at the end of this one.
   while (first < segments.count && segments.at(first)?.file.isSourceOf(range) !== true) first++;
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
   if (undecidedOffset < endOffset) return null;
+  return collect(segments, first, fetchOffset, endOffset);
+}
+
+/** @throws DiskError */
+function collect(
+  segments: SegmentList,
+  first: number,
+  fetchOffset: number,
+  endOffset: number,
+): AbortedTransaction[] {
+  const found: AbortedTransaction[] = [];
   for (let i = first; i < segments.count; i++) {
     const { indexes } = segments.at(i) as Segment;
     if (!indexes.hasAbortedTransactions) continue;

@@ -6,6 +6,7 @@ import { checkedRead } from './checked-read.ts';
 /** Implements `PartitionLog.backlogBytes`. */
 export function backlogBytes(core: LogCore, fetchOffset: number, upperBoundOffset: number): number {
   if (fetchOffset >= upperBoundOffset) return 0;
+  if (fetchOffset < core.localStartOffset) return Infinity;
   const { segments, unreadableSegments } = core;
   const index = segments.floor(fetchOffset);
   // Reads of a segment that has had a read error are shortened, so they do not measure it.

@@ -1,6 +1,6 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { ColdRead, FileRange } from '../../io/disk.ts';
-import { findAbortedTransactions } from './aborted-transactions.ts';
+import { findAbortedTransactions, findLocalMarkers, type MarkerQuery } from './aborted-transactions.ts';
 import { backlogBytes } from './backlog.ts';
 import { checkedRead } from './checked-read.ts';
 import type { LogConfig } from '../log-config.ts';
@@ -159,6 +159,11 @@ export abstract class ReadableLog {
     nonBlocking = false,
   ): AbortedTransaction[] | ColdRead | null {
     return findAbortedTransactions(this.#core, { fetchOffset, range, upperBoundOffset, nonBlocking });
+  }
+
+  /** Like `abortedTransactions`, for remote records whose abort markers are local. */
+  abortedTransactionsBetween(query: MarkerQuery): AbortedTransaction[] | ColdRead | null {
+    return findLocalMarkers(this.#core, query);
   }
 
   /**

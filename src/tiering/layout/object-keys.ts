@@ -46,7 +46,7 @@ function parseOverrides(bytes: Buffer): Map<number, string> | null {
   const readNumber = (): number => {
     if (position < 0) return 0;
     const value = readUnsignedVarint(bytes, position, bytes.length);
-    position = varintEnd();
+    position = Number.isNaN(value) ? -1 : varintEnd();
     return value;
   };
   const overrides = new Map<number, string>();

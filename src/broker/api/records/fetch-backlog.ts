@@ -20,7 +20,7 @@ export class FetchBacklog {
   update(partitions: readonly FetchPartition[]): boolean {
     for (const partition of partitions) {
       const { replica, errorCode, fetchOffset, maxBytes, lengthBytes } = partition;
-      if (replica === null || errorCode !== ErrorCode.NONE) continue;
+      if (replica === null || errorCode !== ErrorCode.NONE || partition.remote !== null) continue;
       const backlogBytes = replica.log?.backlogBytes(fetchOffset, replica.upperBound(this.#isolation)) ?? 0;
       if (backlogBytes === Infinity) return true;
       const bytes = Math.max(Math.min(backlogBytes, maxBytes), lengthBytes);

@@ -39,6 +39,7 @@ export class FetchPartition extends ProgressLink implements PartitionRead {
   lengthBytes = 0;
   /** The disk read that must complete before this partition can be read without blocking, if any. */
   cold: ColdRead | null = null;
+  remote: PartitionRead['remote'] = null;
   divergingEpoch: EpochEnd | null = null;
   /** The preferred read replica to redirect the client to, or -1 for none. */
   preferredReplica = -1;
@@ -89,6 +90,7 @@ export class FetchPartition extends ProgressLink implements PartitionRead {
     this.logStartOffset = -1;
     this.lengthBytes = 0;
     this.cold = null;
+    this.remote = null;
     this.divergingEpoch = null;
   }
 

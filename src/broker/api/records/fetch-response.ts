@@ -78,7 +78,7 @@ function partitionData(partition: FetchPartition, client: FetchClient): Partitio
 }
 
 function partitionError(
-  { topic, partition }: FetchPartition,
+  { topic, partition, highWatermark, logStartOffset }: FetchPartition,
   errorCode: ErrorCode,
   { apiVersion, hints }: FetchClient,
 ): PartitionData {
@@ -89,7 +89,8 @@ function partitionError(
   return {
     partitionIndex: partition,
     errorCode: unknownToClient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode,
-    highWatermark: -1,
+    highWatermark,
+    logStartOffset,
     abortedTransactions: DEFERRED_ERRORS.has(errorCode) ? NO_TRANSACTIONS : null,
     currentLeader: leaderChanged && hints !== null ? hints.hintFor(topic, partition) : undefined,
     records: NO_RECORDS,

@@ -12,6 +12,8 @@
  *
  * Consumers may fetch from followers (KIP-392, v11). If this is enabled, the leader redirects a consumer to a
  * suitable follower in its rack, and propagates high watermark changes to followers immediately.
+ *
+ * A partition whose remote records are being downloaded is treated as having none, and wakes the fetch later.
  */
 import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
@@ -99,7 +101,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   readonly #maxWaitMs: number;
   /** Monotonic time at which the maximum wait ends. 0 until the fetch is first delayed. */
   #deadlineMs = 0;
-  readonly #minBytes: number;
+  #minBytes: number;
   readonly #maxBytes: number;
   readonly #readCommitted: boolean;
   #isWaiting = false;
@@ -109,6 +111,8 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   #availableBytes = 0;
   /** Whether the last full read found partitions that need a disk read. */
   #hasColdPartitions = false;
+  /** `remote.fetch.max.wait.ms` if the last full read found partitions that wait for a download, or 0. */
+  #remoteWaitMs = 0;
   /** Created when the reads first fall short of `minBytes` although there are records. */
   #backlog: FetchBacklog | null = null;
   /** The first partition whose records the last full read left out because of `MAX_RANGES`. */
@@ -160,6 +164,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       this.#prefetch(() => this.start(this.#services.clock.monotonicMs(), coldReads + 1));
       return;
     }
+    if (!mustRespond && (this.#maxWaitMs <= 0 || this.#minBytes <= 0) && this.#waitForRemote()) return;
     if (
       mustRespond ||
       this.#hasColdPartitions ||
@@ -172,6 +177,26 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     }
     this.#releaseAll();
     this.#wait(nowMs);
+  }
+
+  /**
+   * As in Kafka, an empty fetch waits for remote records whatever its own limits, so that the client does not
+   * spin. Returns false if it should respond instead, and then reports the failed downloads. Errors make
+   * clients refresh their metadata, so a response with records never has these.
+   */
+  #waitForRemote(): boolean {
+    if (this.#remoteWaitMs === 0 || this.#availableBytes > 0 || this.#delayedFetches.stopped) return false;
+    const nowMs = this.#services.clock.monotonicMs();
+    const deadlineMs = this.#context.receivedMs + this.#remoteWaitMs;
+    if (nowMs < deadlineMs) {
+      this.#minBytes = 1;
+      this.#deadlineMs = deadlineMs;
+      this.#wait(nowMs);
+      return true;
+    }
+    for (const partition of this.#plan.partitions)
+      if (partition.remote === 'failing') partition.fail(ErrorCode.KAFKA_STORAGE_ERROR);
+    return false;
   }
 
   /** @param changed the partitions that have been read since the previous call */
@@ -299,7 +324,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   override onDeadline(): void {
     const nowMs = this.#services.clock.monotonicMs();
     if (this.#reader.throttleMs === 0 || nowMs >= this.#deadlineMs || this.#delayedFetches.stopped)
-      return this.#forceComplete();
+      return this.#forceComplete(true);
     // Only the throttle time has elapsed, so read again.
     this.#stopWaiting();
     try {
@@ -310,11 +335,11 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   /** Responds with the data available now. */
-  #forceComplete(): void {
+  #forceComplete(hasExpired = false): void {
     this.#stopWaiting();
     try {
-      this.#readAll(false);
-      this.#respond();
+      const mustRespond = this.#readAll(false);
+      if (mustRespond || !hasExpired || !this.#waitForRemote()) this.#respond();
     } catch (error) {
       this.#fail(error);
     }
@@ -336,6 +361,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   #readAll(nonBlocking: boolean): boolean {
     const plan = this.#plan;
     this.#hasColdPartitions = false;
+    this.#remoteWaitMs = 0;
     this.#reader.throttleMs = 0;
     this.#availableBytes = 0;
     if (plan.isSuperseded) return true;
@@ -358,6 +384,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       // A deferred error that the client has already received does not trigger another immediate response.
       if (!isDeferredError || errorCode === partition.sentErrorCode) waitableCount++;
       if (partition.cold !== null) this.#hasColdPartitions = true;
+      if (partition.remote !== null) this.#remoteWaitMs = partition.replica?.remoteReads?.maxWaitMs ?? 0;
       if (rangeCount === MAX_RANGES && this.#reader.hasRecords(partition)) this.#firstSkipped ??= partition;
       if (lengthBytes === 0) continue;
       this.#availableBytes += lengthBytes;

@@ -2,7 +2,6 @@
  * ListOffsets, versions 1–11: looks up offsets by timestamp, or by the sentinels latest (-1), earliest (-2),
  * max timestamp (-3, v7), earliest local (-4, v8), latest tiered (-5, v9) and earliest pending upload (-6,
  * v11).
- * Not supported: tiered storage, so -4 returns the earliest offset and -5 and -6 return no offset.
  */
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -134,9 +133,9 @@ class ListOffsetsCall {
     }
     if (timestampMs === LATEST) this.#findLatest(partition, result);
     else if (timestampMs === EARLIEST || timestampMs === EARLIEST_LOCAL)
-      this.#findEarliest(partition, result);
+      this.#findEarliest(partition, timestampMs, result);
     else if (timestampMs === MAX_TIMESTAMP || timestampMs >= 0) this.#search(partition, timestampMs, result);
-    // Tiered storage lookups leave the result empty, which means no offset was found.
+    else this.#findUploadBoundary(partition, timestampMs, result);
   }
 
   /** The exclusive upper bound of the offsets that this client may read. */
@@ -173,28 +172,57 @@ class ListOffsetsCall {
     this.#setEpoch(result, partition.leaderEpoch);
   }
 
-  #findEarliest(partition: Partition, result: Result): void {
+  #findEarliest(partition: Partition, sentinel: number, result: Result): void {
     const { log } = partition;
     if (log === null) return;
-    result.offset = log.logStartOffset;
-    this.#setEpoch(result, log.epochOfOffset(log.logStartOffset));
+    const offset = sentinel === EARLIEST ? log.logStartOffset : log.localStartOffset;
+    result.offset = offset;
+    this.#setEpoch(result, log.epochOfOffset(offset));
+  }
+
+  /** Finds the last offset that has been uploaded, or the first that has not. */
+  #findUploadBoundary(partition: Partition, sentinel: number, result: Result): void {
+    const { log, remoteReads } = partition;
+    if (log === null || log.config.tiering === null || remoteReads === null) return;
+    const endOffset = remoteReads.uploadedEndOffset(log);
+    // The metadata is lagging if it does not cover everything that local retention has deleted.
+    if (endOffset === null || Math.max(endOffset, log.logStartOffset) < log.localStartOffset) {
+      this.#setOffsetNotAvailable(result);
+      return;
+    }
+    const offset = sentinel === LATEST_TIERED ? endOffset - 1 : Math.max(endOffset, log.logStartOffset);
+    if (offset < 0) return;
+    const found = { offset, timestampMs: -1, leaderEpoch: log.epochOfOffset(offset) };
+    // A follower may start at the log end offset.
+    if (this.#request.replicaId === CONSUMER_REPLICA_ID)
+      this.#onSearchResult(partition, result, ErrorCode.NONE, found);
+    else this.#setFound(result, found);
   }
 
   #search(partition: Partition, timestampMs: number, result: Result): void {
-    const { log } = partition;
-    if (log === null) return;
+    const { leaderEpoch } = partition;
     assert(this.#pendingSearches < MAX_CONCURRENT_SEARCHES, 'a search must wait for a free slot');
     this.#pendingSearches++;
     const done = (errorCode: ErrorCode, found: TimestampAndOffset | null): void =>
       this.#context.guard(() => {
         this.#pendingSearches--;
-        this.#onSearchResult(partition, result, errorCode, found);
+        // The replica may have been removed or truncated during the search.
+        const isCurrent = partition.isLeader && partition.leaderEpoch === leaderEpoch;
+        this.#onSearchResult(
+          partition,
+          result,
+          isCurrent || errorCode !== ErrorCode.NONE ? errorCode : ErrorCode.NOT_LEADER_OR_FOLLOWER,
+          found,
+        );
         const resume = this.#resume;
         this.#resume = null;
         resume?.();
       });
-    if (timestampMs === MAX_TIMESTAMP) log.offsetForMaxTimestamp(done);
-    else log.offsetForTimestamp(timestampMs, done);
+    const timing = { startedMs: this.#context.receivedMs, timeoutMs: this.#request.timeoutMs };
+    partition.findTimestamp(
+      { timestampMs: timestampMs === MAX_TIMESTAMP ? 'max' : timestampMs, ...timing },
+      done,
+    );
   }
 
   #onSearchResult(
@@ -204,12 +232,17 @@ class ListOffsetsCall {
     found: TimestampAndOffset | null,
   ): void {
     result.errorCode = errorCode;
+    if (errorCode === ErrorCode.OFFSET_NOT_AVAILABLE) this.#setOffsetNotAvailable(result);
     if (errorCode !== ErrorCode.NONE) return;
     // An offset that the client may not read yet is treated as not found.
     if (found === null || found.offset >= this.#lastFetchableOffset(partition)) {
       if (this.#isHighWatermarkLagging(partition)) this.#setOffsetNotAvailable(result);
       return;
     }
+    this.#setFound(result, found);
+  }
+
+  #setFound(result: Result, found: TimestampAndOffset): void {
     result.timestamp = toInt64(found.timestampMs);
     result.offset = found.offset;
     this.#setEpoch(result, found.leaderEpoch);

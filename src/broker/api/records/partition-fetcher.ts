@@ -78,6 +78,8 @@ export class PartitionFetcher implements IdlePolicy {
       return true;
     replica.read(partition.fetchOffset, options, partition);
     if (options.isolation === 'last-stable') this.#findAborted(partition, nonBlocking);
+    // A session must not retain the batch headers of an evicted chunk.
+    if (partition.range !== null) partition.remote = null;
     return partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null;
   }
 
@@ -174,9 +176,13 @@ export class PartitionFetcher implements IdlePolicy {
    * records as committed, so the records are dropped if the lookup fails or needs a background disk read.
    */
   #findAborted(partition: FetchPartition, nonBlocking: boolean): void {
-    const { range, replica, fetchOffset, lastStableOffset } = partition;
+    const { range, replica, fetchOffset, lastStableOffset, remote } = partition;
     partition.aborted = NO_TRANSACTIONS;
     if (range === null || replica === null) return;
+    if (remote !== null && typeof remote !== 'string') {
+      partition.aborted = remote.aborted;
+      return;
+    }
     const aborted =
       replica.log?.abortedTransactions(fetchOffset, range, lastStableOffset, nonBlocking) ?? null;
     if (Array.isArray(aborted)) {

@@ -103,6 +103,7 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
 
   override onDeadline(): void {
     this.#resume(true);
+    if (this.#isWaiting) this.#services.timerWheel.schedule(this, this.#remoteDeadlineMs());
   }
 
   #resume(isLastAttempt: boolean): void {
@@ -156,7 +157,14 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
     if (context.throttleMs > 0) return true;
     if (isLastAttempt || this.#hasMinBytes(Math.min(request.minBytes, this.#maxBytes))) this.#acquire();
     if (this.#sources.some(({ hosted }) => hosted.error !== null)) this.#dropClosedPartitions();
-    return isLastAttempt || this.#hasNewError || this.#acquired.length > 0;
+    if (this.#hasNewError || this.#acquired.length > 0) return true;
+    return isLastAttempt && this.#services.clock.monotonicMs() >= this.#remoteDeadlineMs();
+  }
+
+  /** A request with a short maximum wait would otherwise spin during a download. */
+  #remoteDeadlineMs(): number {
+    const remoteReads = this.#sources.find(({ hosted }) => hosted.isDownloading)?.hosted.replica.remoteReads;
+    return this.#input.context.receivedMs + (remoteReads?.maxWaitMs ?? 0);
   }
 
   #hasMinBytes(minBytes: number): boolean {

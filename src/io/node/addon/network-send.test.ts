@@ -41,6 +41,7 @@ function rangeWithoutDescriptor(bytes: Buffer, released: { count: number }, fail
     revoked: false,
     retain: () => {},
     release: () => void released.count++,
+    released: false,
     onRevoked: () => {},
     read: (target, targetStart, offset, lengthBytes) => {
       if (offset + lengthBytes > failAt) throw new Error('EIO');

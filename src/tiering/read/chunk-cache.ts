@@ -1,0 +1,198 @@
+import { SteadyRate } from '../../base/sampled-rate.ts';
+import { type Steps, stepsWhile } from '../../base/steps.ts';
+import type { DiskFile } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
+import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
+import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
+import { RemoteFormatError } from '../layout/segment-objects.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import type { BatchTable } from './batch-table.ts';
+import { CacheDirectory, type CacheDirectoryOptions } from './cache-directory.ts';
+import { CachedChunk } from './cached-chunk.ts';
+import type { Boundary } from './chunk-map.ts';
+import { ChunkVerifier, LOOKAHEAD_BYTES, type Verification } from './chunk-verifier.ts';
+import { type Download, DownloadCache } from './download-cache.ts';
+import type { IndexCacheOptions, SegmentLayout } from './index-cache.ts';
+import {
+  isCacheFailure,
+  type ReadMonitor,
+  type ReadMonitorOptions,
+  type SegmentSource,
+} from './read-monitor.ts';
+
+export type ChunkCacheOptions = IndexCacheOptions & CacheDirectoryOptions & ReadMonitorOptions;
+
+export interface ChunkAddress extends SegmentSource {
+  readonly layout: SegmentLayout;
+  readonly boundary: Boundary;
+}
+
+interface ChunkRequest extends ChunkAddress {
+  readonly lengthBytes: number;
+}
+
+const MAX_CHUNK_BYTES = 8 << 20;
+const MIN_CHUNK_BYTES = 4 << 10;
+/** A small cache uses smaller chunks, so that it can still serve many partitions concurrently. */
+const MIN_CHUNK_COUNT = 128;
+const CHUNK_OVERHEAD_BYTES = 4096;
+/** Bounds how far a corrupt batch length can overfill a small cache. */
+const MAX_OVERSIZED_BYTES = 128 << 20;
+
+/** Downloads, verifies and retains the chunks of remote segments. */
+export class ChunkCache {
+  readonly downloads: DownloadCache<CachedChunk>;
+  readonly #options: ChunkCacheOptions;
+  readonly #monitor: ReadMonitor;
+  readonly #directory: CacheDirectory;
+  readonly #rate: SteadyRate;
+  readonly #loadingFiles = new Set<DiskFile>();
+  #scanner: BatchScanner | null = null;
+  #isClosed = false;
+
+  constructor(options: ChunkCacheOptions, monitor: ReadMonitor) {
+    const { clock, config } = options;
+    this.#options = options;
+    this.#monitor = monitor;
+    this.#directory = new CacheDirectory(options, (error) => monitor.onCacheFailure(error));
+    this.#rate = new SteadyRate(
+      config().get('remote.log.manager.fetch.quota.window.num'),
+      config().get('remote.log.manager.fetch.quota.window.size.seconds') * 1000,
+    );
+    this.downloads = new DownloadCache(clock, {
+      maxBytes: () => this.maxBytes,
+      maxActive: () => config().get('remote.log.reader.threads'),
+      maxQueued: () => config().get('remote.log.reader.max.pending.tasks'),
+      isThrottled: () => this.#rate.delayMs(this.#maxBytesPerSecond, clock.monotonicMs()) > 0,
+    });
+  }
+
+  get maxBytes(): number {
+    return this.#directory.maxBytes;
+  }
+
+  /** The usual size of a chunk. */
+  get chunkBytes(): number {
+    const bytes = Math.min(this.maxBytes / MIN_CHUNK_COUNT, this.#maxBytesPerSecond / 4, MAX_CHUNK_BYTES);
+    return Math.max(Math.floor(bytes), MIN_CHUNK_BYTES);
+  }
+
+  get #maxBytesPerSecond(): number {
+    return Number(this.#options.config().get('remote.log.manager.fetch.max.bytes.per.second'));
+  }
+
+  get(address: ChunkAddress, waiter: RemoteWaiter): CachedChunk | RemoteMiss {
+    return this.downloads.get(this.#download(address), waiter);
+  }
+
+  prefetch(address: ChunkAddress, waiter: RemoteWaiter): CachedChunk | 'loading' | null {
+    return this.downloads.prefetch(this.#download(address), waiter);
+  }
+
+  delete(segment: RemoteSegment, position: number): void {
+    this.downloads.delete(keyOf(segment, position));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.downloads.close();
+    // These may have appends in flight, so the disk closes them.
+    for (const { path } of this.#loadingFiles) this.#directory.remove(path);
+  }
+
+  #download(address: ChunkAddress): Download<CachedChunk> {
+    const { segment, layout, boundary } = address;
+    const key = keyOf(segment, boundary.position);
+    const lengthBytes = layout.map.lengthAt(boundary, this.chunkBytes);
+    return {
+      key,
+      reservedBytes: lengthBytes,
+      run: () => this.#monitor.observe(address, key, this.#load({ ...address, lengthBytes })),
+    };
+  }
+
+  *#load(request: ChunkRequest): Steps<CachedChunk | 'obsolete'> {
+    const { segment, lengthBytes } = request;
+    let file: DiskFile | null = null;
+    try {
+      file = this.#directory.create(segment);
+      this.#loadingFiles.add(file);
+      const table = (yield* stepsWhile(() => !this.#isClosed, this.#loadInto(file, request))) ?? null;
+      if (table === null) return 'obsolete';
+      this.#loadingFiles.delete(file);
+      // A chunk of tiny batches counts for more, so that the disk limit also bounds the tables' memory.
+      const memoryShare =
+        (table.memoryBytes + CHUNK_OVERHEAD_BYTES) / this.#options.memory.indexes.limitBytes;
+      const weightBytes = Math.max(lengthBytes, Math.ceil(memoryShare * this.maxBytes));
+      return new CachedChunk(this.#directory, { segment, file, table, weightBytes });
+    } catch (error) {
+      // The volume may be full before the cache is.
+      if (isCacheFailure(error)) this.downloads.evictAll();
+      throw error;
+    } finally {
+      if (file !== null && this.#loadingFiles.delete(file) && !this.#isClosed) this.#directory.discard(file);
+    }
+  }
+
+  /**
+   * Returns the valid batches at the start of the chunk, or null if the map has been corrected instead.
+   * @throws ObjectStoreError, RemoteFormatError, DiskError
+   */
+  *#loadInto(file: DiskFile, request: ChunkRequest): Steps<BatchTable | null> {
+    const { layout, boundary } = request;
+    let verified = yield* this.#downloadAndVerify(file, request);
+    // Compaction gaps and legacy formats are indistinguishable from corruption, except that they recur.
+    if (verified.table.count > 0 && !verified.isConfirmed) {
+      const { digest } = verified;
+      verified = yield* this.#downloadAndVerify(file, request);
+      if (verified.digest !== digest) {
+        const why = `Two downloads of ${layout.keys.log} at position ${boundary.position} differ`;
+        if (!verified.isConfirmed) throw new RemoteFormatError(why);
+        this.#monitor.onCorruption(request, why);
+      }
+    }
+    const { table, isCorrupt, nextBatchBytes } = verified;
+    const why = `${layout.keys.log} has an invalid batch at position ${table.endPosition}`;
+    if (table.count > 0) {
+      if (isCorrupt) this.#monitor.onCorruption(request, why);
+      return table;
+    }
+    const isTooShort = !isCorrupt && nextBatchBytes <= Math.max(this.maxBytes, MAX_OVERSIZED_BYTES);
+    if (isTooShort && boundary.minBytes === 0) {
+      boundary.minBytes = nextBatchBytes;
+      return null;
+    }
+    boundary.minBytes = 0;
+    if (boundary.isVerified) throw new RemoteFormatError(why);
+    this.#monitor.onCorruption(request, why);
+    layout.map.distrust(boundary);
+    return null;
+  }
+
+  *#downloadAndVerify(file: DiskFile, request: ChunkRequest): Steps<Verification> {
+    const { clock, store, countersOf } = this.#options;
+    const { log, segment, layout, boundary } = request;
+    const { position } = boundary;
+    const lengthBytes = Math.min(request.lengthBytes + LOOKAHEAD_BYTES, segment.sizeBytes - position);
+    const target = { path: file.path, position, lengthBytes };
+    this.#rate.record(lengthBytes, clock.monotonicMs());
+    if (layout.compressed === null) {
+      file.truncate(position + lengthBytes);
+      yield* completeStore((done) => store.download(layout.keys.log, target, done));
+    } else {
+      file.truncate(position);
+      yield* layout.compressed.read(store, target, (part) =>
+        completeDisk((done) => file.append([part], done)),
+      );
+    }
+    countersOf(log.topic).fetchBytes += lengthBytes;
+    this.#scanner ??= ChunkVerifier.createScanner();
+    const chunk = { segment, file, boundary, endPosition: position + request.lengthBytes };
+    return yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();
+  }
+}
+
+function keyOf({ id }: RemoteSegment, position: number): string {
+  return `${id}${position}`;
+}

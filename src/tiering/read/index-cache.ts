@@ -1,0 +1,122 @@
+import type { MemoryBudget } from '../../base/memory-budget.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Compute } from '../../io/compute.ts';
+import type { ObjectStore } from '../../io/object-store.ts';
+import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
+import { CompressedLog } from '../layout/compressed-log.ts';
+import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
+import { fetchIndexes, fetchManifest, type Manifest, RemoteFormatError } from '../layout/segment-objects.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import { ChunkMap } from './chunk-map.ts';
+import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
+import type { ReadMonitor, SegmentSource } from './read-monitor.ts';
+import { RemoteTimeIndex, RemoteTransactionIndex } from './remote-indexes.ts';
+
+export interface IndexCacheOptions {
+  readonly clock: Clock;
+  readonly compute: Compute;
+  readonly memory: Pick<MemoryBudget, 'indexes'>;
+  readonly store: ObjectStore;
+  readonly keyPrefix: string;
+  /** Includes the dynamic configs. */
+  readonly config: () => BrokerConfig;
+}
+
+/** What is needed to download a segment's chunks. */
+export interface SegmentLayout extends Cacheable {
+  readonly keys: SegmentKeys;
+  readonly manifest: Manifest;
+  readonly compressed: CompressedLog | null;
+  readonly map: ChunkMap;
+}
+
+interface Indexes {
+  readonly layout: SegmentLayout;
+  readonly timestamp: RemoteTimeIndex;
+  readonly transaction: RemoteTransactionIndex;
+}
+type Kind = keyof Indexes;
+
+const KINDS: readonly Kind[] = ['layout', 'timestamp', 'transaction'];
+const LAYOUT_BYTES = 2048;
+/** Two copies of an index with an entry for every 4 KiB. */
+const DOWNLOAD_BYTES_PER_SEGMENT_BYTE = 1 / 256;
+
+/** The manifests and indexes of remote segments, in half as much memory as local indexes may use. */
+export class IndexCache {
+  readonly downloads: DownloadCache<Indexes[Kind]>;
+  readonly #options: IndexCacheOptions;
+  readonly #monitor: ReadMonitor;
+  readonly #chunkBytes: () => number;
+
+  constructor(options: IndexCacheOptions, monitor: ReadMonitor, chunkBytes: () => number) {
+    this.#options = options;
+    this.#monitor = monitor;
+    this.#chunkBytes = chunkBytes;
+    const { clock, config, memory } = options;
+    this.downloads = new DownloadCache(clock, {
+      maxBytes: () => memory.indexes.limitBytes / 2,
+      maxActive: () => config().get('remote.log.reader.threads'),
+      maxQueued: () => config().get('remote.log.reader.max.pending.tasks'),
+      isThrottled: () => false,
+    });
+  }
+
+  get<K extends Kind>(source: SegmentSource, kind: K, waiter: RemoteWaiter): Indexes[K] | RemoteMiss {
+    return this.downloads.get(this.#download(source, kind), waiter) as Indexes[K] | RemoteMiss;
+  }
+
+  prefetch<K extends Kind>(
+    source: SegmentSource,
+    kind: K,
+    waiter: RemoteWaiter,
+  ): Indexes[K] | 'loading' | null {
+    return this.downloads.prefetch(this.#download(source, kind), waiter) as Indexes[K] | 'loading' | null;
+  }
+
+  peekLayout(segment: RemoteSegment): SegmentLayout | null {
+    return this.downloads.peek(keyOf(segment, 'layout')) as SegmentLayout | null;
+  }
+
+  evict(segment: RemoteSegment): void {
+    for (const kind of KINDS) this.downloads.delete(keyOf(segment, kind));
+  }
+
+  #download(source: SegmentSource, kind: Kind): Download<Indexes[Kind]> {
+    const key = keyOf(source.segment, kind);
+    const reservedBytes =
+      LAYOUT_BYTES + Math.ceil(source.segment.sizeBytes * DOWNLOAD_BYTES_PER_SEGMENT_BYTE);
+    return { key, reservedBytes, run: () => this.#monitor.observe(source, key, this.#load(source, kind)) };
+  }
+
+  *#load({ log, segment }: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
+    const { store, keyPrefix, compute } = this.#options;
+    const keys = segmentKeys(keyPrefix, log, segment);
+    const manifest = this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys));
+    if (manifest.sizeBytes !== segment.sizeBytes)
+      throw new RemoteFormatError(
+        `${keys.manifest} describes ${manifest.sizeBytes} bytes instead of ${segment.sizeBytes}`,
+      );
+    if (kind !== 'layout') {
+      const entries = (yield* fetchIndexes(store, keys, [kind], manifest))[kind];
+      return kind === 'timestamp'
+        ? new RemoteTimeIndex(segment, entries)
+        : yield* RemoteTransactionIndex.open(segment, entries);
+    }
+    const chunkBytes = this.#chunkBytes();
+    const offsetIndex =
+      segment.sizeBytes <= 2 * chunkBytes
+        ? Buffer.alloc(0)
+        : (yield* fetchIndexes(store, keys, ['offset'], manifest)).offset;
+    const map = new ChunkMap(segment, offsetIndex, chunkBytes);
+    const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
+    const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
+    return { keys, manifest, compressed, map, weightBytes };
+  }
+}
+
+function keyOf({ id }: RemoteSegment, kind: Kind): string {
+  return id + kind;
+}

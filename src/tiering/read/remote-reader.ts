@@ -1,0 +1,186 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { runSteps } from '../../base/steps.ts';
+import type { AbortedTransaction } from '../../log/index/transaction-index.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { LookupCallback } from '../../log/read/timestamp-lookup.ts';
+import type {
+  RemoteMiss,
+  RemoteQuery,
+  RemoteReads,
+  RemoteRecords,
+  RemoteWaiter,
+  TimestampQuery,
+} from '../../replication/remote-reads.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import type { RemoteCacheStatus, TieringProblem } from '../tiering-status.ts';
+import { AbortedScan } from './aborted-scan.ts';
+import type { CachedChunk } from './cached-chunk.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { RemoteSegments, type RemoteSegmentsOptions } from './remote-segments.ts';
+import { SearchError, TimestampSearch } from './timestamp-search.ts';
+
+export type RemoteReaderOptions = RemoteSegmentsOptions;
+
+/** The batches `[first, end)` of a chunk, which the reader is allowed to see. */
+interface Located {
+  readonly log: PartitionLog;
+  readonly chunk: CachedChunk;
+  readonly first: number;
+  readonly end: number;
+}
+
+/** Downloads complete in bursts, so the window is larger than what can be in flight. */
+const WINDOW_CHUNKS_PER_THREAD = 1.5;
+
+/** Serves the remote part of tiered logs from a disk cache. */
+export class RemoteReader implements RemoteReads {
+  readonly #options: RemoteReaderOptions;
+  readonly #segments: RemoteSegments;
+  readonly #readAhead: ReadAhead;
+  readonly #abortedScans = new WeakMap<CachedChunk, AbortedScan>();
+  readonly #searches = new Set<TimestampSearch>();
+  #hits = 0;
+
+  constructor(options: RemoteReaderOptions) {
+    this.#options = options;
+    this.#segments = new RemoteSegments(options);
+    this.#readAhead = new ReadAhead(
+      this.#segments,
+      () => WINDOW_CHUNKS_PER_THREAD * options.config().get('remote.log.reader.threads'),
+    );
+  }
+
+  get maxWaitMs(): number {
+    return this.#options.config().get('remote.fetch.max.wait.ms');
+  }
+
+  get cacheStatus(): RemoteCacheStatus {
+    const { chunks, indexes } = this.#segments;
+    return {
+      usedBytes: chunks.downloads.usedBytes,
+      maxBytes: chunks.maxBytes,
+      hits: this.#hits,
+      misses: chunks.downloads.missCount,
+      activeDownloads: chunks.downloads.activeCount + indexes.downloads.activeCount,
+      queuedDownloads: chunks.downloads.queuedCount + indexes.downloads.queuedCount,
+    };
+  }
+
+  problemOf(log: PartitionLog): TieringProblem | null {
+    return this.#segments.monitor.problemOf(log);
+  }
+
+  uploadedEndOffset(log: PartitionLog): number | null {
+    return this.#options.uploadedEndOffset(log);
+  }
+
+  read(
+    log: PartitionLog,
+    query: RemoteQuery,
+    waiter: RemoteWaiter,
+  ): RemoteRecords | RemoteMiss | 'local' | null {
+    const located = this.#locate(log, query, waiter);
+    if (located === null || typeof located === 'string') return located;
+    const { chunk, first } = located;
+    const { table } = chunk;
+    const fitting = table.countBefore(table.positionAt(first) + query.maxBytes);
+    const end = Math.min(located.end, Math.max(fitting, first + Number(query.minOneBatch)));
+    if (end <= first) return null;
+    const { fetchOffset, isReadCommitted } = query;
+    const endOffset = table.endOffsetAt(end - 1);
+    const aborted =
+      isReadCommitted && table.hasTransactions
+        ? this.#findAborted(located, fetchOffset, endOffset, waiter)
+        : [];
+    if (typeof aborted === 'string') return aborted;
+    const range = this.#segments.lease(chunk, first, end, waiter);
+    if (typeof range === 'string') return range;
+    this.#hits++;
+    this.#readAhead.onRead(log, chunk, range.lengthBytes);
+    const fromOffset = Math.max(fetchOffset, first > 0 ? table.endOffsetAt(first - 1) : 0);
+    return {
+      range,
+      aborted,
+      headers: (untilOffset) => table.headers(fromOffset, Math.min(untilOffset, endOffset)),
+      lease: ({ position }, last) => chunk.lease(position, last.position + last.sizeBytes),
+    };
+  }
+
+  #locate(
+    log: PartitionLog,
+    query: RemoteQuery,
+    waiter: RemoteWaiter,
+  ): Located | RemoteMiss | 'local' | null {
+    for (let offset = query.fetchOffset; offset < query.upperBoundOffset; ) {
+      if (offset >= log.localStartOffset) return 'local';
+      const match = this.#segments.require(log, offset, waiter);
+      if (typeof match === 'string') return match;
+      const chunk = this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
+      if (typeof chunk === 'string') return chunk;
+      const first = chunk?.table.countBelow(offset) ?? 0;
+      if (chunk !== null && chunk.table.headerAt(first, offset).baseOffset < match.endOffset)
+        return {
+          log,
+          chunk,
+          first,
+          end: chunk.table.countBelow(Math.min(match.endOffset, query.upperBoundOffset)),
+        };
+      // Compaction has removed the rest of the segment.
+      offset = match.endOffset;
+    }
+    return null;
+  }
+
+  /** One scan serves the remaining reads of the chunk. */
+  #findAborted(
+    { log, chunk, end }: Located,
+    fromOffset: number,
+    endOffset: number,
+    waiter: RemoteWaiter,
+  ): AbortedTransaction[] | RemoteMiss {
+    let scan = this.#abortedScans.get(chunk);
+    if (scan?.covers(log, fromOffset, endOffset) !== true) {
+      scan = new AbortedScan(this.#segments, log, fromOffset, chunk.table.endOffsetAt(end - 1));
+      this.#abortedScans.set(chunk, scan);
+    }
+    return scan.find(fromOffset, endOffset, waiter);
+  }
+
+  invalidate(log: PartitionLog, offset: number): void {
+    const segment = this.#segments.find(log, offset)?.segment;
+    if (segment === undefined) return;
+    const position = this.#segments.indexes.peekLayout(segment)?.map.find(offset)?.position;
+    if (position !== undefined) this.#segments.chunks.delete(segment, position);
+  }
+
+  findTimestamp(log: PartitionLog, query: TimestampQuery, done: LookupCallback): void {
+    const { clock, compute, config } = this.#options;
+    const { timestampMs, startedMs = clock.monotonicMs(), timeoutMs = 0 } = query;
+    const deadlineMs =
+      startedMs +
+      (timeoutMs > 0 ? timeoutMs : Number(config().get('remote.list.offsets.request.timeout.ms')));
+    const search = new TimestampSearch({ segments: this.#segments, compute, log, startedMs, deadlineMs });
+    this.#searches.add(search);
+    runSteps(
+      clock,
+      timestampMs === 'max' ? search.findMax() : search.findFirst(timestampMs),
+      (error, found = null) => {
+        this.#searches.delete(search);
+        if (error !== null && !(error instanceof SearchError)) throw error;
+        done(error?.errorCode ?? ErrorCode.NONE, found);
+      },
+    );
+  }
+
+  /** Frees what is cached of a deleted segment. Chunks that are being sent expire later. */
+  evict(segment: RemoteSegment): void {
+    this.#segments.indexes.evict(segment);
+    this.#segments.chunks.downloads.evict((chunk) => chunk.segment.id === segment.id);
+  }
+
+  /** Call before closing the disk. */
+  close(): void {
+    this.#segments.close();
+    for (const search of this.#searches) search.cancel();
+  }
+}

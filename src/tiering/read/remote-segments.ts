@@ -1,0 +1,124 @@
+import type { Clock, TimerHandle } from '../../io/clock.ts';
+import { DiskError, type FileRange } from '../../io/disk.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
+import { findSegment, type RemotePartitionLookup, type SegmentMatch } from '../metadata/lineage.ts';
+import type { BatchTable } from './batch-table.ts';
+import type { CachedChunk } from './cached-chunk.ts';
+import { ChunkCache, type ChunkCacheOptions } from './chunk-cache.ts';
+import type { Boundary } from './chunk-map.ts';
+import { IndexCache } from './index-cache.ts';
+import { ReadMonitor, type SegmentSource } from './read-monitor.ts';
+
+export interface RemoteSegmentsOptions extends ChunkCacheOptions {
+  readonly remoteOf: RemotePartitionLookup;
+  /** See `RemoteReads.uploadedEndOffset`. */
+  readonly uploadedEndOffset: (log: PartitionLog) => number | null;
+}
+
+const RETRY_MS = 200;
+
+/** Resolves an offset to its remote segment, and then to a cached chunk. */
+export class RemoteSegments {
+  readonly clock: Clock;
+  readonly monitor: ReadMonitor;
+  readonly chunks: ChunkCache;
+  readonly indexes: IndexCache;
+  readonly #options: RemoteSegmentsOptions;
+  #retrying = new Set<RemoteWaiter>();
+  #retryTimer: TimerHandle | null = null;
+  #isClosed = false;
+
+  constructor(options: RemoteSegmentsOptions) {
+    this.#options = options;
+    this.clock = options.clock;
+    this.monitor = new ReadMonitor(options);
+    this.chunks = new ChunkCache(options, this.monitor);
+    this.indexes = new IndexCache(options, this.monitor, () => this.chunks.chunkBytes);
+  }
+
+  find(log: PartitionLog, offset: number): SegmentMatch | null {
+    const remote = this.#options.remoteOf(log);
+    return remote === null ? null : findSegment(remote, log, offset);
+  }
+
+  /** An unknown segment is never skipped, because the metadata or the log start offset may be lagging. */
+  require(log: PartitionLog, offset: number, waiter: RemoteWaiter): SegmentMatch | RemoteMiss {
+    const match = this.find(log, offset);
+    if (match !== null) {
+      this.monitor.onSuccess(log, offset);
+      return match;
+    }
+    if (this.#options.uploadedEndOffset(log) !== null)
+      this.monitor.onProblem(log, offset, {
+        kind: 'missing',
+        message: `No remote segment contains offset ${offset}`,
+      });
+    return this.retryLater(waiter);
+  }
+
+  /** Returns the chunk with the segment's first batch that ends after `offset`, or null if there is none. */
+  chunkAt(
+    { log, segment }: SegmentSource,
+    offset: number,
+    waiter: RemoteWaiter,
+  ): CachedChunk | RemoteMiss | null {
+    if (segment.sizeBytes === 0) return null;
+    const layout = this.indexes.get({ log, segment }, 'layout', waiter);
+    if (typeof layout === 'string') return layout;
+    const { map } = layout;
+    for (let boundary = map.find(offset); boundary !== null; boundary = map.find(offset)) {
+      const chunk = this.chunks.get({ log, segment, layout, boundary }, waiter);
+      if (typeof chunk === 'string') return chunk;
+      const { table } = chunk;
+      if (!startsAt(table, boundary)) {
+        map.distrust(boundary);
+        this.chunks.delete(segment, table.position);
+        continue;
+      }
+      map.onVerified(table.position, table.endPosition, table.endOffset);
+      if (offset < table.endOffset) return chunk;
+      chunk.isPartlyRead = false;
+    }
+    return null;
+  }
+
+  /** Leases the batches `[first, end)` of a chunk. */
+  lease(chunk: CachedChunk, first: number, end: number, waiter: RemoteWaiter): FileRange | RemoteMiss {
+    try {
+      return chunk.lease(chunk.table.positionAt(first), chunk.table.positionAt(end));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.monitor.onCacheFailure(error);
+      this.chunks.delete(chunk.segment, chunk.table.position);
+      return this.retryLater(waiter);
+    }
+  }
+
+  /** For failures whose end no event announces. */
+  retryLater(waiter: RemoteWaiter): RemoteMiss {
+    if (this.#isClosed) return 'failing';
+    this.#retrying.add(waiter);
+    this.#retryTimer ??= this.clock.schedule(this.clock.monotonicMs() + RETRY_MS, () => {
+      const due = this.#retrying;
+      this.#retrying = new Set();
+      this.#retryTimer = null;
+      for (const retrying of due) retrying.onRemoteProgress();
+    });
+    return 'failing';
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#retryTimer !== null) this.clock.cancel(this.#retryTimer);
+    this.chunks.close();
+    this.indexes.downloads.close();
+  }
+}
+
+/** A chunk must not overlap its predecessor, and an index entry must not point into a gap. */
+function startsAt(table: BatchTable, { offset, isVerified }: Boundary): boolean {
+  if (isVerified) return table.headerAt(0, offset).baseOffset >= offset;
+  const i = table.countBelow(offset);
+  return i === table.count || table.headerAt(i, offset).baseOffset <= offset;
+}
