@@ -36,6 +36,8 @@ export interface RemoteRecords {
 export interface TimestampQuery {
   /** `max` finds the first record with the largest timestamp. */
   readonly timestampMs: number | 'max';
+  /** Whether a remote segment's last offset and largest timestamp stand in for a download. */
+  readonly estimatesRemote?: boolean;
   /** When the request arrived, in monotonic time. Defaults to now. */
   readonly startedMs?: number;
   /** Unless positive, `remote.list.offsets.request.timeout.ms` applies. */

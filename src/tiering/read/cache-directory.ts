@@ -1,3 +1,4 @@
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Disk, DiskError, type DiskFile } from '../../io/disk.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
@@ -5,6 +6,7 @@ import type { RemoteSegment } from '../metadata/remote-segment.ts';
 export interface CacheDirectoryOptions {
   readonly clock: Clock;
   readonly disk: Disk;
+  readonly config: () => BrokerConfig;
   readonly cacheDir: string;
   /** Null derives the size from the free space. */
   readonly cacheBytes: number | null;
@@ -40,7 +42,7 @@ export class CacheDirectory {
   }
 
   get maxBytes(): number {
-    const { cacheBytes, cacheDir, clock, disk } = this.#options;
+    const { cacheBytes, cacheDir, clock, disk, config } = this.#options;
     if (cacheBytes !== null) return cacheBytes;
     if (clock.monotonicMs() - this.#measuredMs >= FREE_SPACE_INTERVAL_MS) {
       this.#measuredMs = clock.monotonicMs();
@@ -50,7 +52,7 @@ export class CacheDirectory {
         this.#freeBytes = disk.freeBytes(path || '/');
       });
     }
-    const shareBytes = Math.floor(this.#freeBytes * FREE_SPACE_FRACTION);
+    const shareBytes = Math.floor((this.#freeBytes * FREE_SPACE_FRACTION) / config().workerCount);
     return Math.min(Math.max(shareBytes, MIN_AUTOMATIC_BYTES), MAX_AUTOMATIC_BYTES);
   }
 

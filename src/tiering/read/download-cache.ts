@@ -320,7 +320,7 @@ function rankOf({ use, usedMs, protectedUntilMs, value }: Entry<Cacheable>, nowM
 
 /** A waiter may add itself again. */
 function notify(waiters: Set<RemoteWaiter>, maxCount = waiters.size): void {
-  for (const waiter of waiters.values().take(maxCount).toArray()) {
+  for (const waiter of [...waiters].slice(0, maxCount)) {
     waiters.delete(waiter);
     waiter.onRemoteProgress();
   }

@@ -155,11 +155,18 @@ export class RemoteReader implements RemoteReads {
 
   findTimestamp(log: PartitionLog, query: TimestampQuery, done: LookupCallback): void {
     const { clock, compute, config } = this.#options;
-    const { timestampMs, startedMs = clock.monotonicMs(), timeoutMs = 0 } = query;
+    const { timestampMs, startedMs = clock.monotonicMs(), timeoutMs = 0, estimatesRemote = false } = query;
     const deadlineMs =
       startedMs +
       (timeoutMs > 0 ? timeoutMs : Number(config().get('remote.list.offsets.request.timeout.ms')));
-    const search = new TimestampSearch({ segments: this.#segments, compute, log, startedMs, deadlineMs });
+    const search = new TimestampSearch({
+      segments: this.#segments,
+      compute,
+      log,
+      startedMs,
+      deadlineMs,
+      estimatesRemote,
+    });
     this.#searches.add(search);
     runSteps(
       clock,

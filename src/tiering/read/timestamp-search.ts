@@ -20,6 +20,7 @@ export interface SearchOptions {
   readonly log: PartitionLog;
   readonly startedMs: number;
   readonly deadlineMs: number;
+  readonly estimatesRemote: boolean;
 }
 
 export class SearchError extends Error {
@@ -121,6 +122,12 @@ export class TimestampSearch implements RemoteWaiter {
     const { log, segments } = this.#options;
     const { segment, endOffset } = part;
     if (segment.maxTimestampMs < goal.minMs) return null;
+    if (this.#options.estimatesRemote)
+      return {
+        offset: endOffset - 1,
+        timestampMs: segment.maxTimestampMs,
+        leaderEpoch: log.epochOfOffset(endOffset - 1),
+      };
     const source = { log, segment };
     const isDeleted = (): boolean => endOffset <= log.logStartOffset;
     let offset = part.fromOffset;
@@ -207,14 +214,14 @@ export class TimestampSearch implements RemoteWaiter {
 
   /** Repeats `read` until it has a result. */
   *#await<T extends object | null>(read: () => T | RemoteMiss): Steps<T> {
-    const { segments, log, startedMs, deadlineMs } = this.#options;
+    const { segments, log, startedMs, deadlineMs, estimatesRemote } = this.#options;
     const { clock } = segments;
     for (;;) {
       if (log.offline || this.#isCanceled) throw new SearchError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
       const result = read();
       if (typeof result !== 'string') return result;
       const nowMs = clock.monotonicMs();
-      if (result === 'failing' && nowMs >= startedMs + RETRY_PERIOD_MS)
+      if (result === 'failing' && (estimatesRemote || nowMs >= startedMs + RETRY_PERIOD_MS))
         throw new SearchError(ErrorCode.OFFSET_NOT_AVAILABLE);
       if (nowMs >= deadlineMs) throw new SearchError(ErrorCode.REQUEST_TIMED_OUT);
       const timer = clock.schedule(Math.min(deadlineMs, nowMs + RETRY_PERIOD_MS), () =>

@@ -9,7 +9,8 @@ import { StepRunner } from '../../../base/step-runner.ts';
 import { runSteps, type Steps, type Wait } from '../../../base/steps.ts';
 import type { TimestampAndOffset } from '../../../log/read/read-types.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
+import { OffsetEstimatesRequest } from '../../../protocol/extensions/offset-estimates.ts';
+import { ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
 import { toInt64 } from '../../../records/int64.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { Partition } from '../../../replication/partition.ts';
@@ -46,7 +47,7 @@ const READ_COMMITTED = 1;
 
 type Response = InputOf<typeof ListOffsetsResponse>;
 type Context = RequestContext<Response>;
-type RequestPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
+type RequestPartition = OffsetEstimatesRequest['topics'][number]['partitions'][number];
 type PartitionResponse = Response['topics'][number]['partitions'][number];
 type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] };
 
@@ -57,7 +58,7 @@ export function listOffsetsApi(services: Services): ApiHandler {
     apiKey: ApiKey.LIST_OFFSETS,
     minVersion: 1,
     maxVersion: 11,
-    request: ListOffsetsRequest,
+    request: OffsetEstimatesRequest,
     response: ListOffsetsResponse,
     handle(context, request) {
       const call = new ListOffsetsCall(services, context, request);
@@ -73,13 +74,13 @@ export function listOffsetsApi(services: Services): ApiHandler {
 class ListOffsetsCall {
   readonly #services: Services;
   readonly #context: Context;
-  readonly #request: ListOffsetsRequest;
+  readonly #request: OffsetEstimatesRequest;
   #pendingSearches = 0;
   /** Resumes `steps` when a search completes. */
   #resume: (() => void) | null = null;
   readonly #topics: Response['topics'][number][] = [];
 
-  constructor(services: Services, context: Context, request: ListOffsetsRequest) {
+  constructor(services: Services, context: Context, request: OffsetEstimatesRequest) {
     this.#services = services;
     this.#context = context;
     this.#request = request;
@@ -218,9 +219,10 @@ class ListOffsetsCall {
         this.#resume = null;
         resume?.();
       });
-    const timing = { startedMs: this.#context.receivedMs, timeoutMs: this.#request.timeoutMs };
+    const { timeoutMs, estimatesRemote } = this.#request;
+    const options = { startedMs: this.#context.receivedMs, timeoutMs, estimatesRemote };
     partition.findTimestamp(
-      { timestampMs: timestampMs === MAX_TIMESTAMP ? 'max' : timestampMs, ...timing },
+      { timestampMs: timestampMs === MAX_TIMESTAMP ? 'max' : timestampMs, ...options },
       done,
     );
   }
