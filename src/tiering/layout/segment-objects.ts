@@ -1,5 +1,5 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
-import { awaitResult, type Steps } from '../../base/steps.ts';
+import type { Steps } from '../../base/steps.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { SegmentKeys } from './object-keys.ts';
@@ -35,6 +35,8 @@ export interface Manifest {
   readonly indexes: Readonly<Record<IndexName, ByteRange>>;
 }
 
+/** Below this size, two corrupt copies are too likely to be equal, so a third one is compared. */
+const TINY_INDEX_BYTES = 512;
 /** The largest double that fits in an int64. */
 const MAX_TIMESTAMP_MS = 2 ** 63 - 1024;
 
@@ -97,31 +99,31 @@ export function* fetchIndexes<Name extends IndexName>(
     const range = indexes[name];
     if (range.lengthBytes > MAX_GET_BYTES)
       throw new RemoteFormatError(`The ${name} index in ${keys.indexes} exceeds ${MAX_GET_BYTES} bytes`);
-    fetched[name] = range.lengthBytes === 0 ? Buffer.alloc(0) : yield* getTwice(store, keys.indexes, range);
+    fetched[name] =
+      range.lengthBytes === 0 ? Buffer.alloc(0) : yield* getConfirmed(store, keys.indexes, range);
   }
   return fetched;
 }
 
 /** @throws ObjectStoreError, RemoteFormatError */
 export function* fetchManifest(store: ObjectStore, keys: SegmentKeys): Steps<Manifest> {
-  return parseManifest(keys.manifest, yield* getTwice(store, keys.manifest, null));
+  return parseManifest(keys.manifest, yield* getConfirmed(store, keys.manifest, null));
 }
 
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
-function* getTwice(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
-  type Outcome = Buffer | ObjectStoreError;
-  const [first, second] = yield* awaitResult<[Outcome, Outcome]>((done) => {
-    let earlier: Outcome | null = null;
-    const collect = (outcome: Outcome): void => {
-      if (earlier === null) earlier = outcome;
-      else done([earlier, outcome]);
-    };
-    store.get(key, range, collect);
-    store.get(key, range, collect);
-  });
-  if (first instanceof ObjectStoreError) throw first;
-  if (second instanceof ObjectStoreError) throw second;
-  if (!first.equals(second)) throw new RemoteFormatError(`Two downloads of ${key} differ`);
+function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
+  const count = range !== null && range.lengthBytes < TINY_INDEX_BYTES ? 3 : 2;
+  const outcomes: (Buffer | ObjectStoreError)[] = [];
+  yield (resume) => {
+    for (let i = 0; i < count; i++)
+      store.get(key, range, (outcome) => {
+        if (outcomes.push(outcome) === count) resume();
+      });
+  };
+  for (const outcome of outcomes) if (outcome instanceof ObjectStoreError) throw outcome;
+  const [first, ...others] = outcomes as [Buffer, ...Buffer[]];
+  if (others.some((other) => !other.equals(first)))
+    throw new RemoteFormatError(`Two downloads of ${key} differ`);
   return first;
 }
 

@@ -80,6 +80,7 @@ export class DownloadCache<T extends Cacheable> {
   readonly #rejected = new Set<RemoteWaiter>();
   readonly #timers = new Set<TimerHandle>();
   #usedBytes = 0;
+  #reservedBytes = 0;
   #activeCount = 0;
   #isDispatchDeferred = false;
   #isPolling = false;
@@ -163,7 +164,7 @@ export class DownloadCache<T extends Cacheable> {
 
   /** Evicts every value that is neither leased nor protected. */
   evictAll(): void {
-    this.#freeSpace(Number.POSITIVE_INFINITY, Rank.IN_USE);
+    this.#freeSpace(this.#limits.maxBytes() - this.#reservedBytes, Rank.IN_USE);
   }
 
   /** Abandons the waiters. */
@@ -240,9 +241,11 @@ export class DownloadCache<T extends Cacheable> {
   #start(entry: Entry<T>, download: Download<T>): void {
     entry.state = 'loading';
     this.#setWeight(entry, download.reservedBytes);
+    this.#reservedBytes += download.reservedBytes;
     this.#activeCount++;
     runSteps(this.#clock, download.run(), (error, result = 'failed') => {
       if (error !== null) throw error;
+      this.#reservedBytes -= download.reservedBytes;
       this.#activeCount--;
       if (!this.#isClosed) this.#complete(entry, result);
       else if (typeof result !== 'string') result.dispose?.();
@@ -274,6 +277,7 @@ export class DownloadCache<T extends Cacheable> {
   /** Evicts values up to `maxRank` until `neededBytes` fit, and returns whether they do. */
   #freeSpace(neededBytes: number, maxRank: number): boolean {
     const targetBytes = Math.max(this.#limits.maxBytes() - neededBytes, 0);
+    if (this.#reservedBytes > targetBytes) return false;
     const nowMs = this.#clock.monotonicMs();
     for (let rank = 0; rank <= maxRank; rank++) {
       for (const entry of this.#entries.values()) {

@@ -43,6 +43,8 @@ const KINDS: readonly Kind[] = ['layout', 'timestamp', 'transaction'];
 const LAYOUT_BYTES = 2048;
 /** Two copies of an index with an entry for every 4 KiB. */
 const DOWNLOAD_BYTES_PER_SEGMENT_BYTE = 1 / 256;
+/** Leaves room for the layouts that are in use while large indexes are being downloaded. */
+const MAX_RESERVED_FRACTION = 0.3;
 
 /** The manifests and indexes of remote segments, in half as much memory as local indexes may use. */
 export class IndexCache {
@@ -55,13 +57,17 @@ export class IndexCache {
     this.#options = options;
     this.#monitor = monitor;
     this.#chunkBytes = chunkBytes;
-    const { clock, config, memory } = options;
+    const { clock, config } = options;
     this.downloads = new DownloadCache(clock, {
-      maxBytes: () => memory.indexes.limitBytes / 2,
+      maxBytes: () => this.#maxBytes,
       maxActive: () => config().get('remote.log.reader.threads'),
       maxQueued: () => config().get('remote.log.reader.max.pending.tasks'),
       isThrottled: () => false,
     });
+  }
+
+  get #maxBytes(): number {
+    return Math.floor(this.#options.memory.indexes.limitBytes / 2);
   }
 
   get<K extends Kind>(source: SegmentSource, kind: K, waiter: RemoteWaiter): Indexes[K] | RemoteMiss {
@@ -86,8 +92,8 @@ export class IndexCache {
 
   #download(source: SegmentSource, kind: Kind): Download<Indexes[Kind]> {
     const key = keyOf(source.segment, kind);
-    const reservedBytes =
-      LAYOUT_BYTES + Math.ceil(source.segment.sizeBytes * DOWNLOAD_BYTES_PER_SEGMENT_BYTE);
+    const expectedBytes = LAYOUT_BYTES + source.segment.sizeBytes * DOWNLOAD_BYTES_PER_SEGMENT_BYTE;
+    const reservedBytes = Math.ceil(Math.min(expectedBytes, this.#maxBytes * MAX_RESERVED_FRACTION));
     return { key, reservedBytes, run: () => this.#monitor.observe(source, key, this.#load(source, kind)) };
   }
 
