@@ -91,6 +91,7 @@ Odradek uses the setting names of Apache Kafka 4.4. It reads these sources, from
 | \`--host\` | the address of the non-controller listeners and of the HTTP servers |
 | \`--data-dir\` | \`log.dirs\` |
 | \`--workers\` | \`odradek.workers\` |
+| \`--remote-storage\` | \`odradek.remote.storage\` |
 | \`--admin-port\` | \`odradek.admin.port\` |
 | \`--console\`, \`--console-port\` | \`odradek.console.enable=true\`, \`odradek.console.port\` |
 | \`--schema-registry\`, \`--schema-registry-port\` | \`odradek.schema.registry.enable=true\`, \`odradek.schema.registry.port\` |
@@ -110,9 +111,13 @@ JAAS login modules and principal mapping rules, and checks that each data direct
 prevent startup, it prints the problems and exits with status 2. Otherwise it prints each configured setting with its source. An
 unformatted directory or a listener address of another machine causes only a warning.
 
+With tiered storage, \`--check\` also writes, reads, lists and deletes a probe object, allowing 15 seconds for
+each operation, and fails if it cannot. Startup does not wait for the store.
+
 Settings marked **No effect** on this page are validated but not used. The broker logs a warning if one is set to a non-default value,
 except for the single-node \`share.coordinator.state.topic.*\` values from Kafka's sample files. Where ignoring a setting would be unsafe,
-startup fails instead. This applies to tiered storage and to an unsupported authorizer, SASL mechanism, group assignor or replica selector.
+startup fails instead. This applies to an unsupported authorizer, SASL mechanism, group assignor,
+replica selector or tiered storage plugin.
 
 Odradek does not load Java classes. \`--check\` fails if a custom principal builder, topic or config policy, quota callback or SASL server
 callback handler is configured. Startup fails only for a custom principal builder combined with an authorizer. To run without such a

@@ -69,7 +69,7 @@ export function checkRemoteStorage(
     if (problem !== null) report.problems.push(`${variable} is not valid; ${problem}`);
   }
   // Dynamic values are checked when they are set. Rejecting a stored one here would revert the retention.
-  const isStatic = config.settings.values().every(({ isDynamic }) => isDynamic !== true);
+  const isStatic = [...config.settings.values()].every(({ isDynamic }) => isDynamic !== true);
   const retention = isStatic ? defaultRetentionProblem(config) : null;
   if (retention !== null) report.problems.push(retention);
   return report;

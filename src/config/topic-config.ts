@@ -182,16 +182,16 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrid
 }
 
 function resolveTiering(value: <K extends TopicConfigName>(name: K) => TopicConfigValue<K>): TopicTiering {
-  const localRetention = (unit: 'ms' | 'bytes'): number =>
-    value(`local.retention.${unit}`) === -2 ? value(`retention.${unit}`) : value(`local.retention.${unit}`);
-  const copyLag = (unit: 'ms' | 'bytes'): number =>
-    value(`remote.copy.lag.${unit}`) === -1 ? localRetention(unit) : value(`remote.copy.lag.${unit}`);
+  const inherit = (own: number, sentinel: number, parent: number): number =>
+    own === sentinel ? parent : own;
+  const retentionMs = inherit(value('local.retention.ms'), -2, value('retention.ms'));
+  const retentionBytes = inherit(value('local.retention.bytes'), -2, value('retention.bytes'));
   return {
-    retentionMs: localRetention('ms'),
-    retentionBytes: localRetention('bytes'),
+    retentionMs,
+    retentionBytes,
     isCopyDisabled: value('remote.log.copy.disable'),
-    copyLagMs: copyLag('ms'),
-    copyLagBytes: copyLag('bytes'),
+    copyLagMs: inherit(value('remote.copy.lag.ms'), -1, retentionMs),
+    copyLagBytes: inherit(value('remote.copy.lag.bytes'), -1, retentionBytes),
   };
 }
 

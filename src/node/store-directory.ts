@@ -1,6 +1,6 @@
 /**
  * Creates the root of a directory store. A missing root may be an unmounted volume, so it is created only
- * for a cluster that formats its own directories and provably has never uploaded a segment.
+ * for a cluster that formats its own directories and shows no sign of having uploaded a segment.
  */
 import type { Steps } from '../base/steps.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -18,7 +18,7 @@ export function nodeStoreToCreate(disk: Disk, config: BrokerConfig): string | nu
     config.isController && config.quorumVoters.length <= 1 && config.quorumServers.length <= 1;
   if (!isSoleVoter || !config.get('odradek.auto.format') || remoteStorageConfig(config) === null) return null;
   const mayHaveOtherBrokers =
-    config.listeners.controller.length > 0 && disk.exists(`${config.metadataLogDir}/${META_PROPERTIES_FILE}`);
+    config.listeners.controller.length > 0 && isFormatted(disk, config.metadataLogDir);
   return mayHaveOtherBrokers ? null : clusterStoreToCreate(disk, [config]);
 }
 
@@ -27,7 +27,7 @@ export function clusterStoreToCreate(disk: Disk, nodes: readonly BrokerConfig[])
   const store = nodes[0] && remoteStorageConfig(nodes[0])?.store;
   if (store?.kind !== 'directory') return null;
   try {
-    return nodes.some((node) => hasRemoteMetadata(disk, node)) || disk.exists(store.root) ? null : store.root;
+    return nodes.some((node) => mayHaveUploaded(disk, node)) || disk.exists(store.root) ? null : store.root;
   } catch (error) {
     if (error instanceof DiskError) return null;
     throw error;
@@ -43,9 +43,16 @@ export function* createStoreDirectory(disk: Disk, root: string): Steps<void> {
   }
 }
 
-function hasRemoteMetadata(disk: Disk, config: BrokerConfig): boolean {
+function mayHaveUploaded(disk: Disk, config: BrokerConfig): boolean {
+  // A log directory that is missing may hold the metadata topic.
+  if (isFormatted(disk, config.metadataLogDir) && !config.logDirs.every((path) => isFormatted(disk, path)))
+    return true;
   const workers = Array.from({ length: existingWorkerCount(disk, config) }, (_, index) => index);
   return config.logDirs
     .flatMap((path) => workers.map((index) => (index === 0 ? path : workerDirectory(path, index))))
     .some((path) => disk.exists(`${path}/${REMOTE_LOG_METADATA_TOPIC}-0`));
+}
+
+function isFormatted(disk: Disk, path: string): boolean {
+  return disk.exists(`${path}/${META_PROPERTIES_FILE}`);
 }

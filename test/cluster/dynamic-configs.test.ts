@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { findUndersizedInternalTopics } from '../../src/client/admin/internal-replicas.ts';
 
 const PARTITIONS = [0, 1, 2, 3];
 
@@ -60,4 +61,24 @@ test('a cluster warns about internal topics that still have single-node replicat
     log,
     /alter topic __transaction_state -c min\.insync\.replicas=2.*"config\.static_overridden"/,
   );
+});
+
+test('__remote_log_metadata is checked like the other internal topics, also with a custom prefix', async () => {
+  const cluster = await VirtualBrokers.start({
+    'odradek.remote.storage': '/store',
+    'remote.log.metadata.manager.impl.prefix': 'm.',
+    'm.remote.log.metadata.topic.replication.factor': '3',
+  });
+  const topic = '__remote_log_metadata';
+  await cluster.createTopic(topic, [[1, 2]], { 'min.insync.replicas': '1' });
+  await cluster.runFor(1000);
+  const log = cluster.lines.join('\n');
+  assert.match(
+    log,
+    /"m\.remote\.log\.metadata\.topic\.replication\.factor":3.*"topic\.internal_under_replicated"/,
+  );
+  assert.match(log, /alter topic __remote_log_metadata -c min\.insync\.replicas=2/);
+  assert.partialDeepStrictEqual(await cluster.wait(findUndersizedInternalTopics(cluster.admin)), [
+    { topic, replicas: 2, configured: 3 },
+  ]);
 });

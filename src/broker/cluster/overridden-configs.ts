@@ -4,12 +4,19 @@ import { brokerConfigDefinition, synonymsOf } from '../../config/dynamic/config-
 import { parseConfigValue } from '../../config/definition.ts';
 import { topicConfigValue } from '../../config/topic-config.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import { REMOTE_LOG_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { remoteStorageConfig } from '../../config/remote-storage.ts';
 
 const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
+
+interface ConfiguredMinIsr {
+  readonly topic: string;
+  readonly setting: string;
+  readonly configured: number;
+}
 
 /**
  * Warns once about each static config that is overridden by a different value in the metadata. The controller
@@ -20,15 +27,29 @@ export class OverriddenConfigWarner implements MetadataPublisher {
   readonly #config: BrokerConfig;
   readonly #logger: Logger;
   readonly #warned = new Set<string>();
+  readonly #minIsrs: readonly ConfiguredMinIsr[];
 
   constructor(config: BrokerConfig, logger: Logger) {
     this.#config = config;
     this.#logger = logger;
+    this.#minIsrs = [
+      {
+        topic: TRANSACTION_STATE_TOPIC,
+        setting: TRANSACTION_MIN_ISR,
+        configured: config.get(TRANSACTION_MIN_ISR),
+      },
+      {
+        topic: REMOTE_LOG_METADATA_TOPIC,
+        setting: `${config.get('remote.log.metadata.manager.impl.prefix')}remote.log.metadata.topic.min.isr`,
+        configured: remoteStorageConfig(config)?.metadataTopic.minIsr ?? 1,
+      },
+    ];
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs !== null) this.#checkBrokerConfigs(image);
-    if (delta.configs !== null || delta.topics !== null) this.#checkTransactionLog(image);
+    if (delta.configs !== null || delta.topics !== null)
+      for (const minIsr of this.#minIsrs) this.#checkMinIsr(minIsr, image);
   }
 
   #checkBrokerConfigs({ configs }: MetadataImage): void {
@@ -51,20 +72,18 @@ export class OverriddenConfigWarner implements MetadataPublisher {
   }
 
   /**
-   * Warns if `transaction.state.log.min.isr` is higher than the `min.insync.replicas` stored for the
-   * transaction log, and the topic has enough replicas for the higher value. The topic keeps the value that
-   * it was created with.
+   * Warns if the setting is higher than the `min.insync.replicas` stored for an internal topic, and the topic
+   * has enough replicas for the higher value. The topic keeps the value that it was created with.
    */
-  #checkTransactionLog({ topics, configs }: MetadataImage): void {
-    const configured = this.#config.get(TRANSACTION_MIN_ISR);
-    const firstPartition = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);
+  #checkMinIsr({ topic, setting, configured }: ConfiguredMinIsr, { topics, configs }: MetadataImage): void {
+    const firstPartition = topics.byName(topic)?.partition(0);
     if (firstPartition === undefined || firstPartition.replicas.length < configured) return;
-    const stored = configs.of(ConfigResourceType.TOPIC, TRANSACTION_STATE_TOPIC);
+    const stored = configs.of(ConfigResourceType.TOPIC, topic);
     if (!stored.has('min.insync.replicas')) return;
     const { value, text } = topicConfigValue(this.#config, stored, 'min.insync.replicas');
     if (Number(value) >= configured) return;
-    const remedy = `odradek configs alter topic ${TRANSACTION_STATE_TOPIC} -c min.insync.replicas=${configured}`;
-    this.#warn(TRANSACTION_MIN_ISR, String(configured), text, remedy);
+    const remedy = `odradek configs alter topic ${topic} -c min.insync.replicas=${configured}`;
+    this.#warn(setting, String(configured), text, remedy);
   }
 
   #warn(

@@ -38,9 +38,9 @@ export async function checkStore(
   if (newRoot === null) {
     const store = ports.openObjectStore(remote.store);
     const key = `${remote.keyPrefix}odradek-check-${randomUuid(ports.random)}`;
-    for (const { operation, error } of await probeStore(store, ports.clock, key))
+    for (const { operation, error } of await probeStore(store, ports.clock, key, location))
       problems.push(
-        `Cannot ${operation} a probe object in ${location}: ${error.message}`,
+        `Remote storage failed the ${operation} check: ${error.message}`,
         remedy(remote.store, error.code),
       );
     store.close();

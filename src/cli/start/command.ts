@@ -73,10 +73,7 @@ export function startCommand(): Command {
     )
     .option('--cluster-id <id>', 'cluster ID for a new data directory (default: random)')
     .option('--format', 'with --config, format the data directories if they are empty')
-    .option(
-      '--check',
-      'validate the config, keystores, directories and remote storage, print the config and exit',
-    )
+    .option('--check', 'validate the config, keystores and storage, print the config and exit')
     .option(
       '--log-format <format>',
       'log format: human, json or auto; auto is human on a terminal, otherwise json (default: auto)',

@@ -2,7 +2,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { type ObjectStore, ObjectStoreError, type StoreCallback } from '../../io/object-store.ts';
 
-export const PROBE_OPERATION_TIMEOUT_MS = 15_000;
+const PROBE_OPERATION_TIMEOUT_MS = 15_000;
 const CONTENT = Buffer.from('Written by odradek start --check; safe to delete.\n');
 const RANGE = { position: 11, lengthBytes: 7 };
 
@@ -12,18 +12,26 @@ export interface ProbeFailure {
 }
 
 /** Writes, reads, lists and deletes the object `key`. Deletes it even if reading or listing fails. */
-export async function probeStore(store: ObjectStore, clock: Clock, key: string): Promise<ProbeFailure[]> {
+export async function probeStore(
+  store: ObjectStore,
+  clock: Clock,
+  key: string,
+  location: string,
+): Promise<ProbeFailure[]> {
   const failures: ProbeFailure[] = [];
   const attempt = async <T = null>(
     operation: ProbeFailure['operation'],
     start: (done: StoreCallback<T>) => void,
     isExpected: (result: T) => boolean = () => true,
   ): Promise<boolean> => {
-    const outcome = await withTimeout(clock, start);
+    const outcome = await withTimeout(clock, location, start);
     if (outcome instanceof ObjectStoreError) failures.push({ operation, error: outcome });
     else if (isExpected(outcome)) return true;
     else {
-      const error = new ObjectStoreError('unavailable', 'The response does not match what was written');
+      const error = new ObjectStoreError(
+        'unavailable',
+        `The response from ${location} does not match what was written`,
+      );
       failures.push({ operation, error });
     }
     return false;
@@ -48,11 +56,17 @@ export async function probeStore(store: ObjectStore, clock: Clock, key: string):
 
 function withTimeout<T>(
   clock: Clock,
+  location: string,
   start: (done: StoreCallback<T>) => void,
 ): Promise<T | ObjectStoreError> {
   return new Promise((resolve) => {
     const timer = clock.schedule(clock.monotonicMs() + PROBE_OPERATION_TIMEOUT_MS, () =>
-      resolve(new ObjectStoreError('unavailable', `No response within ${PROBE_OPERATION_TIMEOUT_MS} ms`)),
+      resolve(
+        new ObjectStoreError(
+          'unavailable',
+          `No response from ${location} within ${PROBE_OPERATION_TIMEOUT_MS} ms`,
+        ),
+      ),
     );
     start((outcome) => {
       clock.cancel(timer);

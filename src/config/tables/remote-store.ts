@@ -80,7 +80,7 @@ export const remoteStoreConfigs = {
     default: 8 * MIB,
     rule: atLeast(5 * MIB),
     importance: 'LOW',
-    doc: 'Size of each part of a multipart upload.',
+    doc: 'Size of each part of a multipart upload. Values above 16 MiB are reduced to that.',
   }),
   'storage.s3.path.style.access.enabled': boolean({
     default: false,

@@ -12,7 +12,7 @@ const { BROKER, TOPIC } = ConfigResourceType;
 const DISABLE = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' };
 
 type Configs = Readonly<Record<string, string | null>>;
-type Outcome = { readonly errorCode: number; readonly errorMessage?: string | null } | undefined;
+type Outcome = { readonly errorCode: number; readonly errorMessage?: string | null | undefined } | undefined;
 
 function start(settings: Record<string, string> = {}): ControllerHarness {
   const harness = new ControllerHarness({ 'odradek.remote.storage': '/store', ...settings });
