@@ -2,8 +2,10 @@
 import type { ByteRange, FileSlice, ObjectStoreConfig, ObjectStoreErrorCode } from '../../object-store.ts';
 
 export interface StoreTimeouts {
-  /** After this long without progress, a file system or the worker counts as hung. */
+  /** After this long without progress, a file system counts as hung. */
   readonly hungMs: number;
+  /** After this long without a message, a busy worker is replaced. */
+  readonly silentMs: number;
   /** After this long without progress, a small S3 request is retried. Other S3 delays are proportional. */
   readonly stallMs: number;
 }

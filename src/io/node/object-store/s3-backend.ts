@@ -38,6 +38,11 @@ export class S3Backend implements Backend {
   readonly #uploader: S3Uploader;
   readonly #reads = new ConcurrencyLimiter(MAX_READS);
   readonly #others = new ConcurrencyLimiter(MAX_OTHER_OPERATIONS);
+  /**
+   * Null until a page shows it. rclone lists by modification time, so `StartAfter` would lose keys, and all
+   * pages must be read.
+   */
+  #listsInOrder: boolean | null = null;
 
   constructor(config: S3StoreConfig, stallMs: number, watch: HangWatch) {
     this.#bucket = config.bucket;
@@ -79,8 +84,9 @@ export class S3Backend implements Backend {
   }
 
   async list(prefix: string, afterKey: string): Promise<string[]> {
-    const input = { Bucket: this.#bucket, Prefix: prefix, StartAfter: afterKey || undefined };
-    const keys: string[] = [];
+    const skipsKeys = afterKey !== '' && this.#listsInOrder === true;
+    const input = { Bucket: this.#bucket, Prefix: prefix, StartAfter: skipsKeys ? afterKey : undefined };
+    let keys: string[] = [];
     let token: string | undefined;
     await this.#paginate('list', prefix, async ({ client, abortSignal }) => {
       const command = new ListObjectsV2Command({ ...input, ContinuationToken: token });
@@ -88,12 +94,16 @@ export class S3Backend implements Backend {
       abortSignal.throwIfAborted();
       if (page.IsTruncated === undefined || (page.IsTruncated && !page.NextContinuationToken))
         throw new TransferError('the response is not a valid listing; is this an S3 endpoint?');
-      for (const { Key = '' } of page.Contents ?? [])
-        if (Key > afterKey && !Key.endsWith('/')) keys.push(Key);
+      const listed = (page.Contents ?? []).map(({ Key = '' }) => Key).filter((key) => !key.endsWith('/'));
+      if (listed.some((key, index) => key < (listed[index - 1] ?? ''))) this.#listsInOrder = false;
+      else if (listed.length >= MAX_LISTED_KEYS) this.#listsInOrder ??= true;
+      keys = [...new Set([...keys, ...listed.filter((key) => key > afterKey)])]
+        .sort()
+        .slice(0, MAX_LISTED_KEYS);
       token = page.NextContinuationToken;
-      return page.IsTruncated && keys.length < MAX_LISTED_KEYS;
+      return page.IsTruncated && (keys.length < MAX_LISTED_KEYS || this.#listsInOrder === false);
     });
-    return keys.sort().slice(0, MAX_LISTED_KEYS);
+    return skipsKeys && !this.#listsInOrder ? this.list(prefix, afterKey) : keys;
   }
 
   /** `DeleteObjects` requires a checksum that many S3-compatible servers reject. */

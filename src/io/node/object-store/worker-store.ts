@@ -11,7 +11,7 @@ import {
 import { monotonicMs } from '../monotonic.ts';
 import type { Operation, ParentMessage, StoreTimeouts, WorkerMessage } from './messages.ts';
 
-const DEFAULT_TIMEOUTS: StoreTimeouts = { hungMs: 30_000, stallMs: 2000 };
+const DEFAULT_TIMEOUTS: StoreTimeouts = { hungMs: 30_000, silentMs: 30_000, stallMs: 2000 };
 const MAX_HEAP_BYTES = 256 << 20;
 /** Exceeds the backends' concurrency, so that no file operation waits for a thread. */
 const POOL_THREADS = 24;
@@ -134,7 +134,7 @@ export class WorkerObjectStore implements ObjectStore {
     }
     this.#worker = worker;
     this.#missedPings = 0;
-    this.#pingTimer = setInterval(() => this.#ping(), this.#timeouts.hungMs / MAX_MISSED_PINGS).unref();
+    this.#pingTimer = setInterval(() => this.#ping(), this.#timeouts.silentMs / MAX_MISSED_PINGS).unref();
     worker.setKeepsParentAlive(false);
     worker.send({ kind: 'open', config: this.#config, timeouts: this.#timeouts });
     void worker.exited.then(({ description }) => {
