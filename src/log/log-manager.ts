@@ -150,14 +150,14 @@ export class LogManager {
     return log !== undefined && log.isQuarantined !== true;
   }
 
-  /** Whether a load is queued, running or waiting for a retry. A tiered log is lazy but never loading. */
+  /** Whether a load is queued, running or waiting for a retry. A lazy log need not be loading. */
   isLoading(topic: string, partition: number): boolean {
     return this.#registry.lazyLogs.isLoading(partitionDirectoryName(topic, partition));
   }
 
   /**
    * Calls `done`, possibly synchronously, once `isLoading` is false. Never starts a load: only the partition
-   * worker may, because loading subjects a tiered or stray log to retention.
+   * worker may, because loading subjects a stray log to retention.
    */
   afterLoad(topic: string, partition: number, done: () => void): void {
     this.#registry.lazyLogs.afterLoad(partitionDirectoryName(topic, partition), done);

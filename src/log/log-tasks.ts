@@ -15,6 +15,7 @@ const QUARANTINE_SCOPES = {
   compaction: 'task',
   retention: 'task',
   scrub: 'task',
+  tiering: 'task',
   verification: 'task',
   'producer-expiration': 'task',
   'producer-snapshot': 'task',

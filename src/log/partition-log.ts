@@ -21,7 +21,10 @@ import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } 
 import { BatchView } from '../records/batch.ts';
 import type { Segment } from './segment/segment.ts';
 import { type CheckpointReset, TopicIdBarrier } from './append/topic-id-barrier.ts';
-import type { Steps } from '../base/steps.ts';
+import { runSteps, type Steps } from '../base/steps.ts';
+import { completeDisk } from '../io/disk-steps.ts';
+import { LocalTier } from './tier/local-tier.ts';
+import type { LogPrefix } from './tier/log-prefix.ts';
 
 /** The checkpoint files of a log's directory. */
 export interface LogCheckpoints {
@@ -193,6 +196,7 @@ export class PartitionLog extends ReadableLog {
    */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
+    if (config.tiering === null) this.advanceLogStart(this.localStartOffset);
     this.#lifecycle.flusher.onConfigChanged();
   }
 
@@ -215,6 +219,44 @@ export class PartitionLog extends ReadableLog {
    */
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     this.#getTruncation().truncateFullyAndStartAt(offset, done);
+  }
+
+  /** Like `truncateFullyAndStartAt`, but the log continues after records that are in remote storage. */
+  restartAfter(prefix: LogPrefix, done: DiskCallback): void {
+    runSteps(this.#core.resources.environment.clock, this.#restartAfter(prefix), (error) => {
+      if (error !== null && !(error instanceof DiskError)) throw error;
+      done(error);
+    });
+  }
+
+  /** No crash may leave the new segment with the old log's epochs, or without the producer snapshot. */
+  *#restartAfter(prefix: LogPrefix): Steps<void> {
+    const core = this.#core;
+    const { startOffset, endOffset, producerSnapshot } = prefix;
+    const step = (start: (done: DiskCallback) => void): Steps<void> =>
+      completeDisk((done) =>
+        this.offline ? done(new DiskError('EIO', this.path, 'truncate')) : start(done),
+      );
+    yield* step((done) => this.truncateFullyAndStartAt(startOffset, done));
+    yield* step((done) => this.flush(done));
+    yield* step((done) => this.saveLogStart(done));
+    try {
+      yield* step((done) => this.tier.restoreSnapshot(endOffset, producerSnapshot, done));
+      yield* step((done) => this.#getTruncation().truncateFullyAndStartAt(endOffset, done, prefix));
+    } finally {
+      if (!this.offline) core.snapshots.removeAbove(this.logEndOffset);
+    }
+    // Tiering may have been disabled meanwhile.
+    this.updateConfig(this.config);
+    yield* step((done) => this.flush(done));
+  }
+
+  get tier(): LocalTier {
+    return new LocalTier(this.#core);
+  }
+
+  get isTruncating(): boolean {
+    return this.#truncation?.isInProgress === true;
   }
 
   /**
@@ -296,7 +338,7 @@ export class PartitionLog extends ReadableLog {
    */
   applyRetention(nowMs: number): void {
     // The high watermark does not protect the segment that a truncation is about to cut.
-    if (this.offline || this.#truncation?.isInProgress === true) return;
+    if (this.offline || this.isTruncating) return;
     this.#logStartDeletion?.retry();
     const { segments } = this.#core;
     const count = countDeletableSegments(this.#core, nowMs);

@@ -2,11 +2,11 @@ import type { BrokerLifecycle } from '../broker/cluster/broker-lifecycle.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
 import type { Replication } from '../broker/replicas/replication.ts';
+import type { TieredStorage } from '../broker/tiering/tiered-storage.ts';
 import type { HttpListener } from '../io/http.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
-import type { TieringStatus } from '../tiering/tiering-status.ts';
 import type { NodeStorage } from './node-storage.ts';
 import type { QuorumMember } from './quorum-member.ts';
 import type { RequestHandling } from './startup/request-handling.ts';
@@ -29,7 +29,7 @@ export class NodeParts {
   partitions: Partitions | null = null;
   moves: ReplicaMoves | null = null;
   /** Null if tiered storage is disabled. */
-  tiering: TieringStatus | null = null;
+  tiering: TieredStorage | null = null;
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];
   apis: RequestHandling | null = null;

@@ -113,6 +113,7 @@ export function encodeMetadataRecord<S extends MessageSpec>(
 
 /**
  * Decodes the record value in `[start, end)`.
+ * @param schemaOf for another topic with the same framing
  * @throws ProtocolError if the frame version, type or version is unknown, the message is malformed, or there
  * are trailing bytes.
  */
@@ -120,6 +121,7 @@ export function decodeMetadataRecord(
   buffer: Buffer,
   start = 0,
   end: number = buffer.length,
+  schemaOf: (type: number) => MessageSpec | null = metadataRecordSchema,
 ): DecodedMetadataRecord {
   const frameVersion = readLength(buffer, start, end, 'metadata record frame version');
   if (frameVersion !== FRAME_VERSION) {
@@ -131,7 +133,7 @@ export function decodeMetadataRecord(
   const type = readLength(buffer, varintEnd(), end, 'metadata record type');
   const version = readLength(buffer, varintEnd(), end, 'metadata record version');
   const bodyStart = varintEnd();
-  const schema = metadataRecordSchema(type);
+  const schema = schemaOf(type);
   if (schema === null) throw new ProtocolError('version', `unknown metadata record type ${type}`);
   const codec = codecOf(schema, version);
   const value = codec.decode(buffer, bodyStart, end);

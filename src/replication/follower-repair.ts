@@ -90,6 +90,10 @@ export class FollowerRepair {
     });
   }
 
+  onLogDiscarded(): void {
+    this.#task.mayLackRecords = true;
+  }
+
   /** Rescans the log after it was truncated or its start offset advanced. */
   restart(done: FollowerCallback): void {
     this.#repair.discard();

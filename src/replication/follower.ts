@@ -5,6 +5,7 @@ import { confirmedBatches } from '../log/append/confirmed-batches.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
+import type { LogPrefix } from '../log/tier/log-prefix.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
@@ -73,6 +74,10 @@ export class Follower {
   /** Whether a new leader epoch has begun or the replica was removed. */
   get ended(): boolean {
     return this.#ended;
+  }
+
+  get log(): PartitionLog {
+    return this.#log;
   }
 
   get isOffline(): boolean {
@@ -240,6 +245,15 @@ export class Follower {
     if (corruptOffset !== null) return this.#log.truncateTo(corruptOffset, onTruncated);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
+  }
+
+  /** Applies the result of `RestoreFollower`. */
+  skipRemoteRecords(prefix: LogPrefix | null, done: FollowerCallback): void {
+    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    const onTruncated = this.#afterTruncation(this.#beginOperation(done));
+    if (prefix === null) return onTruncated(null);
+    this.#repair?.onLogDiscarded();
+    return this.#log.restartAfter(prefix, onTruncated);
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Uuid } from '../base/uuid.ts';
 import type { Follower } from './follower.ts';
 import type { IsrMember, ReplicaRules } from './leader-state.ts';
+import type { RemoteReads } from './remote-reads.ts';
 
 /** The controller's response to an ISR proposal: the new ISR and partition epoch, or a rejection. */
 export type IsrProposalResult =
@@ -35,4 +36,6 @@ export interface ReplicaHost extends ReplicaRules {
   readonly scheduleIsrCheck: (check: IsrCheck) => void;
   /** Fetches from the leader on behalf of `follower` until it ends. */
   readonly startFetching: (follower: Follower) => void;
+  /** Absent if tiered storage is disabled. */
+  readonly remoteReads?: RemoteReads | undefined;
 }

@@ -104,7 +104,7 @@ export function createTopicsAsClient(
  * because the client that triggered it may lack CREATE permission.
  */
 export function createInternalTopic(
-  { channel, logger, partitions }: TopicCreationServices,
+  { channel, logger, partitions }: Pick<TopicCreationServices, 'channel' | 'logger' | 'partitions'>,
   settings: NewTopicSettings,
   done: (rejection: ErrorCode) => void,
 ): void {

@@ -70,6 +70,10 @@ export class Partitions implements MetadataPublisher {
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
+  ofTopic(topic: string): ReadonlyMap<number, Partition> | undefined {
+    return this.#registry.topicByName(topic)?.partitions;
+  }
+
   all(): IterableIterator<Partition> {
     return this.#registry.partitions();
   }

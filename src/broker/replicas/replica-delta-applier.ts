@@ -76,7 +76,7 @@ export class ReplicaDeltaApplier {
 
   *#applyTopic(name: string, id: Uuid, changed: ChangedPartitions, existedAtStartup: boolean): Steps<void> {
     const { localId, logs } = this.#options;
-    const { minInsyncReplicas, isTiered } = this.latestSettings(name);
+    const { minInsyncReplicas, lacksRemoteStorage } = this.latestSettings(name);
     let count = 0;
     for (const [index, registration] of placementOrder(changed, localId, logs)) {
       if (++count % PARTITIONS_PER_STEP === 0) yield;
@@ -87,7 +87,7 @@ export class ReplicaDeltaApplier {
       }
       const topic = this.#registry.getOrAddTopic(name, id);
       const partition = existing ?? this.#add(topic, index, minInsyncReplicas);
-      if (isTiered) {
+      if (lacksRemoteStorage) {
         this.#rejectTiered(topic, partition, registration);
         continue;
       }
@@ -161,22 +161,19 @@ export class ReplicaDeltaApplier {
       if (++count % PARTITIONS_PER_STEP === 0) yield;
       partition.log?.updateConfig(settings.log);
       partition.updateMinInsyncReplicas(settings.minInsyncReplicas);
-      const registration = settings.isTiered
+      const registration = settings.lacksRemoteStorage
         ? image.topics.partition(topic.id, partition.partition)
         : undefined;
       if (registration !== undefined) this.#rejectTiered(topic, partition, registration);
     }
   }
 
-  /**
-   * Keeps a replica of a tiered topic offline and its files untouched. Serving it would hide its remote
-   * segments, and loading it would remove their leader epochs.
-   */
+  /** Keeps the replica offline and its files untouched, because it could not serve its remote segments. */
   #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
-    const remedy = "move the topic's replicas to Apache Kafka brokers";
+    const remedy = 'restart this broker with the remote storage settings of the other brokers';
     if (!this.#loggedTieredTopics.has(topic))
       this.#options.logger.error(
-        "Tiered storage is not supported; taking the topic's replicas on this broker offline",
+        "Tiered storage is not enabled; taking the topic's replicas on this broker offline",
         {
           event: 'replica.tiered_unsupported',
           topic: topic.name,
@@ -192,7 +189,7 @@ export class ReplicaDeltaApplier {
       const log = partition.log ?? logs.get(topic.name, partition.partition);
       if (log?.topicId === topic.id || log?.topicId === ZERO_UUID)
         log.takeOffline(
-          new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
+          new Error(`remote.storage.enable was set, but tiered storage is not enabled; ${remedy}`),
         );
     };
     logs.afterLoad(topic.name, partition.partition, takeOffline);

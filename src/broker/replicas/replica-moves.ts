@@ -4,6 +4,8 @@ import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
@@ -196,7 +198,7 @@ export class ReplicaMoves {
     const { log, future } = move;
     const onStep: StepCallback = (failure) =>
       failure === null ? this.#scheduleStep(move) : this.#fail(move, failure);
-    if (maybeTruncateFuture(move, onStep)) return;
+    if (maybeTruncateFuture(move, this.#options.clock, onStep)) return;
     const { clock, quota } = this.#options;
     const nowMs = clock.monotonicMs();
     // Finishing pauses appends until the log is idle, so it must not start during a segment swap. The copy
@@ -226,11 +228,11 @@ export class ReplicaMoves {
   }
 
   #appendChunk({ log, future }: Move, done: StepCallback): void {
-    if (log.logStartOffset === log.logEndOffset) {
+    if (log.localStartOffset === log.logEndOffset) {
       // Retention has deleted the records that were still to be copied.
       return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
     }
-    const offset = Math.max(future.logEndOffset, log.logStartOffset);
+    const offset = Math.max(future.logEndOffset, log.localStartOffset);
     const fail = (failure: string): void => {
       // Reports the source if that is the cause.
       log.corruption.verifyInBackground(offset, STEP_BYTES);
@@ -278,7 +280,7 @@ export class ReplicaMoves {
         if (this.#hasEnded(move)) return done(null);
         const onStep: StepCallback = (failure) =>
           failure === null ? copyRest() : this.#abortFinish(move, failure, done);
-        if (maybeTruncateFuture(move, onStep)) return;
+        if (maybeTruncateFuture(move, this.#options.clock, onStep)) return;
         if (log.logEndOffset > future.logEndOffset) return this.#copyChunk(move, onStep);
         return this.#replace(move, done);
       };
@@ -362,15 +364,38 @@ export class ReplicaMoves {
  * Applies to the future log any truncation of the current log since the last call, which happens when a
  * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
  */
-function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean {
+function maybeTruncateFuture({ log, future }: Move, clock: Clock, done: StepCallback): boolean {
   const truncatedTo = log.takeTruncationOffset();
+  const hasPrefix = future.logStartOffset <= log.logStartOffset && truncatedTo > future.localStartOffset;
+  if (
+    log.logStartOffset < log.localStartOffset &&
+    (!hasPrefix || future.logEndOffset < log.localStartOffset)
+  ) {
+    runSteps(clock, copyRemotePrefix(log, future), (error) => {
+      if (error !== null && !(error instanceof DiskError)) throw error;
+      done(error === null || error.code === 'ECANCELED' ? null : error.message);
+    });
+    return true;
+  }
   if (truncatedTo >= future.logEndOffset) return false;
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
-  const startOffset = truncatedTo > future.logStartOffset ? null : firstBatchOffset(log);
-  if (truncatedTo > future.logStartOffset) future.truncateTo(truncatedTo, onTruncated);
+  const startOffset = truncatedTo > future.localStartOffset ? null : firstBatchOffset(log);
+  if (truncatedTo > future.localStartOffset) future.truncateTo(truncatedTo, onTruncated);
   else if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
   else future.truncateFullyAndStartAt(startOffset, onTruncated);
   return true;
+}
+
+/**
+ * Restarts the future log at the local start of a tiered log.
+ * @throws DiskError
+ */
+function* copyRemotePrefix(log: PartitionLog, future: PartitionLog): Steps<void> {
+  future.updateConfig(log.config);
+  // If the log changes meanwhile, the next step finds an empty future log and tries again.
+  yield* completeDisk((done) => future.truncateFullyAndStartAt(log.logStartOffset, done));
+  const prefix = yield* log.tier.prefix();
+  yield* completeDisk((done) => future.restartAfter(prefix, done));
 }
 
 /**
@@ -378,8 +403,8 @@ function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean
  * start offset, or the log end offset if the log is empty. Returns null if the log cannot be read.
  */
 function firstBatchOffset(log: PartitionLog): number | null {
-  if (log.logStartOffset === log.logEndOffset) return log.logEndOffset;
-  const { range } = log.read(log.logStartOffset, {
+  if (log.localStartOffset === log.logEndOffset) return log.logEndOffset;
+  const { range } = log.read(log.localStartOffset, {
     maxBytes: 1,
     upperBoundOffset: log.logEndOffset,
     minOneBatch: true,
@@ -391,7 +416,7 @@ function firstBatchOffset(log: PartitionLog): number | null {
     range.read(head, 0, 0, head.length);
     // The header offset can exceed the log start offset: a legacy wrapper stores the offset of its last
     // message, and compaction may leave a gap.
-    return Math.min(Number(head.readBigInt64BE(0)), log.logStartOffset);
+    return Math.min(Number(head.readBigInt64BE(0)), log.localStartOffset);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return null;

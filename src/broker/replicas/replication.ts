@@ -12,6 +12,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
+import type { RestoreFollower } from '../../replication/follower-restore.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { IsrCheck, IsrProposal, ReplicaHost } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
@@ -39,6 +40,9 @@ export interface ReplicationOptions {
   readonly counters: Counters;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Both are absent if tiered storage is disabled. */
+  readonly restoreFollower?: RestoreFollower | undefined;
+  readonly remoteReads?: ReplicaHost['remoteReads'];
 }
 
 /**
@@ -98,6 +102,7 @@ export class Replication implements MetadataPublisher {
       },
       proposeIsr: (proposal) => this.#alterPartitionSender.propose(this.#withMetrics(proposal)),
       scheduleIsrCheck: (check) => this.#isrChecks.add(check),
+      remoteReads: options.remoteReads,
       startFetching: (follower) => this.#fetchers.follow(follower),
     };
   }

@@ -1,18 +1,18 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
-import { resolveTopicConfig, topicConfigValue } from '../../config/topic-config.ts';
+import { resolveTopicConfig } from '../../config/topic-config.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import { REMOTE_LOG_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 
 /** The parts of a topic's configuration that apply to its partitions. */
 export interface TopicSettings {
   readonly log: LogConfig;
   readonly minInsyncReplicas: number;
-  /** `remote.storage.enable`; can only have been set by Apache Kafka. */
-  readonly isTiered: boolean;
+  /** Whether the topic is tiered although this broker has no remote storage. */
+  readonly lacksRemoteStorage: boolean;
 }
 
 /** Maximum number of cached topics. Only topics with config overrides are cached. */
@@ -40,8 +40,10 @@ export class TopicSettingsCache {
     this.#updateBrokerConfig(effectiveBrokerConfig(this.#configs, image.configs));
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
     // After a power loss, the coordinator must not be behind the partitions and the producers (ADR 68).
+    // Nor may an upload be unknown whose local segment has been deleted.
     const mustFlush =
-      topic === TRANSACTION_STATE_TOPIC && this.#config.get('odradek.transaction.flush.enable');
+      topic === REMOTE_LOG_METADATA_TOPIC ||
+      (topic === TRANSACTION_STATE_TOPIC && this.#config.get('odradek.transaction.flush.enable'));
     if (entries.size === 0 && !mustFlush) return this.#defaults;
     const cached = this.#byTopic.get(topic);
     // Images are immutable, so the same entries object means that the configs are unchanged.
@@ -64,6 +66,6 @@ export class TopicSettingsCache {
 
 function resolve(config: BrokerConfig, overrides: ReadonlyMap<string, string>): TopicSettings {
   const resolved = resolveTopicConfig(config, overrides);
-  const isTiered = topicConfigValue(config, overrides, 'remote.storage.enable').value === true;
-  return { log: resolved, minInsyncReplicas: resolved.minInsyncReplicas, isTiered };
+  const lacksRemoteStorage = resolved.tiering !== null && !config.get('remote.log.storage.system.enable');
+  return { log: resolved, minInsyncReplicas: resolved.minInsyncReplicas, lacksRemoteStorage };
 }

@@ -171,12 +171,11 @@ function reserveEntry(log: PartitionLog, field: CheckpointField): number | null 
 
 /**
  * Whether the checkpoint needs an entry for `log`. A cleaner offset of 0 is omitted. So is a log start offset
- * that the first segment's base offset implies, unless older segments may still be on disk. A lower offset
- * belongs to a full truncation that is not durable yet.
+ * that the first segment's base offset implies, unless the log is tiered or older segments may still be on
+ * disk. A lower offset belongs to a full truncation that is not durable yet.
  */
 function needsEntry(log: PartitionLog, field: CheckpointField, offset: number): boolean {
   if (field === 'cleaned') return offset > 0;
-  return (
-    field !== 'logStartOffset' || log.isDeletingSegments || offset !== (log.segments[0]?.baseOffset ?? 0)
-  );
+  if (field !== 'logStartOffset' || log.config.tiering !== null) return true;
+  return log.isDeletingSegments || offset !== (log.segments[0]?.baseOffset ?? 0);
 }

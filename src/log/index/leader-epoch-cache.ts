@@ -114,6 +114,12 @@ export class LeaderEpochCache {
     this.#onChange();
   }
 
+  /** `entries` are in offset order, and may repeat an epoch. */
+  replace(entries: readonly EpochEntry[]): void {
+    this.clear();
+    for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset);
+  }
+
   clear(): void {
     if (this.#entries.length === 0) return;
     this.#entries.length = 0;

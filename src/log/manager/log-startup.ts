@@ -25,8 +25,8 @@ export interface LogStartupOptions {
    * partition exists in several directories.
    */
   readonly topicIdOf?: (topic: string) => Uuid | undefined;
-  /** Whether a topic uses tiered storage. Its logs are not loaded at startup, even after a crash. */
-  readonly isTiered?: (topic: string) => boolean;
+  /** See `DirectoryLoadOptions.lacksRemoteStorage`. */
+  readonly lacksRemoteStorage?: (topic: string) => boolean;
   /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
   readonly loadLazily?: boolean;
   /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory. */
@@ -72,10 +72,10 @@ export class LogStartup {
   #loadDirectories(done: (error: BrokerError | null) => void): void {
     const { environment } = this.#resources;
     const { directories, configOf, recoveryThreads: concurrency = 2 } = this.#options;
-    const { isTiered = () => false, loadLazily = false } = this.#options;
+    const { lacksRemoteStorage = () => false, loadLazily = false } = this.#options;
     const runner = new StepRunner(environment.clock);
     const progress = new LoadProgress(environment);
-    const loadOptions = { configOf, isTiered, loadLazily, concurrency, runner, progress };
+    const loadOptions = { configOf, lacksRemoteStorage, loadLazily, concurrency, runner, progress };
     let remaining = directories.length;
     const onDirectoryDone = (): void => {
       if (--remaining > 0) return;

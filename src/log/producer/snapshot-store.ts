@@ -61,6 +61,21 @@ export class SnapshotStore {
     });
   }
 
+  /** Durably writes an encoded snapshot. No other write for `offset` may be in flight. */
+  restore(offset: number, bytes: Buffer, done: (error: DiskError | null) => void): void {
+    this.#replace(offset, bytes, (this.#writing ??= new Map()).set(offset, true), done);
+  }
+
+  /**
+   * Returns the encoded snapshot for `offset`, or null if it is missing or corrupt.
+   * @throws DiskError
+   */
+  *read(offset: number): Steps<Buffer | null> {
+    if (!this.#disk.exists(this.#pathOf(offset))) this.#delete(offset);
+    const snapshot = this.#offsets.includes(offset) ? yield* this.newest(offset, () => null) : null;
+    return snapshot?.offset === offset ? snapshot.bytes : null;
+  }
+
   #replace(
     offset: number,
     bytes: Buffer,
@@ -85,12 +100,12 @@ export class SnapshotStore {
   *newest(
     offset: number,
     filter?: EntryFilter,
-  ): Steps<{ readonly offset: number; readonly entries: ProducerEntry[] } | null> {
+  ): Steps<{ readonly offset: number; readonly bytes: Buffer; readonly entries: ProducerEntry[] } | null> {
     for (const candidate of this.#offsets.toReversed()) {
       if (candidate > offset) continue;
       try {
         const bytes = this.#disk.readFile(this.#pathOf(candidate));
-        return { offset: candidate, entries: yield* decodeInSteps(bytes, this.#compute, filter) };
+        return { offset: candidate, bytes, entries: yield* decodeInSteps(bytes, this.#compute, filter) };
       } catch (error) {
         if (!(error instanceof CheckpointFormatError)) throw error;
         this.#delete(candidate);

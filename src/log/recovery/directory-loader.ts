@@ -38,11 +38,8 @@ export interface LoadedDirectory {
 
 export interface DirectoryLoadOptions {
   readonly configOf: (topic: string) => LogConfig;
-  /**
-   * Whether a topic uses tiered storage. Its logs are not loaded, because that would discard the leader
-   * epochs of remote segments.
-   */
-  readonly isTiered: (topic: string) => boolean;
+  /** Whether a topic is tiered but the broker is not. Its logs stay untouched, even after a crash. */
+  readonly lacksRemoteStorage: (topic: string) => boolean;
   /** Whether to defer loading the logs after a clean shutdown. */
   readonly loadLazily: boolean;
   /**
@@ -55,7 +52,7 @@ export interface DirectoryLoadOptions {
 }
 
 /**
- * Loads the logs of a directory, except those that can be loaded lazily and those of tiered topics. After a
+ * Loads the logs of a directory, except those that can be loaded lazily or must stay untouched. After a
  * crash, the logs with the most bytes to recover are loaded first.
  * @throws DiskError after closing all logs that were opened
  */
@@ -71,7 +68,7 @@ export function* loadDirectory(
   const lazyLogs: LazyLog[] = [];
   const toLoad: LazyLog[] = [];
   for (const [i, log] of discovered.entries()) {
-    if (options.isTiered(log.topic)) lazyLogs.push({ ...log, keepAfterGaps });
+    if (options.lacksRemoteStorage(log.topic)) lazyLogs.push({ ...log, keepAfterGaps });
     else toLoad.push(log);
     if ((i + 1) % LOGS_PER_STEP === 0) yield;
   }
@@ -171,6 +168,7 @@ function* findLogs(
         location: new LogLocation(path),
         trusted: directory.hadCleanShutdown,
         checkpointed,
+        hasLogStartEntry: logStarts.has(key),
         entries,
         onChecked: (checkedBytes: number) => progress.onBytesChecked(checkedBytes),
       };

@@ -30,19 +30,19 @@ export function* reconcileGapEvidence(context: LoadContext, entries: readonly Di
   else if (request.topic !== METADATA_TOPIC) {
     yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
     if (hasLostFirstSegment(context))
-      yield* recreateLostSegments(context, [context.logStartOffset, ...context.baseOffsets]);
+      yield* recreateLostSegments(context, [context.localStartOffset, ...context.baseOffsets]);
   }
 }
 
 /** Until a log's first roll is flushed, only the header evidence shows that it had earlier records. */
 function hasLostFirstSegment({
   baseOffsets: [first = 0],
-  logStartOffset,
+  localStartOffset,
   request,
   headers,
 }: LoadContext): boolean {
   if (request.trusted || request.checkpointed.recoveryPoint > first) return false;
-  return logStartOffset < first && headers.epochOf(first - 1) >= 0;
+  return localStartOffset < first && headers.epochOf(first - 1) >= 0;
 }
 
 /** Treats every tail gap as a loss after the evidence was lost. A repair confirms those that are legal. */
@@ -60,7 +60,8 @@ function* distrustTailGaps(context: LoadContext): Steps<void> {
   };
   // The first epoch starts at the log start offset. After a crash, it may predate a deletion.
   const [firstEpoch] = checkpointedEpochs.entries;
-  if (firstEpoch !== undefined) expectSegmentsIn(firstEpoch.startOffset, baseOffsets[0] ?? 0);
+  if (firstEpoch !== undefined && context.request.config.tiering === null)
+    expectSegmentsIn(firstEpoch.startOffset, baseOffsets[0] ?? 0);
   for (let i = 0; i + 1 < baseOffsets.length; i++) {
     const nextOffset = baseOffsets[i + 1] as number;
     const { endOffset } = yield* readTail(context, baseOffsets[i] as number);
@@ -158,7 +159,7 @@ export function* recordLoss(context: LoadContext, endOffset: number): Steps<void
  * @throws DiskError
  */
 function* recreateLostSegments(context: LoadContext, expected: readonly number[]): Steps<void> {
-  const { baseOffsets, files, gaps, path, logStartOffset } = context;
+  const { baseOffsets, files, gaps, path, localStartOffset } = context;
   const { disk, clock } = context.resources.environment;
   const [firstOffset = -1] = baseOffsets;
   // Otherwise the log was fully truncated after the evidence was saved.
@@ -168,7 +169,7 @@ function* recreateLostSegments(context: LoadContext, expected: readonly number[]
     if (files.has(name)) continue;
     const next = baseOffsets.findIndex((base) => base > baseOffset);
     const nextOffset = baseOffsets[next];
-    if (nextOffset === undefined || (expected[i + 1] ?? nextOffset) <= logStartOffset) continue;
+    if (nextOffset === undefined || (expected[i + 1] ?? nextOffset) <= localStartOffset) continue;
     if (gaps.explainsTailGap(baseOffset, nextOffset)) continue;
     // Recovery finds an unflushed gap only between segments. Before the first, it would pass for retention.
     if (baseOffset < firstOffset) context.missingOffsets.push(baseOffset);
@@ -223,7 +224,7 @@ export function* finishGapEvidence(
   for (const segment of gaps.hasStaleDigests ? segments : [])
     if (segment.needsFlush(segment !== active)) yield* completeDisk((done) => segment.file.flush(done));
   gaps.hasStaleDigests = false;
-  const wasDeleting = !request.trusted && firstOffset > 0 && context.logStartOffset === firstOffset;
+  const wasDeleting = !request.trusted && firstOffset > 0 && context.localStartOffset === firstOffset;
   if (!hasLostEnd && !isStale && !wasDeleting && !hasNewDigest) return;
   // The next checkpoints no longer show the loss or the deletion. The write also flushes the directory.
   yield* saveGapEvidence(context, baseOffsets);

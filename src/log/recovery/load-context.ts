@@ -41,6 +41,8 @@ export interface LoadRequest {
   readonly trusted: boolean;
   /** The checkpointed offsets, each 0 if its checkpoint has no entry for the log. */
   readonly checkpointed: CheckpointedOffsets;
+  /** If not, `checkpointed.logStartOffset` is 0. */
+  readonly hasLogStartEntry?: boolean;
   /** Called before corruption in `file` truncates the log. Throwing fails the load and keeps the records. */
   readonly beforeTruncation?: (endOffset: number, file: string, reason: string) => void;
   /**
@@ -79,6 +81,8 @@ export interface LoadContext {
   readonly baseOffsets: number[];
   /** The checkpointed log start offset, after validation against the leader epochs. */
   readonly logStartOffset: number;
+  /** Local segments below this offset were being deleted. At least `logStartOffset`. */
+  readonly localStartOffset: number;
   readonly epochs: LeaderEpochCache;
   /** The epochs in the checkpoint. Empty if it is missing or malformed. */
   readonly checkpointedEpochs: LeaderEpochCache;

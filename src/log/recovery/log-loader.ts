@@ -84,23 +84,25 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
   // log with the same name.
   const isStartOffsetStale = topicId === ZERO_UUID && context.logStartOffset > logEndOffset;
-  const logStartOffset = Math.max(
-    isStartOffsetStale ? 0 : context.logStartOffset,
+  const localStartOffset = Math.max(
+    isStartOffsetStale ? 0 : context.localStartOffset,
     segments[0]?.baseOffset ?? 0,
   );
   const hasLostRecords = reportMissingTail(context, logEndOffset);
   // No readable record is left, so restart with an empty segment at the log start offset.
-  if (segments.length === 0 || logEndOffset < logStartOffset) {
+  if (segments.length === 0 || logEndOffset < localStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
-    segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];
+    segments = [createSegment(disk, path, localStartOffset, clock.wallMs())];
     for (const segment of segments) context.opened.push(segment);
-    logEndOffset = logStartOffset;
+    logEndOffset = localStartOffset;
     epochs.clear();
     producers.clear();
-    if (logStartOffset > 0) yield* flushPartitionDirectory(context);
+    if (localStartOffset > 0) yield* flushPartitionDirectory(context);
   }
   epochs.truncateFromEnd(logEndOffset);
-  epochs.truncateFromStart(logStartOffset);
+  const isTiered = request.config.tiering !== null && !isStartOffsetStale;
+  const start = isTiered ? Math.min(tieredStartOffset(context), localStartOffset) : localStartOffset;
+  epochs.truncateFromStart(start);
   snapshots.removeAbove(logEndOffset);
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
   prepareForAppends(segments.at(-1) as Segment, logEndOffset);
@@ -108,7 +110,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   yield* findUndecidedTransactions(context, { segments, logEndOffset });
   const firstMissingOffset = Math.max(
     context.missingOffsets.reduce((a, b) => Math.min(a, b), Infinity),
-    logStartOffset,
+    localStartOffset,
   );
   return new PartitionLog(resources, {
     topic: request.topic,
@@ -122,7 +124,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     irregularities: context.irregularities,
     producers,
     snapshots,
-    offsets: loadedOffsets(context, segments, logStartOffset, logEndOffset),
+    offsets: loadedOffsets(context, segments, { start, localStart: localStartOffset, end: logEndOffset }),
     txnChecksumsDirty: formatTxnChecksums(segments) !== context.txnChecksumText,
     epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
     needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
@@ -133,21 +135,35 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   });
 }
 
+/**
+ * The checkpoint has no entry if the log was not tiered yet when it was written. An offset that is too low is
+ * corrected by the leader, whereas one that is too high would delete remote segments.
+ */
+function tieredStartOffset({ request, logStartOffset, epochs, needsEpochRebuild }: LoadContext): number {
+  if (request.hasLogStartEntry === true || needsEpochRebuild) return logStartOffset;
+  return epochs.entries[0]?.startOffset ?? logStartOffset;
+}
+
 /** @throws DiskError */
 function loadedOffsets(
   { request, gaps }: LoadContext,
   segments: readonly Segment[],
-  start: number,
-  end: number,
+  { start, localStart, end }: Pick<LogOffsets, 'start' | 'localStart' | 'end'>,
 ): LogOffsets {
   const { checkpointed, trusted } = request;
-  // Offsets below the log start count as flushed, since the high watermark is never below it.
-  const flushedEnd = trusted ? end : Math.max(Math.min(checkpointed.recoveryPoint, end), start);
-  const highWatermark = Math.max(Math.min(checkpointed.highWatermark, gaps.unverifiedOffset ?? end), start);
+  // Offsets below the local start count as flushed, since the high watermark is never below it.
+  const flushedEnd = trusted ? end : Math.max(Math.min(checkpointed.recoveryPoint, end), localStart);
+  const highWatermark = Math.max(
+    Math.min(checkpointed.highWatermark, gaps.unverifiedOffset ?? end),
+    localStart,
+  );
   const abortedEnd = segments
     .filter((_, i) => (segments[i + 1]?.baseOffset ?? end) > flushedEnd)
     .reduce((offset, { txnIndex }) => Math.max(offset, Math.min(txnIndex.lastOffset + 1, end)), 0);
-  return new LogOffsets({ start, end, flushedEnd, highWatermark, abortedEnd }, { ...checkpointed });
+  return new LogOffsets(
+    { start, localStart, end, flushedEnd, highWatermark, abortedEnd },
+    { ...checkpointed },
+  );
 }
 
 /** @throws DiskError */
@@ -228,9 +244,10 @@ function* createLoadContext(
     ? null
     : usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
   const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
-  // Finish deleting segments below the log start offset. Some may already be gone, so the rest need not be
-  // contiguous.
-  while (baseOffsets[1] !== undefined && baseOffsets[1] <= logStartOffset) {
+  const evidence = GapEvidence.parse(textOf(GAP_EVIDENCE_FILE) ?? '', compute);
+  const localStartOffset = Math.max(logStartOffset, firstRetainedOffset(request, baseOffsets, evidence));
+  // Finish deleting the earlier segments. Some may already be gone, so the rest need not be contiguous.
+  while (baseOffsets[1] !== undefined && baseOffsets[1] <= localStartOffset) {
     partitionLogger.info('Deleting segment below the log start offset', {
       event: 'log.segment_below_start_deleted',
       baseOffset: baseOffsets[0],
@@ -239,7 +256,6 @@ function* createLoadContext(
     removeSegmentFiles(disk, path, baseOffsets.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
-  const evidence = GapEvidence.parse(textOf(GAP_EVIDENCE_FILE) ?? '', compute);
   return {
     resources,
     request,
@@ -250,6 +266,7 @@ function* createLoadContext(
     files,
     baseOffsets,
     logStartOffset,
+    localStartOffset,
     producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
     corruptTxnIndexes: new Set<number>(),
     incompleteReplays: new Set<number>(),
@@ -266,6 +283,17 @@ function* createLoadContext(
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
+}
+
+/** Local retention leaves the log start offset unchanged, so only the gap evidence records its deletions. */
+function firstRetainedOffset(
+  { config }: LoadRequest,
+  baseOffsets: readonly number[],
+  evidence: { readonly baseOffsets: readonly number[] } | null,
+): number {
+  const first = evidence?.baseOffsets[0] ?? 0;
+  const mayHaveBeenTiered = config.tiering !== null || config.deletesRemoteOnDisable;
+  return mayHaveBeenTiered && baseOffsets.includes(first) ? first : 0;
 }
 
 /**

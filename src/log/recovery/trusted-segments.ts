@@ -33,7 +33,7 @@ export function checkSealedEnd(
   endOffset: number,
   nextOffset: number,
 ): void {
-  const offset = Math.max(endOffset, context.logStartOffset);
+  const offset = Math.max(endOffset, context.localStartOffset);
   if (context.gaps.explainsTailGap(offset, nextOffset)) return;
   context.missingOffsets.push(offset);
   context.logger.error('Records are missing between two segments; check the disk', {

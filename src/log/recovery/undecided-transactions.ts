@@ -40,14 +40,14 @@ export function* findUndecidedTransactions(
 
 /** Reports the segment's first corruption, and adds the offset ranges that may hide a marker to `losses`. */
 function* findLosses(
-  { scanner, resources, gaps, missingOffsets, logStartOffset }: LoadContext,
+  { scanner, resources, gaps, missingOffsets, localStartOffset }: LoadContext,
   segment: Segment,
   endOffset: number,
   losses: Map<number, number>,
 ): Steps<void> {
   let firstOffset: number | undefined;
   const report = (start: number, end: number, mayHideMarker: boolean): void => {
-    if (end <= logStartOffset) return;
+    if (end <= localStartOffset) return;
     firstOffset ??= start;
     if (mayHideMarker) losses.set(start, end);
   };

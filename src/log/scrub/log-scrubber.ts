@@ -108,7 +108,7 @@ export class LogScrubber {
     for (const { name, topic, partition } of this.#partitionsFrom(progress.partition ?? '')) {
       if (name !== progress.partition) progress.offset = 0;
       progress.partition = name;
-      // Starting a load would subject a tiered or stray log to retention.
+      // Starting a load would subject a stray log to retention.
       yield (resume) => lazyLogs.afterLoad(name, resume);
       const log = this.#registry.get(topic, partition);
       if (log !== null) yield* log.tasks.guard('scrub', this.#scrubLog(log, context));

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
 import { retryOnColdRead } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
@@ -14,8 +14,21 @@ export interface ScrubContext {
   /** The read buffer, of at most `MAX_UNCACHED_READ_BYTES`. */
   readonly window: Buffer;
   /** Waits until the rate allows a read. */
-  readonly throttle: (bytes: number) => Steps<void>;
+  readonly throttle?: (bytes: number) => Steps<void>;
+  /** Set before an upload, which reads the page cache rather than the device. */
+  readonly upload?: { readonly startOffset: number; readonly onBatch: (batch: ScrubbedBatch) => void };
 }
+
+export interface ScrubbedBatch {
+  readonly position: number;
+  /** Equal to `lastOffset` for magic 0 and 1. */
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly maxTimestampMs: number;
+}
+
+/** Bytes per `DiskFile.verifyBatches` call. */
+const VERIFY_BYTES = 4 << 20;
 
 /** `interrupted` means that the segment changed or file descriptors ran out. */
 export type ScrubResult = 'valid' | 'corrupt' | 'interrupted';
@@ -45,6 +58,10 @@ export class SegmentScrub {
   readonly #digest: DigestState = { gapDigest: EMPTY_GAP_DIGEST, digestMarks: null };
   #epochMismatchCount = 0;
   #epochMismatchOffset = -1;
+  /** The headers of the next batches, whose CRCs a thread has verified. Null if no thread does that. */
+  #headers: Buffer | null = null;
+  #headerStart = 0;
+  #onBatch: ((batch: ScrubbedBatch) => void) | undefined;
 
   /** @param index the segment's index in the log. It must not be the active segment. */
   constructor(core: LogCore, index: number, context: ScrubContext) {
@@ -74,15 +91,22 @@ export class SegmentScrub {
     return 'corrupt';
   }
 
+  get #startOffset(): number {
+    return Math.max(this.#core.offsets.localStart, this.#context.upload?.startOffset ?? 0);
+  }
+
   get #reportedOffset(): number {
-    return Math.min(Math.max(this.#nextOffset, this.#core.offsets.localStart), this.#endOffset - 1);
+    return Math.min(Math.max(this.#nextOffset, this.#startOffset), this.#endOffset - 1);
   }
 
   *#verifySegment(): Steps<boolean> {
     const { sizeBytes, baseOffset } = this.#segment;
-    const { localStart: start } = this.#core.offsets;
+    const start = this.#startOffset;
     if (start > baseOffset) yield* this.#skipDeletedBatches((yield* this.#lookUp(start)) ?? sizeBytes);
+    this.#onBatch = this.#context.upload?.onBatch;
+    if (this.#onBatch !== undefined && this.#segment.file.verifyBatches) this.#headers = Buffer.alloc(0);
     while (this.#position < sizeBytes) {
+      if (this.#headerStart === this.#headers?.length) yield* this.#verifyOnThread(sizeBytes);
       if (!(yield* this.#verifyBatch(sizeBytes - this.#position))) return false;
       yield;
     }
@@ -91,6 +115,19 @@ export class SegmentScrub {
     if (this.#epochMismatchCount !== 1) return this.#verifyGapDigest();
     this.#nextOffset = this.#epochMismatchOffset;
     return false;
+  }
+
+  /** From the first batch that the thread does not confirm, the batches are read through the window. */
+  *#verifyOnThread(endPosition: number): Steps<void> {
+    this.#checkUnchanged();
+    const lengthBytes = Math.min(VERIFY_BYTES, endPosition - this.#position);
+    const headers = yield* awaitResult<Buffer | DiskError>((done) =>
+      this.#segment.file.verifyBatches?.(this.#position, lengthBytes, done),
+    );
+    this.#checkUnchanged();
+    if (headers instanceof DiskError) throw headers;
+    this.#headers = headers.length > 0 ? headers : null;
+    this.#headerStart = 0;
   }
 
   /** Batches below the log start offset could not be repaired, so they are read only for the gap digest. */
@@ -127,18 +164,22 @@ export class SegmentScrub {
   /** Verifies the batch at the current position, and moves past it if it is valid. */
   *#verifyBatch(availableBytes: number): Steps<boolean> {
     if (availableBytes < MIN_ENTRY_BYTES) return false;
-    const start = yield* this.#load(this.#position, Math.min(availableBytes, BATCH_HEADER_BYTES));
-    const view = this.#view.moveTo(this.#context.window, start);
+    const position = this.#position;
+    const headers = this.#headers;
+    const headerBytes = Math.min(availableBytes, BATCH_HEADER_BYTES);
+    const start = headers === null ? yield* this.#load(position, headerBytes) : this.#headerStart;
+    if (headers !== null) this.#headerStart += BATCH_HEADER_BYTES;
+    const view = this.#view.moveTo(headers ?? this.#context.window, start);
     const { sizeBytes, magic } = view;
     const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
     if (magic < 0 || magic > CURRENT_MAGIC || sizeBytes < minSizeBytes || sizeBytes > availableBytes)
       return false;
     if (magic < CURRENT_MAGIC) return yield* this.#verifyLegacyEntry(sizeBytes);
-    const { baseOffset, endOffset, partitionLeaderEpoch, crc } = view;
+    const { baseOffset, endOffset, partitionLeaderEpoch, crc, maxTimestampMs } = view;
     // Written so that an offset that is not a number fails too.
     if (!(baseOffset >= this.#nextOffset && endOffset > baseOffset && endOffset <= this.#endOffset))
       return false;
-    if (crc !== (yield* this.#checksum(this.#position + BatchField.attributes, this.#position + sizeBytes)))
+    if (!headers && crc !== (yield* this.#checksum(position + BatchField.attributes, position + sizeBytes)))
       return false;
     if (!isEpochValid(this.#core, baseOffset, partitionLeaderEpoch)) {
       this.#epochMismatchCount++;
@@ -146,6 +187,7 @@ export class SegmentScrub {
     }
     if (!this.#core.gaps.explainsInnerGap(this.#reportedOffset, baseOffset)) return false;
     recordGap(this.#digest, this.#position, this.#nextOffset, baseOffset);
+    this.#onBatch?.({ position, baseOffset, lastOffset: endOffset - 1, maxTimestampMs });
     this.#nextOffset = endOffset;
     this.#position += sizeBytes;
     return true;
@@ -156,8 +198,9 @@ export class SegmentScrub {
     const { window } = this.#context;
     const start = yield* this.#load(this.#position, Math.min(sizeBytes, window.length));
     if (sizeBytes <= window.length && !isLegacyCrcValid(window, start)) return false;
-    const { lastOffset } = readLegacyEntry(window, start);
+    const { lastOffset, maxTimestampMs } = readLegacyEntry(window, start);
     if (!(lastOffset >= this.#nextOffset && lastOffset < this.#endOffset)) return false;
+    this.#onBatch?.({ position: this.#position, baseOffset: lastOffset, lastOffset, maxTimestampMs });
     this.#nextOffset = lastOffset + 1;
     this.#position += sizeBytes;
     return true;
@@ -196,7 +239,7 @@ export class SegmentScrub {
     const { window, throttle } = this.#context;
     this.#checkUnchanged();
     const readBytes = Math.min(window.length, this.#segment.sizeBytes - position);
-    yield* throttle(readBytes);
+    if (throttle !== undefined) yield* throttle(readBytes);
     let outcome = 0 as DiskError | number;
     yield (resume) =>
       this.#core.resources.environment.disk.readUncached(this.#path, position, readBytes, (result) => {

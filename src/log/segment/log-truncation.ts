@@ -9,6 +9,7 @@ import { newScanner } from '../log-resources.ts';
 import { inspectOffset } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import type { LogPrefix } from '../tier/log-prefix.ts';
 import { markMovedBeforeCut, truncateWithDigest } from './active-digest.ts';
 import { removeGapEvidence } from './gap-marker.ts';
 import { protectQueuedPages } from './queued-pages.ts';
@@ -66,7 +67,9 @@ export class LogTruncation {
         epochs.truncateFromEnd(offset);
         return done(null);
       }
-      if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
+      // Restarting at a remote offset would raise the log start offset, and with it delete remote records.
+      if (offset < segments.first.baseOffset)
+        return this.truncateFullyAndStartAt(Math.min(offset, offsets.start), done);
       return this.#truncate({ offset, isFull: false, isCanceled }, done, (prefix) => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset ?? offset, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
@@ -77,20 +80,29 @@ export class LogTruncation {
     });
   }
 
-  /** See `PartitionLog.truncateFullyAndStartAt`. */
-  truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
+  /**
+   * See `PartitionLog.truncateFullyAndStartAt`.
+   * @param prefix ends at `offset`. Its producer snapshot must be the log's only one.
+   */
+  truncateFullyAndStartAt(offset: number, done: DiskCallback, prefix?: LogPrefix): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
       const truncation = { offset: Math.min(offset, offsets.start), isFull: true };
       this.#truncate(truncation, done, () => {
         this.#core.minTruncationOffset = 0;
         this.#deleteAllSegments(offset);
+        this.#core.snapshots.removeAbove(prefix?.endOffset ?? -1);
         this.#core.attachSegment(segments.active);
         offsets.restartAt(offset);
         // Until the directory is flushed, a power loss may bring back the old segments.
         offsets.setPendingTruncation(truncation);
         producers.transactions.setHighWatermark(offset);
-        epochs.clear();
+        epochs.replace(prefix?.epochs ?? []);
+        if (prefix === undefined) return;
+        offsets.start = prefix.startOffset;
+        epochs.truncateFromStart(prefix.startOffset);
+        epochs.truncateFromEnd(offset);
+        this.#isRebuilding = true;
       });
     });
   }
@@ -244,7 +256,7 @@ export class LogTruncation {
    * @throws DiskError, leaving the log partially truncated
    */
   #deleteAllSegments(offset: number): void {
-    const { resources, location, segments, producers, snapshots } = this.#core;
+    const { resources, location, segments, producers } = this.#core;
     const { disk, clock } = resources.environment;
     // The new segments may reuse the names of those queued for deletion.
     finishSteps(this.#host.deleter.renameQueued());
@@ -253,8 +265,6 @@ export class LogTruncation {
     this.#core.gaps.clearActiveDigest();
     this.#core.gaps.truncateFromEnd(0);
     this.#core.gaps.isDirty = true;
-    // Remove all snapshots.
-    snapshots.removeAbove(-1);
     producers.clear();
   }
 

@@ -14,6 +14,8 @@ export interface RetentionSegment {
   readonly maxTimestampMs: number;
 }
 
+export type RetentionLimits = Pick<LogConfig, 'retentionMs' | 'retentionBytes'>;
+
 /** The properties of a log that retention depends on. */
 export interface RetentionLog {
   /** In offset order, with the active segment last. */
@@ -73,6 +75,7 @@ export function* verifyDeletableSegments(core: LogCore, nowMs: number): Steps<bo
  */
 export function retentionDeadlineMs(core: LogCore, nowMs: number): number {
   const { config } = core;
+  if (!appliesRetention(core)) return Number.POSITIVE_INFINITY;
   const log = retentionView(core);
   if (countDeletable(log, config, nowMs) > 0) return Number.NEGATIVE_INFINITY;
   const expiresByTime = config.cleanupPolicy.includes('delete') && config.retentionMs >= 0;
@@ -90,9 +93,34 @@ function findDeletable(
   core: LogCore,
   nowMs: number,
 ): { readonly count: number; readonly unverified: readonly Segment[] } {
-  const count = countDeletable(retentionView(core), core.config, nowMs);
+  const count = appliesRetention(core) ? countDeletable(retentionView(core), core.config, nowMs) : 0;
   const deletable = core.segments.all().slice(0, count);
   return { count, unverified: deletable.filter((segment) => !segment.isMaxTimestampVerified) };
+}
+
+/** The retention of a tiered log depends on its remote segments, unless it has none and will get none. */
+function appliesRetention({ config: { tiering }, offsets }: LogCore): boolean {
+  return tiering === null || (tiering.isCopyDisabled && offsets.start === offsets.localStart);
+}
+
+/**
+ * Returns the end offset of the leading segments that breach `limits`, which may include the active one.
+ * Their timestamps are not verified.
+ * @throws DiskError
+ */
+export function breachedEndOffset(core: LogCore, limits: RetentionLimits, nowMs: number): number {
+  const view = retentionView(core);
+  // Otherwise one record with a future timestamp would keep all later segments on the local disk.
+  const segments = view.segments.map(({ baseOffset, sizeBytes, maxTimestampMs }) => ({
+    baseOffset,
+    sizeBytes,
+    maxTimestampMs: maxTimestampMs > nowMs ? -1 : maxTimestampMs,
+  }));
+  const log = { ...view, segments };
+  return segmentEndOffset(
+    log,
+    Math.max(countSizeBreached(log, limits), countTimeBreached(log, limits, nowMs)) - 1,
+  );
 }
 
 function retentionView({ segments, offsets, resources, location }: LogCore): RetentionLog {
@@ -130,7 +158,7 @@ export function countDeletable(log: RetentionLog, config: LogConfig, nowMs: numb
   return Math.max(count, countSizeBreached(log, config), countTimeBreached(log, config, nowMs));
 }
 
-function countSizeBreached(log: RetentionLog, { retentionBytes }: LogConfig): number {
+function countSizeBreached(log: RetentionLog, { retentionBytes }: RetentionLimits): number {
   if (retentionBytes < 0) return 0;
   let excessBytes = log.sizeBytes - retentionBytes;
   return countWhile(log, (i) => {
@@ -141,7 +169,7 @@ function countSizeBreached(log: RetentionLog, { retentionBytes }: LogConfig): nu
   });
 }
 
-function countTimeBreached(log: RetentionLog, { retentionMs }: LogConfig, nowMs: number): number {
+function countTimeBreached(log: RetentionLog, { retentionMs }: RetentionLimits, nowMs: number): number {
   if (retentionMs < 0) return 0;
   return countWhile(log, (i) => nowMs - newestWriteMs(log, i) > retentionMs);
 }

@@ -74,6 +74,7 @@ export class BrokerStartup {
     server.connections.serve();
     // Has no effect if loading was already started above.
     partitions.start();
+    replicas.tiering?.start();
     partitions.onceSettled(() => {
       moves.resume();
       logs.scrubber?.start();
@@ -96,11 +97,19 @@ export class BrokerStartup {
   #startReplicas(logs: LogManager): Replicas {
     const { config, dynamicConfigs, logger } = this.#context;
     const { source, channel, quorum } = this.#options.quorumMember;
-    const replicas = createReplicas(this.#context, { logs, channel, quorum, brokerEpoch: this.#brokerEpoch });
+    const replicas = createReplicas(this.#context, {
+      logs,
+      channel,
+      quorum,
+      brokerEpoch: this.#brokerEpoch,
+      hasRecentHeartbeat: this.#hasRecentHeartbeat,
+    });
     this.#parts.replication = replicas.replication;
     this.#parts.partitions = replicas.partitions;
     this.#parts.moves = replicas.moves;
+    this.#parts.tiering = replicas.tiering;
     source.subscribe(replicas.partitions);
+    if (replicas.tiering !== null) source.subscribe(replicas.tiering);
     source.subscribe(replicas.replication);
     for (const warning of metadataWarnings(config, logger)) source.subscribe(warning);
     source.subscribe(new DynamicLogConfigs(dynamicConfigs, logs));
@@ -138,8 +147,7 @@ export class BrokerStartup {
       channel: quorumMember.channel,
       quorum: quorumMember.quorum,
       brokerEpoch: this.#brokerEpoch,
-      hasRecentHeartbeat: () =>
-        this.#parts.lifecycle?.isSessionCurrent === true && quorumMember.isReceivingMetadata,
+      hasRecentHeartbeat: this.#hasRecentHeartbeat,
       groupAssignmentStepSize,
     });
     quorumMember.source.subscribe(this.#parts.apis.coordinators.groups);
@@ -167,6 +175,9 @@ export class BrokerStartup {
   }
 
   readonly #brokerEpoch = (): number => this.#parts.lifecycle?.brokerEpoch ?? -1;
+
+  readonly #hasRecentHeartbeat = (): boolean =>
+    this.#parts.lifecycle?.isSessionCurrent === true && this.#options.quorumMember.isReceivingMetadata;
 
   #isRegistered(): boolean {
     return this.#parts.lifecycle?.hasRegistrationInMetadata === true;

@@ -97,7 +97,7 @@ export class Coordinators {
   }
 }
 
-function createPeerConnections(
+export function createPeerConnections(
   { config, ports, interBrokerSecurity }: NodeContext,
   purpose: string,
 ): PeerConnections {

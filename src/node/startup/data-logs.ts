@@ -25,7 +25,8 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     directories: options.directories,
     configOf: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).log,
     topicIdOf: (topic: string) => metadataCache.image.topics.byName(topic)?.id,
-    isTiered: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).isTiered,
+    lacksRemoteStorage: (topic: string) =>
+      topicSettings.settingsFor(topic, metadataCache.image).lacksRemoteStorage,
     isFullyReplicated,
     loadLazily: true,
     scrub: {

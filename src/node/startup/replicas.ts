@@ -1,16 +1,19 @@
 import { Partitions } from '../../broker/replicas/partitions.ts';
 import { ReplicaMoves } from '../../broker/replicas/replica-moves.ts';
 import { Replication } from '../../broker/replicas/replication.ts';
+import type { TieredStorage } from '../../broker/tiering/tiered-storage.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../../metadata/channel/quorum-channel.ts';
 import type { NodeContext } from '../node-context.ts';
+import { createTieredStorage } from './tiering.ts';
 
 export interface ReplicasOptions {
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
   readonly brokerEpoch: () => number;
+  readonly hasRecentHeartbeat: () => boolean;
 }
 
 /** The components that manage this broker's replicas. */
@@ -18,6 +21,7 @@ export interface Replicas {
   readonly replication: Replication;
   readonly partitions: Partitions;
   readonly moves: ReplicaMoves;
+  readonly tiering: TieredStorage | null;
 }
 
 /** Creates the components and routes log failures to them. The caller subscribes them to the metadata. */
@@ -25,7 +29,10 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
   const { config, counters, logger, topicSettings, metadataCache } = context;
   const { clock, network } = context.ports;
   const { logs, channel, quorum, brokerEpoch } = options;
+  const tiering = createTieredStorage(context, { ...options, partitions: () => partitions });
   const replication = new Replication({
+    remoteReads: tiering?.remoteReads,
+    restoreFollower: tiering?.restoreFollower,
     brokerEpoch,
     channel,
     clock,
@@ -39,7 +46,7 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
     counters,
   });
   const { health } = replication;
-  const partitions = new Partitions({
+  const partitions: Partitions = new Partitions({
     localId: config.nodeId,
     logs,
     metadataCache,
@@ -63,5 +70,5 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
     onMoved: (partition, directoryId) => health.onMoved(partition, directoryId),
     quota: replication.quotas.directories,
   });
-  return { replication, partitions, moves };
+  return { replication, partitions, moves, tiering };
 }

@@ -113,6 +113,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     wakeQueue,
     metadataCache,
     partitions: options.replicas.partitions,
+    tiering: options.replicas.tiering ?? undefined,
     fetchSessions: new FetchSessionCache({ maxSessions, memory: context.memory.fetches }, random, counters),
     replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(metadataCache) : null,
     channel: options.channel,

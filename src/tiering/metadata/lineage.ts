@@ -44,3 +44,28 @@ export function findSegment(remote: RemotePartition, log: Lineage, offset: numbe
   }
   return partial;
 }
+
+/** Yields consecutive segments from `offset` on, as long as each matches the log up to its own end. */
+export function* segmentsFrom(
+  remote: RemotePartition,
+  log: Lineage,
+  offset: number,
+): Generator<RemoteSegment> {
+  let match = findSegment(remote, log, offset);
+  for (
+    ;
+    match && match.endOffset === match.segment.endOffset;
+    match = findSegment(remote, log, match.endOffset)
+  )
+    yield match.segment;
+}
+
+/** Returns the first local offset that is not in remote storage. */
+export function uploadedEndOffset(
+  remote: RemotePartition,
+  log: Lineage & { localStartOffset: number },
+): number {
+  let offset = log.localStartOffset;
+  for (const { endOffset } of segmentsFrom(remote, log, offset)) offset = endOffset;
+  return offset;
+}

@@ -23,7 +23,7 @@ export interface RemoteSegment {
   readonly startOffset: number;
   /** Exclusive, unlike in the metadata record. */
   readonly endOffset: number;
-  /** The file's modification time if no record has a timestamp. */
+  /** The time of the upload or, from Kafka, of the last write if no record has a timestamp. */
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
   /** A number if the whole segment has that leader epoch. Use `epochsOf`. */

@@ -2,16 +2,17 @@ import { assert } from '../../../base/assert.ts';
 import { backoffMsFor } from '../../../base/backoff.ts';
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
-import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
+import { FETCH } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
-import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
-import type { Clock, TimerHandle } from '../../../io/clock.ts';
+import type { PeerAddress } from '../../../client/connection/peer-connections.ts';
+import type { TimerHandle } from '../../../io/clock.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { Counters } from '../../../server/counters.ts';
 import { FollowerSession } from './follower-session.ts';
 import { FollowerThrottle } from './follower-throttle.ts';
+import { type LeaderLookupOptions, LeaderLookups } from './leader-lookups.ts';
 import { PartitionMap } from './partition-map.ts';
 
 /**
@@ -26,8 +27,6 @@ const INITIAL_BACKOFF_MS = 20;
  * fetcher that takes over is blocked.
  */
 const HANDOVER_TIMEOUT_MS = 100;
-const EARLIEST_TIMESTAMP = -2;
-const LATEST_TIMESTAMP = -1;
 /** Errors expected while a leader change propagates. They are logged only if they persist. */
 const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -57,20 +56,14 @@ export interface FetchLimits {
   readonly timeoutMs: number;
 }
 
-export interface LeaderFetcherOptions {
+export interface LeaderFetcherOptions extends LeaderLookupOptions {
   readonly leaderId: number;
-  readonly brokerId: number;
   /** Returns -1 while the broker is unregistered, in which case nothing is fetched. */
   readonly brokerEpoch: () => number;
-  /** Returns null while the metadata has no usable address for the leader. */
-  readonly address: () => PeerAddress | null;
-  /** Dedicated to this fetcher, which closes them. */
-  readonly peerConnections: PeerConnections;
   readonly limits: FetchLimits;
   /** The follower replication quota. */
   readonly quota: ReplicationQuota;
   readonly counters: Counters;
-  readonly clock: Clock;
   readonly logger: Logger;
   /**
    * Called before each request so that another fetcher can hand over partitions. The request is sent once
@@ -117,6 +110,7 @@ type WriteCallback = (errorCode: number, errorMessage: string | null) => void;
 export class LeaderFetcher {
   readonly #options: LeaderFetcherOptions;
   readonly #session: FollowerSession;
+  readonly #lookups: LeaderLookups;
   readonly #fetchStates = new PartitionMap<PartitionFetchState>();
   /** Includes every partition that is behind the leader's high watermark. Pruned by `lag`. */
   readonly #lagging = new Set<PartitionFetchState>();
@@ -139,6 +133,7 @@ export class LeaderFetcher {
 
   constructor(options: LeaderFetcherOptions) {
     this.#options = options;
+    this.#lookups = new LeaderLookups(options);
     this.#session = new FollowerSession(options.limits.maxPartitionBytes);
     this.#throttle = new FollowerThrottle(options.quota, this.#session, this.#fetchStates);
   }
@@ -190,14 +185,20 @@ export class LeaderFetcher {
       if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
       return this.#scheduleFetch();
     }
+    return follower.prepare(this.#suspend(fetchState));
+  }
+
+  /** Excludes the partition until the returned callback is called. The other partitions do not wait for it. */
+  #suspend(fetchState: PartitionFetchState): WriteCallback {
+    const { follower } = fetchState;
     this.#session.exclude(follower);
     fetchState.isWriting = true;
-    return follower.prepare((errorCode, errorMessage) => {
+    return (errorCode, errorMessage) => {
       fetchState.isWriting = false;
       if (this.#state === 'closed' || follower.ended) return;
       if (errorCode === ErrorCode.NONE) this.#include(fetchState);
       else this.#onPartitionError(fetchState, errorCode, errorMessage);
-    });
+    };
   }
 
   remove(follower: Follower): void {
@@ -418,7 +419,9 @@ export class LeaderFetcher {
     if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
-      return this.#handleOutOfRange(fetchState, this.#beginWrite(fetchState, round));
+      return this.#lookups.handleOutOfRange(fetchState.follower, this.#beginWrite(fetchState, round));
+    if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE)
+      return this.#lookups.handleMovedOffset(fetchState.follower, this.#suspend(fetchState));
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && fetchState.follower.isRefetching)
       return fetchState.follower.processCorruptLeader(this.#beginWrite(fetchState, round));
     if (errorCode !== ErrorCode.NONE)
@@ -442,7 +445,7 @@ export class LeaderFetcher {
         records: data.records ?? NO_RECORDS,
       },
       round.wallMs,
-      follower.isRefetching ? this.#checkLeaderEndAfter(follower, data.highWatermark, done) : done,
+      follower.isRefetching ? this.#lookups.checkLeaderEndAfter(follower, data.highWatermark, done) : done,
     );
   }
 
@@ -508,66 +511,6 @@ export class LeaderFetcher {
     }
     fetchState.unloggedSinceMs = null;
     return true;
-  }
-
-  /**
-   * Handles OFFSET_OUT_OF_RANGE: the fetch offset is outside the leader's log, so look up the leader's start
-   * and end offsets.
-   */
-  #handleOutOfRange({ follower }: PartitionFetchState, done: WriteCallback): void {
-    this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (startOffset) =>
-      this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) => {
-        if (follower.ended) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-        else follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
-      }),
-    );
-  }
-
-  /**
-   * Returns the callback for a refetch. If the follower then needs a batch at or above the high watermark,
-   * the leader may lack it. A fetch session would send no response, so look up the leader's log end offset.
-   */
-  #checkLeaderEndAfter(follower: Follower, highWatermark: number, done: WriteCallback): WriteCallback {
-    return (errorCode, errorMessage) => {
-      const isWaiting = errorCode === ErrorCode.NONE && !follower.ended && follower.isRefetching;
-      if (!isWaiting || follower.fetchOffset < highWatermark) return done(errorCode, errorMessage);
-      return this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
-        follower.processLeaderEndOffset(endOffset, done),
-      );
-    };
-  }
-
-  #listOffset(
-    { topic, partition, leaderEpoch }: Follower,
-    timestamp: number,
-    onError: WriteCallback,
-    onOffset: (offset: number) => void,
-  ): void {
-    const { brokerId, peerConnections, limits } = this.#options;
-    const address = this.#options.address();
-    if (address === null) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
-    return peerConnections.send(
-      address,
-      LIST_OFFSETS,
-      {
-        replicaId: brokerId,
-        topics: [
-          {
-            name: topic,
-            partitions: [{ partitionIndex: partition, currentLeaderEpoch: leaderEpoch, timestamp }],
-          },
-        ],
-      },
-      { timeoutMs: limits.timeoutMs },
-      (outcome) => {
-        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
-        const result = outcome.topics[0]?.partitions[0];
-        const errorCode = result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-        if (errorCode !== ErrorCode.NONE)
-          return onError(errorCode, 'the leader rejected the ListOffsets request');
-        return onOffset(result?.offset ?? 0);
-      },
-    );
   }
 }
 

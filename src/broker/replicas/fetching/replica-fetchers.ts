@@ -5,6 +5,7 @@ import type { PeerSecurity } from '../../../security/peer-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Network } from '../../../io/network.ts';
 import type { Follower } from '../../../replication/follower.ts';
+import type { RestoreFollower } from '../../../replication/follower-restore.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { Counters } from '../../../server/counters.ts';
 import { type FetchLimits, LeaderFetcher } from './leader-fetcher.ts';
@@ -27,6 +28,7 @@ export interface ReplicaFetchersOptions {
   readonly counters: Counters;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly restoreFollower?: RestoreFollower | undefined;
 }
 
 /** Distributes this broker's follower replicas across the fetchers of their leaders. */

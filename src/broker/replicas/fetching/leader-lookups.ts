@@ -1,0 +1,147 @@
+import { ErrorCode } from '../../../base/errors.ts';
+import { awaitResult, runSteps } from '../../../base/steps.ts';
+import { defineCall, LIST_OFFSETS } from '../../../client/apis.ts';
+import { ClientError } from '../../../client/client-error.ts';
+import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { EpochEnd } from '../../../log/read/read-types.ts';
+import {
+  OffsetForLeaderEpochRequest,
+  OffsetForLeaderEpochResponse,
+} from '../../../protocol/messages/offset-for-leader-epoch.ts';
+import type { FollowerCallback } from '../../../replication/fetched-records.ts';
+import type { Follower } from '../../../replication/follower.ts';
+import type { RestoreFollower, TieredLeader } from '../../../replication/follower-restore.ts';
+
+const LATEST_TIMESTAMP = -1;
+const EARLIEST_TIMESTAMP = -2;
+const EARLIEST_LOCAL_TIMESTAMP = -4;
+const OFFSET_FOR_LEADER_EPOCH = defineCall(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
+
+export interface LeaderLookupOptions {
+  readonly brokerId: number;
+  /** Returns null while the metadata has no usable address for the leader. */
+  readonly address: () => PeerAddress | null;
+  /** Dedicated to one fetcher, which closes them. */
+  readonly peerConnections: PeerConnections;
+  readonly limits: { readonly timeoutMs: number };
+  readonly clock: Clock;
+  /** Absent if tiered storage is disabled. */
+  readonly restoreFollower?: RestoreFollower | undefined;
+}
+
+/** Repositions followers whose Fetch response does not say how to continue. */
+export class LeaderLookups {
+  readonly #options: LeaderLookupOptions;
+
+  constructor(options: LeaderLookupOptions) {
+    this.#options = options;
+  }
+
+  /** Handles OFFSET_MOVED_TO_TIERED_STORAGE. A role change does not wait for the object store. */
+  handleMovedOffset(follower: Follower, done: FollowerCallback): void {
+    const { clock, restoreFollower } = this.#options;
+    const fail = (reason: string): void => done(ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, reason);
+    if (restoreFollower === undefined) return fail('tiered storage is not enabled on this broker');
+    const restore = (leader: TieredLeader): void =>
+      runSteps(clock, restoreFollower(follower, leader), (error, prefix) => {
+        if (error !== null) throw error;
+        if (prefix instanceof Error) fail(prefix.message);
+        else follower.skipRemoteRecords(prefix ?? null, done);
+      });
+    return this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (logStartOffset) =>
+      this.#listOffset(follower, EARLIEST_LOCAL_TIMESTAMP, done, (localStartOffset) =>
+        restore({
+          logStartOffset,
+          localStartOffset,
+          endOffsetForEpoch: (epoch) => awaitResult((found) => this.#findEpochEnd(follower, epoch, found)),
+        }),
+      ),
+    );
+  }
+
+  #findEpochEnd(follower: Follower, leaderEpoch: number, done: (end: EpochEnd | null) => void): void {
+    const { brokerId, peerConnections, limits } = this.#options;
+    const address = this.#options.address();
+    if (address === null) return done(null);
+    const { topic, partition, leaderEpoch: currentLeaderEpoch } = follower;
+    const request = {
+      replicaId: brokerId,
+      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
+    };
+    return peerConnections.send(
+      address,
+      OFFSET_FOR_LEADER_EPOCH,
+      request,
+      { timeoutMs: limits.timeoutMs },
+      (outcome) => {
+        const result = outcome instanceof ClientError ? undefined : outcome.topics[0]?.partitions[0];
+        done(
+          result?.errorCode === ErrorCode.NONE
+            ? { epoch: result.leaderEpoch, endOffset: result.endOffset }
+            : null,
+        );
+      },
+    );
+  }
+
+  /**
+   * Handles OFFSET_OUT_OF_RANGE: the fetch offset is outside the leader's log, so look up the leader's start
+   * and end offsets.
+   */
+  handleOutOfRange(follower: Follower, done: FollowerCallback): void {
+    this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (startOffset) =>
+      this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) => {
+        if (follower.ended) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+        else follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
+      }),
+    );
+  }
+
+  /**
+   * Returns the callback for a refetch. If the follower then needs a batch at or above the high watermark,
+   * the leader may lack it. A fetch session would send no response, so look up the leader's log end offset.
+   */
+  checkLeaderEndAfter(follower: Follower, highWatermark: number, done: FollowerCallback): FollowerCallback {
+    return (errorCode, errorMessage) => {
+      const isWaiting = errorCode === ErrorCode.NONE && !follower.ended && follower.isRefetching;
+      if (!isWaiting || follower.fetchOffset < highWatermark) return done(errorCode, errorMessage);
+      return this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
+        follower.processLeaderEndOffset(endOffset, done),
+      );
+    };
+  }
+
+  #listOffset(
+    { topic, partition, leaderEpoch }: Follower,
+    timestamp: number,
+    onError: FollowerCallback,
+    onOffset: (offset: number) => void,
+  ): void {
+    const { brokerId, peerConnections, limits } = this.#options;
+    const address = this.#options.address();
+    if (address === null) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
+    return peerConnections.send(
+      address,
+      LIST_OFFSETS,
+      {
+        replicaId: brokerId,
+        topics: [
+          {
+            name: topic,
+            partitions: [{ partitionIndex: partition, currentLeaderEpoch: leaderEpoch, timestamp }],
+          },
+        ],
+      },
+      { timeoutMs: limits.timeoutMs },
+      (outcome) => {
+        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
+        const result = outcome.topics[0]?.partitions[0];
+        const errorCode = result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+        if (errorCode !== ErrorCode.NONE)
+          return onError(errorCode, 'the leader rejected the ListOffsets request');
+        return onOffset(result?.offset ?? 0);
+      },
+    );
+  }
+}

@@ -1,0 +1,100 @@
+import { ErrorCode, errorName } from '../../base/errors.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import { UUID_BYTES, writeUuid } from '../../base/uuid.ts';
+import { LIST_OFFSETS } from '../../client/apis.ts';
+import type { Call } from '../../client/call.ts';
+import { ClientError } from '../../client/client-error.ts';
+import type { PeerConnections } from '../../client/connection/peer-connections.ts';
+import { partitionForKey } from '../../client/producer/partitioner.ts';
+import type { Clock } from '../../io/clock.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import type { TopicImage } from '../../metadata/topics/topics-image.ts';
+import type { TopicIdPartition } from '../../tiering/metadata/remote-segment.ts';
+import { TieringError } from '../../tiering/tasks/tiering-error.ts';
+import type { LeaderHint, MetadataCache } from '../cluster/metadata-cache.ts';
+
+export const REQUEST_TIMEOUT_MS = 10_000;
+const RETRY_BACKOFF_MS = 200;
+
+/** Kafka's `RemoteLogMetadataTopicPartitioner`, which hashes Java's `Objects.hash` of the three numbers. */
+export function metadataPartitionFor(
+  { topicId, partition }: Omit<TopicIdPartition, 'topic'>,
+  count: number,
+): number {
+  const bytes = Buffer.alloc(UUID_BYTES);
+  writeUuid(bytes, 0, topicId);
+  const hashLong = (position: number): number =>
+    bytes.readInt32BE(position) ^ bytes.readInt32BE(position + 4);
+  const hash = [hashLong(8), hashLong(0), partition].reduce(
+    (sum, value) => (Math.imul(31, sum) + value) | 0,
+    1,
+  );
+  return partitionForKey(bytes.subarray(0, bytes.writeInt32BE(hash)), count);
+}
+
+export function metadataError(reason: string | ErrorCode): TieringError {
+  const text = typeof reason === 'string' ? reason : errorName(reason);
+  return new TieringError('metadata', `${REMOTE_LOG_METADATA_TOPIC}: ${text}`);
+}
+
+/** Sends requests to the leaders of `__remote_log_metadata`. A failure throws a `TieringError`. */
+export class MetadataPartitions {
+  isClosed = false;
+  readonly #clock: Clock;
+  readonly #metadataCache: MetadataCache;
+  readonly #listener: string;
+  readonly #connections: PeerConnections;
+
+  constructor(clock: Clock, metadataCache: MetadataCache, listener: string, connections: PeerConnections) {
+    this.#clock = clock;
+    this.#metadataCache = metadataCache;
+    this.#listener = listener;
+    this.#connections = connections;
+  }
+
+  get topic(): TopicImage | undefined {
+    return this.#metadataCache.image.topics.byName(REMOTE_LOG_METADATA_TOPIC);
+  }
+
+  leader(partition: number): LeaderHint {
+    return this.#metadataCache.leader(REMOTE_LOG_METADATA_TOPIC, partition);
+  }
+
+  *send<Request, Response>(
+    brokerId: number,
+    call: Call<Request, Response>,
+    request: Request,
+  ): Steps<Response> {
+    const address = this.#metadataCache.node(brokerId, this.#listener);
+    if (address === null) throw metadataError(ErrorCode.LEADER_NOT_AVAILABLE);
+    const outcome = yield* awaitResult<Response | ClientError>((done) =>
+      this.#connections.send(address, call, request, { timeoutMs: REQUEST_TIMEOUT_MS }, done),
+    );
+    if (outcome instanceof ClientError) throw metadataError(outcome.message);
+    return outcome;
+  }
+
+  /** A new leader rejects the lookup of the latest offset until its high watermark is current (KIP-207). */
+  *listOffset(partitionIndex: number, timestamp: number): Steps<number> {
+    const { leaderId, leaderEpoch: currentLeaderEpoch } = this.leader(partitionIndex);
+    const { topics } = yield* this.send(leaderId, LIST_OFFSETS, {
+      replicaId: -1,
+      topics: [
+        { name: REMOTE_LOG_METADATA_TOPIC, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp }] },
+      ],
+    });
+    const result = topics[0]?.partitions[0];
+    if (result?.errorCode !== ErrorCode.NONE) throw metadataError(result?.errorCode ?? 'empty response');
+    return result.offset;
+  }
+
+  *backOff(): Steps<void> {
+    const clock = this.#clock;
+    if (!this.isClosed) yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, resume);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.#connections.close();
+  }
+}

@@ -1,0 +1,228 @@
+import type { Steps } from '../../base/steps.ts';
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
+import type { FileSlice } from '../../io/object-store.ts';
+import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
+import { TransactionIndex, TXN_ENTRY_BYTES } from '../index/transaction-index.ts';
+import type { LogCore } from '../log-core.ts';
+import { newScanner } from '../log-resources.ts';
+import { replayProducers } from '../producer/producer-replay.ts';
+import { encodeInSteps } from '../producer/producer-snapshot.ts';
+import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { SegmentScrub } from '../scrub/segment-scrub.ts';
+import { breachedEndOffset, type RetentionLimits } from '../segment/retention.ts';
+import type { Segment } from '../segment/segment.ts';
+import { ExportIndexes } from './export-indexes.ts';
+import type { LogPrefix } from './log-prefix.ts';
+
+const MAX_WINDOW_BYTES = 256 << 10;
+
+/** The verified batches from some offset to the end of a sealed segment. */
+export interface SegmentExport {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  /** -1 if no record has a timestamp. */
+  readonly maxTimestampMs: number;
+  /** The first entry is at `startOffset`. */
+  readonly epochs: readonly EpochEntry[];
+  readonly file: FileSlice;
+  readonly indexes: Record<'offset' | 'timestamp' | 'producerSnapshot' | 'leaderEpoch', Buffer> & {
+    readonly transaction: Buffer | null;
+  };
+  /** Whether the path has referred to the verified file ever since. */
+  readonly isUnchanged: () => boolean;
+}
+
+/**
+ * The operations that tiered storage needs on the local part of a log. They throw a `DiskError` with
+ * `ECORRUPT` if the data is corrupt, and with `ECANCELED` if the log has changed meanwhile.
+ */
+export class LocalTier {
+  readonly #core: LogCore;
+
+  constructor(core: LogCore) {
+    this.#core = core;
+  }
+
+  get epochs(): readonly EpochEntry[] {
+    return this.#core.epochs.entries;
+  }
+
+  /** Adds the epochs before the first known one, which recovery cannot rebuild from local batches. */
+  restoreEpochs(earlier: readonly EpochEntry[]): void {
+    const { epochs, offsets } = this.#core;
+    epochs.replace([...earlier, ...epochs.entries]);
+    epochs.truncateFromStart(offsets.start);
+  }
+
+  /** The base offset of the segment that contains `offset`, or of the first one. */
+  segmentStart(offset: number): number {
+    const { segments } = this.#core;
+    return (segments.at(Math.max(segments.floor(offset), 0)) as Segment).baseOffset;
+  }
+
+  /** The end offset of the segment that contains `offset`, or Infinity if that is the active one. */
+  segmentEnd(offset: number): number {
+    const { segments } = this.#core;
+    return segments.at(segments.floor(offset) + 1)?.baseOffset ?? Infinity;
+  }
+
+  /** The number and size of the segments whose base offset is in `[startOffset, endOffset)`. */
+  measure(startOffset: number, endOffset = Infinity): { readonly count: number; readonly sizeBytes: number } {
+    const { segments } = this.#core;
+    const selected = segments
+      .all()
+      .slice(segments.floor(startOffset - 1) + 1, segments.floor(endOffset - 1) + 1);
+    return { count: selected.length, sizeBytes: selected.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) };
+  }
+
+  /** See `breachedEndOffset`. */
+  breachedEndOffset(limits: RetentionLimits, nowMs: number): number {
+    return breachedEndOffset(this.#core, limits, nowMs);
+  }
+
+  /** Whether a lost marker leaves the outcome of a transaction below `endOffset` unknown. */
+  hasUndecidedTransactions(startOffset: number, endOffset: number): boolean {
+    return this.#core.gaps.firstUndecidedOffset(startOffset) < endOffset;
+  }
+
+  /** Returns null if no sealed segment has a batch in `[offset, maxEndOffset)`. Those must be flushed. */
+  *exportSegment(offset: number, maxEndOffset: number): Steps<SegmentExport | null> {
+    const core = this.#core;
+    // Compaction may have left a segment without batches.
+    for (let next = offset; this.segmentEnd(next) <= maxEndOffset; next = this.segmentEnd(next)) {
+      if (offset < core.offsets.localStart) throw this.#canceled();
+      const segment = core.segments.at(core.segments.floor(next)) as Segment;
+      const endOffset = this.segmentEnd(next);
+      const isUnchanged = this.#watch(segment);
+      const built = yield* this.#verify(segment, offset);
+      if (built.position < 0) continue;
+      const producerSnapshot = yield* this.#producerSnapshot(endOffset);
+      if (!isUnchanged() || offset < core.offsets.localStart) throw this.#canceled();
+      if (this.hasUndecidedTransactions(offset, endOffset))
+        throw this.#corrupt('a transaction marker is lost');
+      const { startOffset, position, maxTimestampMs } = built;
+      const history = this.epochs.filter((entry) => entry.startOffset < endOffset);
+      const epochs = [
+        { epoch: core.epochs.epochOf(offset), startOffset },
+        ...history.filter((entry) => entry.startOffset > offset),
+      ];
+      const indexes = {
+        ...built.finish(),
+        producerSnapshot,
+        leaderEpoch: Buffer.from(formatEpochCheckpoint(history)),
+        transaction: this.#transactionIndex(segment, startOffset),
+      };
+      const file = { path: segment.file.path, position, lengthBytes: segment.sizeBytes - position };
+      return { startOffset, endOffset, maxTimestampMs, epochs, file, indexes, isUnchanged };
+    }
+    return null;
+  }
+
+  *#verify(segment: Segment, startOffset: number): Steps<ExportIndexes> {
+    const core = this.#core;
+    const built = new ExportIndexes(startOffset, segment.sizeBytes, core.config.indexIntervalBytes);
+    const result = yield* new SegmentScrub(core, core.segments.floor(segment.baseOffset), {
+      window: Buffer.allocUnsafe(Math.min(segment.sizeBytes, MAX_WINDOW_BYTES)),
+      upload: { startOffset, onBatch: (batch) => built.add(batch) },
+    }).run();
+    if (result === 'interrupted') throw this.#canceled();
+    if (result === 'corrupt') throw this.#corrupt(`the segment at offset ${segment.baseOffset} is corrupt`);
+    return built;
+  }
+
+  /** Returns the entries for the markers from `offset` on. */
+  #transactionIndex({ txnIndex, baseOffset }: Segment, offset: number): Buffer | null {
+    const { disk } = this.#core.resources.environment;
+    const { path, count, checksum } = txnIndex;
+    if (count === 0) return null;
+    const bytes = disk.readFile(path);
+    const stored = TransactionIndex.open(disk, path, baseOffset, bytes.length, { entries: count, checksum });
+    if (stored === null) throw this.#corrupt(`${path} is corrupt; restart the broker to rebuild it`);
+    try {
+      let first = 0;
+      while (first < count && stored.at(first).lastOffset < offset) first++;
+      return first === count ? null : bytes.subarray(first * TXN_ENTRY_BYTES, count * TXN_ENTRY_BYTES);
+    } finally {
+      stored.close();
+    }
+  }
+
+  /** Describes the remote records to a copy of the log. */
+  *prefix(): Steps<LogPrefix> {
+    const endOffset = this.#core.segments.first.baseOffset;
+    const producerSnapshot = yield* this.#producerSnapshot(endOffset);
+    const startOffset = Math.min(this.#core.offsets.start, endOffset);
+    return { startOffset, endOffset, epochs: [...this.epochs], producerSnapshot };
+  }
+
+  /** Makes the producer snapshot at `offset` durable, so that the earlier segments can be deleted. */
+  *secureProducerState(offset: number): Steps<void> {
+    const bytes = yield* this.#producerSnapshot(offset);
+    if (!this.#core.snapshots.offsets.includes(offset))
+      yield* completeDisk((done) => this.restoreSnapshot(offset, bytes, done));
+  }
+
+  restoreSnapshot(offset: number, bytes: Buffer, done: DiskCallback): void {
+    const { snapshots, background } = this.#core;
+    background.begin();
+    snapshots.restore(offset, bytes, (error) => {
+      background.end();
+      done(error);
+    });
+  }
+
+  /** Rebuilds the snapshot if its file is missing or corrupt. */
+  *#producerSnapshot(offset: number): Steps<Buffer> {
+    const core = this.#core;
+    const { resources, segments, snapshots, compute, background, truncationCount } = core;
+    yield (resume) => background.beginExclusive(resume);
+    let bytes: Buffer | null;
+    try {
+      if (core.offline || offset < segments.first.baseOffset) throw this.#canceled();
+      const earlier = segments.all().filter(({ baseOffset }) => baseOffset < offset);
+      bytes = yield* snapshots.read(offset);
+      if (bytes === null) {
+        const producers = new ProducerStateManager<never>(resources.producerExpiration);
+        const nowMs = resources.environment.clock.wallMs();
+        const source = {
+          producers,
+          snapshots,
+          scanner: newScanner(),
+          compute,
+          nowMs,
+          highWatermark: Infinity,
+        };
+        const corruptOffset = yield* replayProducers(source, earlier, offset);
+        if (corruptOffset !== null && corruptOffset >= core.offsets.start)
+          throw this.#corrupt(`the batch at offset ${corruptOffset} is corrupt`);
+        bytes = yield* encodeInSteps([...producers.entries()], compute);
+      }
+    } finally {
+      background.end();
+    }
+    if (core.offline || core.writes.isSuspended || core.truncationCount !== truncationCount)
+      throw this.#canceled();
+    return bytes;
+  }
+
+  #watch(segment: Segment): () => boolean {
+    const core = this.#core;
+    const { truncationCount, repairCount, segments } = core;
+    const { path } = segment.file;
+    return () =>
+      !core.offline &&
+      core.truncationCount === truncationCount &&
+      core.repairCount === repairCount &&
+      segment.file.path === path &&
+      segments.all().includes(segment);
+  }
+
+  #canceled(): DiskError {
+    return new DiskError('ECANCELED', this.#core.location.path, 'read');
+  }
+
+  #corrupt(detail: string): DiskError {
+    return new DiskError('ECORRUPT', this.#core.location.path, 'verify', { detail });
+  }
+}

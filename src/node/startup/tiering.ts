@@ -1,0 +1,53 @@
+import { assert } from '../../base/assert.ts';
+import { createInternalTopic } from '../../broker/cluster/topic-creation.ts';
+import type { Partitions } from '../../broker/replicas/partitions.ts';
+import { MetadataPartitions } from '../../broker/tiering/metadata-partitions.ts';
+import { TieredStorage } from '../../broker/tiering/tiered-storage.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { remoteStorageConfig } from '../../config/remote-storage.ts';
+import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
+import { createPeerSecurity } from '../../security/create-peer-security.ts';
+import type { NodeContext } from '../node-context.ts';
+import { createPeerConnections } from './coordinators.ts';
+
+export interface TieringOptions {
+  readonly channel: ControllerChannel;
+  /** Not called before `TieredStorage.start`. */
+  readonly partitions: () => Partitions;
+  readonly hasRecentHeartbeat: () => boolean;
+}
+
+/** Returns null if tiered storage is disabled. */
+export function createTieredStorage(context: NodeContext, options: TieringOptions): TieredStorage | null {
+  const { config, ports, logger, memory, metadataCache } = context;
+  const settings = remoteStorageConfig(config);
+  if (settings === null) return null;
+  const { clock, disk, compute, random, openObjectStore } = ports;
+  assert(openObjectStore !== undefined, 'tiered storage requires the object store port');
+  const { channel, partitions, hasRecentHeartbeat } = options;
+  const dynamicConfigs = new DynamicBrokerConfigs(config);
+  const listener = settings.listenerName ?? config.listeners.interBrokerName ?? '';
+  const peerContext =
+    listener === config.listeners.interBrokerName
+      ? context
+      : { ...context, interBrokerSecurity: createPeerSecurity(ports, config, listener) };
+  return new TieredStorage({
+    settings,
+    clock,
+    disk,
+    compute,
+    logger,
+    memory,
+    metadataCache,
+    hasRecentHeartbeat,
+    random: random.fork(),
+    store: openObjectStore(settings.store),
+    config: () => effectiveBrokerConfig(dynamicConfigs, metadataCache.image.configs),
+    connect: (purpose) =>
+      new MetadataPartitions(clock, metadataCache, listener, createPeerConnections(peerContext, purpose)),
+    replicasOf: (topic) => partitions().ofTopic(topic),
+    createTopic: (topic, limitedLogger, done) =>
+      createInternalTopic({ channel, logger: limitedLogger, partitions: partitions() }, topic, done),
+  });
+}

@@ -1,0 +1,79 @@
+/** Finds where a follower can continue without the records that are only remote (`TierStateMachine`). */
+import type { Steps } from '../../base/steps.ts';
+import { parseEpochCheckpoint } from '../../log/directory/checkpoint-file.ts';
+import { decodeInSteps } from '../../log/producer/producer-snapshot.ts';
+import type { LogPrefix } from '../../log/tier/log-prefix.ts';
+import type { Follower } from '../../replication/follower.ts';
+import type { TieredLeader } from '../../replication/follower-restore.ts';
+import { segmentKeys } from '../layout/object-keys.ts';
+import { fetchIndexes } from '../layout/segment-objects.ts';
+import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
+import { deleteLocalSegments } from './local-retention.ts';
+import type { TieringContext } from './tiering-context.ts';
+import { attempt, TieringError } from './tiering-error.ts';
+
+/** Implements `RestoreFollower`. */
+export function* restoreFollower(
+  context: TieringContext,
+  follower: Follower,
+  leader: TieredLeader,
+): Steps<LogPrefix | null | Error> {
+  context.countersOf(follower.topic).restoreRequests++;
+  const outcome = yield* attempt(findPrefix(context, follower, leader));
+  if (outcome instanceof Error) context.countersOf(follower.topic).restoreErrors++;
+  return outcome;
+}
+
+function* findPrefix(
+  context: TieringContext,
+  follower: Follower,
+  leader: TieredLeader,
+): Steps<LogPrefix | null> {
+  const { store, keyPrefix, compute, metadataLog, pools } = context;
+  const { log, fetchOffset } = follower;
+  if (log.config.tiering === null)
+    throw new TieringError('canceled', 'the topic is not tiered on this broker');
+  yield* metadataLog.commit(log, []);
+  if (follower.ended) throw new TieringError('canceled', 'the leader has changed');
+  if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
+    // Keeps the later segments, which may be the only valid copies.
+    const outcome = yield* attempt(deleteLocalSegments(context, log, log.tier.segmentEnd(fetchOffset)));
+    if (outcome === true || fetchOffset < log.localStartOffset) return null;
+    if (outcome !== false && outcome.kind !== 'local') throw outcome;
+  }
+  const segment = yield* chooseSegment(context, follower, leader);
+  const { leaderEpoch, producerSnapshot } = yield* pools.follower.run(
+    fetchIndexes(store, segmentKeys(keyPrefix, log, segment), ['leaderEpoch', 'producerSnapshot']),
+  );
+  yield* decodeInSteps(producerSnapshot, compute, () => null);
+  const epochs = parseEpochCheckpoint(leaderEpoch.toString());
+  const { endOffset } = segment;
+  return { startOffset: Math.min(leader.logStartOffset, endOffset), endOffset, epochs, producerSnapshot };
+}
+
+/** Returns a segment that ends within the leader's local log. Its last record proves its lineage. */
+function* chooseSegment(
+  { catalog, config }: TieringContext,
+  { log }: Follower,
+  leader: TieredLeader,
+): Steps<RemoteSegment> {
+  const remote = catalog.getOrAdd(log);
+  const candidates = remote.finished.slice(remote.indexAbove(leader.localStartOffset - 1));
+  // KIP-1023: an empty replica skips everything that has been uploaded.
+  const isEmpty = log.logStartOffset === log.logEndOffset;
+  if (isEmpty && config().get('follower.fetch.last.tiered.offset.enable')) candidates.reverse();
+  const epochEnds = new Map([[-1, Infinity]]);
+  for (const segment of candidates) {
+    const epoch = lastEpochOf(segment);
+    if (!epochEnds.has(epoch)) {
+      const end = yield* leader.endOffsetForEpoch(epoch);
+      if (end === null) throw new TieringError('canceled', 'the OffsetForLeaderEpoch request failed');
+      epochEnds.set(epoch, end.epoch === epoch ? end.endOffset : -1);
+    }
+    if (segment.endOffset <= (epochEnds.get(epoch) as number)) return segment;
+  }
+  throw new TieringError(
+    'missing',
+    `no remote segment reaches the leader's offset ${leader.localStartOffset}`,
+  );
+}

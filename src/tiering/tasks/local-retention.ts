@@ -1,0 +1,63 @@
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
+import { ObjectStoreError } from '../../io/object-store.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { segmentKeys } from '../layout/object-keys.ts';
+import { segmentsFrom, uploadedEndOffset } from '../metadata/lineage.ts';
+import type { TieringContext } from './tiering-context.ts';
+import { TieringError } from './tiering-error.ts';
+
+/** Lets a long backlog make progress although some requests fail. */
+const MAX_SEGMENTS_PER_ROUND = 16;
+
+/** Deletes the first local segments below `maxOffset` that are uploaded. Returns false if there are none. */
+export function* deleteLocalSegments(
+  context: TieringContext,
+  log: PartitionLog,
+  maxOffset: number,
+): Steps<boolean> {
+  const { tier, localStartOffset } = log;
+  const deletableEnd = (): number => {
+    if (log.offline || log.isTruncating || log.config.tiering === null) return 0;
+    const uploadedEnd = uploadedEndOffset(context.catalog.getOrAdd(log), log);
+    return Math.min(maxOffset, uploadedEnd, log.highWatermark, log.refetchOffset ?? Infinity);
+  };
+  const limit = deletableEnd();
+  let endOffset = localStartOffset;
+  for (let i = 0; i < MAX_SEGMENTS_PER_ROUND && tier.segmentEnd(endOffset) <= limit; i++)
+    endOffset = tier.segmentEnd(endOffset);
+  if (endOffset === localStartOffset) return false;
+  // Recovery could no longer rebuild the leader epochs or the producer state from these segments.
+  if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
+  yield* context.pools.follower.run(confirmObjects(context, log, endOffset));
+  yield* tier.secureProducerState(endOffset);
+  const isUnchanged = log.localStartOffset === localStartOffset && tier.segmentStart(endOffset) === endOffset;
+  if (!isUnchanged || deletableEnd() < endOffset) return false;
+  log.advanceLocalStart(endOffset);
+  return true;
+}
+
+/** The metadata alone would not reveal that the store has lost an upload, or that the leader uses another. */
+function* confirmObjects(
+  { catalog, store, keyPrefix }: TieringContext,
+  log: PartitionLog,
+  endOffset: number,
+): Steps<void> {
+  const remote = catalog.getOrAdd(log);
+  for (const segment of segmentsFrom(remote, log, log.localStartOffset)) {
+    const keys = segmentKeys(keyPrefix, log, segment);
+    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
+      store.get(keys.manifest, null, done),
+    );
+    if (outcome instanceof ObjectStoreError) {
+      if (!remote.isFinished(segment)) break;
+      if (outcome.code !== 'not-found') throw outcome;
+      throw new TieringError(
+        'store',
+        `${keys.manifest} is missing; check that all brokers use the same store`,
+      );
+    }
+    if (segment.endOffset >= endOffset) return;
+  }
+  throw new TieringError('canceled', 'the remote segments have changed');
+}

@@ -1,0 +1,92 @@
+import type { Steps } from '../../base/steps.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
+import { segmentKeys } from '../layout/object-keys.ts';
+import type { PendingSegment, RemotePartition } from '../metadata/remote-partition.ts';
+import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../metadata/remote-segment.ts';
+import { commitState, type TieringContext } from './tiering-context.ts';
+import { attempt, TieringError } from './tiering-error.ts';
+
+/** Bounds the time for which one partition occupies the pool. */
+export const MAX_SEGMENTS_PER_ROUND = 32;
+/** How long the objects of an unfinished upload may still arrive. S3 rejects requests older than this. */
+export const LATE_WRITE_MS = 15 * 60_000;
+
+/** Deletes remote segments: commits DELETE_STARTED, deletes the objects, and commits DELETE_FINISHED. */
+export class RemoteDeleter {
+  readonly #context: TieringContext;
+  /** When this broker first and last deleted the objects of each unfinished upload. */
+  readonly #swept = new WeakMap<RemoteSegment, { readonly firstMs: number; readonly lastMs: number }>();
+
+  constructor(context: TieringContext) {
+    this.#context = context;
+  }
+
+  /** The segments in DELETE_STARTED whose objects have not been deleted yet. */
+  backlog(remote: RemotePartition): PendingSegment[] {
+    return [...remote.pending.values()].filter(
+      ({ state, segment }) => state === SegmentState.DELETE_STARTED && !this.#swept.has(segment),
+    );
+  }
+
+  /** Starts deleting `obsolete`, and continues the earlier deletions. Returns whether more work is left. */
+  *delete(remote: RemotePartition, obsolete: readonly RemoteSegment[]): Steps<boolean> {
+    const context = this.#context;
+    yield* commitState(
+      context,
+      remote,
+      obsolete.slice(0, MAX_SEGMENTS_PER_ROUND),
+      SegmentState.DELETE_STARTED,
+    );
+    const sweptBeforeMs =
+      context.clock.monotonicMs() - context.config().get('remote.log.manager.task.interval.ms');
+    const lastSweepMs = ({ segment }: PendingSegment): number => this.#swept.get(segment)?.lastMs ?? Infinity;
+    const repeated = [...remote.pending.values()]
+      .filter((pending) => lastSweepMs(pending) <= sweptBeforeMs)
+      .sort((a, b) => lastSweepMs(a) - lastSweepMs(b));
+    const due = [...this.backlog(remote), ...repeated].slice(0, MAX_SEGMENTS_PER_ROUND);
+    if (due.length === 0) return false;
+    const deleted: RemoteSegment[] = [];
+    const failure = yield* attempt(context.pools.expiration.run(this.#sweep(remote, due, deleted)));
+    if (failure instanceof TieringError) context.countersOf(remote.topic).deleteErrors++;
+    yield* commitState(context, remote, deleted, SegmentState.DELETE_FINISHED);
+    if (failure instanceof TieringError) throw failure;
+    return obsolete.length > MAX_SEGMENTS_PER_ROUND || this.backlog(remote).length > 0;
+  }
+
+  *#sweep(remote: RemotePartition, due: readonly PendingSegment[], deleted: RemoteSegment[]): Steps<void> {
+    const { clock, countersOf } = this.#context;
+    for (const { segment, wasFinished } of due) {
+      const lastMs = clock.monotonicMs();
+      countersOf(remote.topic).deleteRequests++;
+      yield* deleteObjects(this.#context, remote, segment, wasFinished);
+      const firstMs = this.#swept.get(segment)?.firstMs ?? clock.monotonicMs();
+      if (wasFinished || lastMs - firstMs >= LATE_WRITE_MS) deleted.push(segment);
+      else this.#swept.set(segment, { firstMs, lastMs });
+    }
+  }
+}
+
+/** Deletes the manifest first, so that it always implies the other objects. */
+export function* deleteObjects(
+  { store, keyPrefix }: TieringContext,
+  partition: TopicIdPartition,
+  segment: RemoteSegment,
+  wasFinished: boolean,
+): Steps<void> {
+  const { base, manifest, indexes, log } = segmentKeys(keyPrefix, partition, segment);
+  for (const key of [manifest, indexes, log]) yield* completeStore((done) => store.delete(key, done));
+  if (!wasFinished) yield* abortUploads(store, base);
+}
+
+/** Aiven's plugin needs no permission to list uploads, so a migrated cluster may lack it. */
+export function abortUploads(store: TieringContext['store'], prefix: string): Steps<null> {
+  return completeStore((done) =>
+    store.abortUploads(prefix, (error) => done(error?.code === 'denied' ? null : error)),
+  );
+}
+
+/** The segments whose deletion has not started. */
+export function liveSegments({ finished, pending }: RemotePartition): RemoteSegment[] {
+  const uploads = [...pending.values()].filter(({ state }) => state === SegmentState.COPY_STARTED);
+  return finished.concat(uploads.map(({ segment }) => segment));
+}

@@ -1,0 +1,276 @@
+import { backoffMsFor } from '../../base/backoff.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { findSegment, uploadedEndOffset } from '../metadata/lineage.ts';
+import type { RemotePartition } from '../metadata/remote-partition.ts';
+import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
+import { deleteLocalSegments } from './local-retention.ts';
+import { checkContiguous, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
+import type { RemoteDeleter } from './remote-deleter.ts';
+import { SegmentUpload } from './segment-upload.ts';
+import type { TieringContext } from './tiering-context.ts';
+import { attempt, TieringError } from './tiering-error.ts';
+import { obsoleteSegments, retainedStartOffset } from './total-retention.ts';
+
+/** Uploads pause while this many failed ones await their cleanup, so that an outage adds no metadata. */
+const MAX_FAILED_UPLOADS = 4;
+
+/** A recurring part of a replica's work, with its own schedule and backoff. */
+interface Task {
+  readonly name: 'load' | 'copy' | 'local-retention' | 'retention' | 'deletion';
+  isRunning: boolean;
+  dueMs: number;
+  failures: number;
+  problem: TieringProblem | null;
+}
+
+/** `soon` is the next poll, and `later` is after `remote.log.manager.task.interval.ms`. */
+type NextRun = 'now' | 'soon' | 'later';
+
+function newTask(name: Task['name']): Task {
+  return { name, isRunning: false, dueMs: 0, failures: 0, problem: null };
+}
+
+/**
+ * The tiering work of one replica for one leader epoch. After the remote metadata is loaded, its tasks run
+ * concurrently, so that a slow upload does not hold up the deletion of local segments.
+ */
+export class TieredReplica {
+  readonly #context: TieringContext;
+  readonly #deleter: RemoteDeleter;
+  readonly #replica: Partition;
+  readonly #log: PartitionLog;
+  readonly #remote: RemotePartition;
+  readonly #leaderEpoch: number;
+  readonly #isLeader: boolean;
+  readonly #load = newTask('load');
+  readonly #copy = newTask('copy');
+  readonly #localRetention = newTask('local-retention');
+  readonly #retention = newTask('retention');
+  readonly #deletion = newTask('deletion');
+  #isLoaded = false;
+  #isContiguous = false;
+  #isClosed = false;
+  #upload: SegmentUpload | null = null;
+  #copyDueSinceMs: number | null = null;
+  /** The state at the last poll. A change makes the affected tasks due. */
+  #seen = { activeOffset: -1, startOffset: -1, remoteBytes: -1, config: {} };
+
+  /** @param replica must have a log */
+  constructor(context: TieringContext, deleter: RemoteDeleter, replica: Partition) {
+    this.#context = context;
+    this.#deleter = deleter;
+    this.#replica = replica;
+    this.#log = replica.log as PartitionLog;
+    this.#remote = context.catalog.getOrAdd(replica);
+    this.#leaderEpoch = replica.leaderEpoch;
+    this.#isLeader = replica.isLeader;
+  }
+
+  /** Once false, the instance must be closed and replaced. */
+  get isCurrent(): boolean {
+    const { log, leaderEpoch, isLeader } = this.#replica;
+    const hasSameRole = leaderEpoch === this.#leaderEpoch && isLeader === this.#isLeader;
+    const hasSameState = log === this.#log && this.#context.catalog.get(this.#remote) === this.#remote;
+    return !this.#isClosed && hasSameRole && hasSameState && !this.#log.offline;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#upload?.cancelIfUnwanted();
+  }
+
+  /** Starts the tasks that are due. */
+  poll(): void {
+    this.#upload?.cancelIfUnwanted();
+    if (!this.isCurrent) return;
+    if (!this.#isLoaded) return this.#runIfDue(this.#load, () => this.#loadMetadata());
+    this.#noticeChanges();
+    this.#runIfDue(this.#localRetention, () => this.#applyLocalRetention());
+    if (!this.#isLeader) return;
+    this.#runIfDue(this.#retention, () => this.#applyRetention());
+    this.#runIfDue(this.#deletion, () => this.#deleteObsolete());
+    this.#runIfDue(this.#copy, () => this.#copyNext());
+  }
+
+  #noticeChanges(): void {
+    const { tier, logStartOffset: startOffset, config } = this.#log;
+    const before = this.#seen;
+    const activeOffset = tier.segmentStart(Infinity);
+    const remoteBytes = this.#remote.finishedBytes;
+    this.#seen = { activeOffset, startOffset, remoteBytes, config };
+    if (config !== before.config) expedite(this.#copy, this.#localRetention, this.#retention, this.#deletion);
+    if (startOffset !== before.startOffset) expedite(this.#deletion);
+    if (activeOffset !== before.activeOffset || remoteBytes !== before.remoteBytes)
+      expedite(this.#copy, this.#localRetention);
+  }
+
+  #runIfDue(task: Task, start: () => Steps<NextRun>): void {
+    const { clock, config } = this.#context;
+    if (task.isRunning || task.dueMs > clock.monotonicMs() || !this.isCurrent) return;
+    task.isRunning = true;
+    task.dueMs = clock.monotonicMs() + config().get('remote.log.manager.task.interval.ms');
+    runSteps(clock, this.#log.tasks.guard('tiering', attempt(start())), (error, outcome) => {
+      if (error !== null) throw error;
+      task.isRunning = false;
+      if (!this.isCurrent) return;
+      if (outcome instanceof TieringError) return this.#onFailure(task, outcome);
+      if (outcome !== 'later') task.dueMs = 0;
+      if (outcome === 'soon') return;
+      task.failures = 0;
+      task.problem = null;
+      if (outcome === 'now') clock.defer(() => this.poll());
+    });
+  }
+
+  #onFailure(task: Task, { kind, message }: TieringError): void {
+    const { clock, config, failureLogger } = this.#context;
+    const initialMs = config().get('remote.log.manager.task.retry.backoff.ms');
+    const maxMs = Math.min(
+      config().get('remote.log.manager.task.retry.backoff.max.ms'),
+      config().get('remote.log.manager.task.interval.ms'),
+    );
+    task.dueMs = clock.monotonicMs() + backoffMsFor(task.failures++, initialMs, maxMs);
+    if (kind === 'canceled') return;
+    task.problem = { kind, message, sinceMs: task.problem?.sinceMs ?? clock.wallMs() };
+    const { topic, partition } = this.#remote;
+    const fields = { topic, partition, task: task.name, why: message };
+    failureLogger.warn('Tiered storage task failed; retrying', { event: 'tiering.task_failed', ...fields });
+  }
+
+  *#loadMetadata(): Steps<NextRun> {
+    yield* this.#context.metadataLog.commit(this.#remote, []);
+    if (this.isCurrent) yield* restoreEpochs(this.#remote, this.#log);
+    this.#isLoaded = true;
+    return 'now';
+  }
+
+  *#applyLocalRetention(): Steps<NextRun> {
+    const log = this.#log;
+    const { tiering } = log.config;
+    if (tiering === null) return 'later';
+    const endOffset = log.tier.breachedEndOffset(tiering, this.#context.clock.wallMs());
+    if (yield* deleteLocalSegments(this.#context, log, endOffset)) return 'now';
+    if (!this.isCurrent || log.isTruncating) return 'later';
+    // An idle active segment would stay forever. A backlog of uploads must not cause tiny segments, though.
+    const uploadedEnd = uploadedEndOffset(this.#remote, log);
+    const isNext = this.#isLeader ? log.tier.segmentEnd(uploadedEnd) === Infinity : uploadedEnd >= endOffset;
+    if (endOffset === log.logEndOffset && isNext && !tiering.isCopyDisabled) yield* log.sealActive();
+    return 'later';
+  }
+
+  *#copyNext(): Steps<NextRun> {
+    const log = this.#log;
+    const offset = uploadedEndOffset(this.#remote, log);
+    const dueOffset = yield* this.#copyDueOffset(offset);
+    const endOffset = log.tier.segmentEnd(offset);
+    if (endOffset > dueOffset || !this.isCurrent) {
+      this.#copyDueSinceMs = null;
+      return 'later';
+    }
+    this.#copyDueSinceMs ??= this.#context.clock.monotonicMs();
+    const maxEndOffset = Math.min(dueOffset, log.lastStableOffset, log.tier.segmentStart(Infinity));
+    if (endOffset > maxEndOffset) return 'soon';
+    const failed = this.#deleter.backlog(this.#remote).filter(({ wasFinished }) => !wasFinished);
+    if (failed.length > 0) expedite(this.#deletion);
+    if (failed.length >= MAX_FAILED_UPLOADS) return 'soon';
+    if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
+    const isWanted = (): boolean => this.isCurrent && log.config.tiering?.isCopyDisabled === false;
+    this.#upload = new SegmentUpload(this.#context, log, isWanted);
+    const upload = this.#upload.run(offset, Math.min(maxEndOffset, log.flushedEndOffset));
+    const isCopied = yield* this.#context.pools.copier.run(upload);
+    this.#copyDueSinceMs = null;
+    return isCopied ? 'now' : 'later';
+  }
+
+  /** Returns the offset up to which sealed segments are due for upload (KIP-1241). */
+  *#copyDueOffset(uploadedEnd: number): Steps<number> {
+    const log = this.#log;
+    const { tiering } = log.config;
+    if (tiering === null || tiering.isCopyDisabled) return 0;
+    // After an unclean election, a new follower may have no remote segment to continue from.
+    const previous =
+      uploadedEnd > log.logStartOffset ? findSegment(this.#remote, log, uploadedEnd - 1) : null;
+    const isNeeded = previous !== null && previous.endOffset < previous.segment.endOffset;
+    if (isNeeded && log.tier.segmentEnd(uploadedEnd) === Infinity) yield* log.sealActive();
+    if (isNeeded || tiering.copyLagMs === 0 || tiering.copyLagBytes === 0) return log.logEndOffset;
+    const nowMs = this.#context.clock.wallMs();
+    const lag = { retentionMs: tiering.copyLagMs, retentionBytes: tiering.copyLagBytes };
+    return Math.max(log.tier.breachedEndOffset(lag, nowMs), log.tier.breachedEndOffset(tiering, nowMs));
+  }
+
+  *#applyRetention(): Steps<NextRun> {
+    const log = this.#log;
+    const { config, logStartOffset } = log;
+    if (config.tiering === null) return 'later';
+    if (!this.#context.hasRecentHeartbeat()) return 'soon';
+    yield* restoreEpochs(this.#remote, log);
+    let offset = yield* firstExistingOffset(this.#context, this.#remote, log);
+    if (offset <= logStartOffset)
+      offset = yield* retainedStartOffset(this.#remote, log, this.#context.clock.wallMs());
+    if (!this.isCurrent || log.config !== config) return 'soon';
+    if (offset > log.logStartOffset) {
+      log.advanceLogStart(offset);
+      const fields = { topic: log.topic, partition: log.partition, logStartOffset: offset };
+      this.#context.logger.info('Advanced the log start offset past expired or deleted remote segments', {
+        event: 'tiering.log_start_advanced',
+        ...fields,
+      });
+      return 'now';
+    }
+    if (!this.#isContiguous) yield* checkContiguous(this.#remote, log);
+    this.#isContiguous = true;
+    return 'later';
+  }
+
+  *#deleteObsolete(): Steps<NextRun> {
+    const log = this.#log;
+    const { config } = log;
+    const state = { leaderEpoch: this.#leaderEpoch, nowMs: this.#context.clock.wallMs() };
+    const obsolete = obsoleteSegments(this.#remote, log, state);
+    // After a crash, the log must not start at records that are gone.
+    if (obsolete.length > 0) yield* completeDisk((done) => log.saveLogStart(done));
+    if (!this.isCurrent || log.config !== config || !this.#context.hasRecentHeartbeat()) return 'soon';
+    return (yield* this.#deleter.delete(this.#remote, obsolete)) ? 'now' : 'later';
+  }
+
+  /** @param readProblem reported unless a task has a problem too */
+  status(readProblem: TieringProblem | null): TieredReplicaStatus {
+    const { topic, topicId, partition, finished, finishedBytes } = this.#remote;
+    const { tier, logStartOffset, localStartOffset, sizeBytes, config } = this.#log;
+    const uploadedEnd = uploadedEndOffset(this.#remote, this.#log);
+    const lagEnd = config.tiering?.isCopyDisabled === false ? tier.segmentStart(Infinity) : 0;
+    const lag = tier.measure(tier.segmentStart(uploadedEnd), lagEnd);
+    const deletable = finished
+      .slice(0, this.#remote.indexAbove(logStartOffset))
+      .concat(this.#deleter.backlog(this.#remote).map(({ segment }) => segment));
+    const nowMs = this.#context.clock.monotonicMs();
+    const tasks = [this.#load, this.#retention, this.#copy, this.#localRetention, this.#deletion];
+    return {
+      topic,
+      topicId,
+      partition,
+      isLeader: this.#isLeader,
+      isLoaded: this.#isLoaded,
+      logStartOffset,
+      localStartOffset,
+      uploadedEndOffset: uploadedEnd,
+      localBytes: sizeBytes,
+      remoteBytes: finishedBytes,
+      remoteSegments: finished.length,
+      copyLagBytes: lag.sizeBytes,
+      copyLagSegments: lag.count,
+      copyOverdueMs: Math.floor(nowMs - (this.#copyDueSinceMs ?? nowMs)),
+      deleteLagBytes: deletable.reduce((sum, segment) => sum + segment.sizeBytes, 0),
+      deleteLagSegments: deletable.length,
+      problem: tasks.find(({ problem }) => problem !== null)?.problem ?? readProblem,
+    };
+  }
+}
+
+/** Does not shorten a backoff. */
+function expedite(...tasks: Task[]): void {
+  for (const task of tasks) if (task.failures === 0) task.dueMs = 0;
+}
