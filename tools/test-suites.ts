@@ -15,8 +15,9 @@ export interface Suite {
 /** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
 const SYSTEM = [
   'src/log/recovery/{background-verifier,corruption-sweep}.test.ts',
-  'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress}/**/*.test.ts',
+  'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress,tiering}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
+  'test/conformance/directory-object-store.test.ts',
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,tls-limits,types}.test.ts',
   'test/broker/{built-in-share-consumer,classic-groups,fetch-sessions,metadata,open-file-limit}.test.ts',
@@ -56,7 +57,7 @@ const SHARED_PROCESSES = [
   ['test/broker/[a-l]*.test.ts'],
   ['test/broker/[m-z]*.test.ts'],
   [
-    'test/{control,memory,requests,share,storage}/**/*.test.ts',
+    'test/{control,memory,requests,share,storage,tiering}/**/*.test.ts',
     'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
@@ -64,7 +65,7 @@ const SHARED_PROCESSES = [
   [
     'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
   ],
-  ['src/{log,records,replication}/**/*.test.ts'],
+  ['src/{log,records,replication,tiering}/**/*.test.ts'],
   ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
   ['src/{broker,coordinator,node}/**/*.test.ts'],
   [

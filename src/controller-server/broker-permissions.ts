@@ -1,4 +1,4 @@
-import { isInternalTopic } from '../metadata/topics/internal-topics.ts';
+import { isBrokerOwnedTopic } from '../metadata/topics/internal-topics.ts';
 import {
   AclOperation,
   type Authorizer,
@@ -37,5 +37,5 @@ function isNeededByBrokers(
 ): boolean {
   if (apiKey === ApiKey.DESCRIBE_QUORUM) return operation === AclOperation.DESCRIBE;
   const isCreation = operation === AclOperation.CREATE && resourceType === ResourceType.TOPIC;
-  return apiKey === ApiKey.CREATE_TOPICS && isCreation && isInternalTopic(name);
+  return apiKey === ApiKey.CREATE_TOPICS && isCreation && isBrokerOwnedTopic(name);
 }

@@ -241,7 +241,7 @@ export class PartitionLog extends ReadableLog {
     yield* step((done) => this.flush(done));
     yield* step((done) => this.saveLogStart(done));
     try {
-      yield* step((done) => this.tier.restoreSnapshot(endOffset, producerSnapshot, done));
+      yield* this.tier.secureProducerState(endOffset, producerSnapshot);
       yield* step((done) => this.#getTruncation().truncateFullyAndStartAt(endOffset, done, prefix));
     } finally {
       if (!this.offline) core.snapshots.removeAbove(this.logEndOffset);

@@ -51,6 +51,9 @@ export class TopicSettingsCache {
     if (this.#byTopic.size >= MAX_CACHED_TOPICS) this.#byTopic.clear();
     const overrides = new Map(entries);
     if (mustFlush) overrides.set('flush.messages', '1');
+    // The broker's default retention would make remote segments unreachable.
+    for (const name of topic === REMOTE_LOG_METADATA_TOPIC ? ['retention.ms', 'retention.bytes'] : [])
+      overrides.set(name, entries.get(name) ?? '-1');
     const settings = resolve(this.#config, overrides);
     this.#byTopic.set(topic, { entries, settings });
     return settings;
@@ -67,5 +70,8 @@ export class TopicSettingsCache {
 function resolve(config: BrokerConfig, overrides: ReadonlyMap<string, string>): TopicSettings {
   const resolved = resolveTopicConfig(config, overrides);
   const lacksRemoteStorage = resolved.tiering !== null && !config.get('remote.log.storage.system.enable');
-  return { log: resolved, minInsyncReplicas: resolved.minInsyncReplicas, lacksRemoteStorage };
+  // The controller rejects compaction for a tiered topic, but does not know a broker's static default.
+  const cleanupPolicy = resolved.cleanupPolicy.filter((policy) => policy !== 'compact');
+  const log = resolved.tiering === null ? resolved : { ...resolved, cleanupPolicy };
+  return { log, minInsyncReplicas: resolved.minInsyncReplicas, lacksRemoteStorage };
 }

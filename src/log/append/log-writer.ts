@@ -74,7 +74,8 @@ export class LogWriter implements AppendHost {
   }
 
   #writeClassOf({ request: { origin } }: PendingAppend): WriteClass {
-    if (origin === 'client') return 'produce';
+    // Uploads free space, so they must be recorded even when the disk is full.
+    if (origin === 'client') return this.#core.topic === '__remote_log_metadata' ? 'internal' : 'produce';
     if (this.#core.location.path.endsWith('-future')) return 'move';
     return origin === 'replica' && !this.#core.topic.startsWith('__') ? 'replication' : 'internal';
   }

@@ -37,6 +37,7 @@ export const TIME_INDEX_SUFFIX = '.timeindex';
 export const TXN_INDEX_SUFFIX = '.txnindex';
 /** Producer state as of the offset in the file name. */
 export const SNAPSHOT_SUFFIX = '.snapshot';
+export const SNAPSHOT_COPY_SUFFIX = '.snapshot-copy';
 /** Appended to files that are scheduled for deletion. */
 export const DELETED_SUFFIX = '.deleted';
 /** Appended to cleaner output while it is being written. */

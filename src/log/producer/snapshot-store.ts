@@ -1,8 +1,9 @@
 import { type Disk, DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { CheckpointFormatError } from '../directory/checkpoint-file.ts';
-import { offsetFileName, SNAPSHOT_SUFFIX } from '../directory/file-names.ts';
+import { offsetFileName, SNAPSHOT_COPY_SUFFIX, SNAPSHOT_SUFFIX } from '../directory/file-names.ts';
 import type { LogTasks } from '../log-tasks.ts';
 import type { LogLocation } from '../directory/log-location.ts';
 import type { EntryFilter, ProducerEntry } from './producer-entry.ts';
@@ -19,6 +20,8 @@ export class SnapshotStore {
   readonly #location: LogLocation;
   /** Offsets of the existing snapshots, ascending. */
   #offsets: readonly number[];
+  /** The offsets that `preserve` has written a copy for. */
+  #copies: Set<number> | null = null;
   /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
   #writing: Map<number, boolean> | null = null;
 
@@ -27,6 +30,14 @@ export class SnapshotStore {
     this.#compute = compute;
     this.#location = location;
     this.#offsets = offsets.toSorted((a, b) => a - b);
+  }
+
+  addCopies(offsets: readonly number[]): this {
+    for (const offset of offsets) {
+      (this.#copies ??= new Set()).add(offset);
+      this.#insert(offset);
+    }
+    return this;
   }
 
   /** Whether no snapshot exists or is being written. */
@@ -61,9 +72,22 @@ export class SnapshotStore {
     });
   }
 
-  /** Durably writes an encoded snapshot. No other write for `offset` may be in flight. */
-  restore(offset: number, bytes: Buffer, done: (error: DiskError | null) => void): void {
-    this.#replace(offset, bytes, (this.#writing ??= new Map()).set(offset, true), done);
+  /**
+   * Durably stores a snapshot that cannot be rebuilt, because the earlier records are remote. One with open
+   * transactions is stored twice: without it, recovery would not abort their remote records.
+   * @throws DiskError
+   */
+  *preserve(offset: number, bytes: Buffer): Steps<void> {
+    const write = (suffix: string): Steps<void> =>
+      completeDisk((done) => this.#disk.replaceFile(this.#pathOf(offset, suffix), bytes, done));
+    if (!this.#offsets.includes(offset)) yield* write(SNAPSHOT_SUFFIX);
+    this.#insert(offset);
+    const open = yield* decodeInSteps(bytes, this.#compute, (entry) =>
+      entry.hasOpenTransaction ? entry : null,
+    );
+    if (open.length === 0) return;
+    this.addCopies([offset]);
+    yield* write(SNAPSHOT_COPY_SUFFIX);
   }
 
   /**
@@ -71,7 +95,6 @@ export class SnapshotStore {
    * @throws DiskError
    */
   *read(offset: number): Steps<Buffer | null> {
-    if (!this.#disk.exists(this.#pathOf(offset))) this.#delete(offset);
     const snapshot = this.#offsets.includes(offset) ? yield* this.newest(offset, () => null) : null;
     return snapshot?.offset === offset ? snapshot.bytes : null;
   }
@@ -103,13 +126,15 @@ export class SnapshotStore {
   ): Steps<{ readonly offset: number; readonly bytes: Buffer; readonly entries: ProducerEntry[] } | null> {
     for (const candidate of this.#offsets.toReversed()) {
       if (candidate > offset) continue;
-      try {
-        const bytes = this.#disk.readFile(this.#pathOf(candidate));
-        return { offset: candidate, bytes, entries: yield* decodeInSteps(bytes, this.#compute, filter) };
-      } catch (error) {
-        if (!(error instanceof CheckpointFormatError)) throw error;
-        this.#delete(candidate);
+      for (const path of this.#existingPaths(candidate)) {
+        try {
+          const bytes = this.#disk.readFile(path);
+          return { offset: candidate, bytes, entries: yield* decodeInSteps(bytes, this.#compute, filter) };
+        } catch (error) {
+          if (!(error instanceof CheckpointFormatError)) throw error;
+        }
       }
+      this.#delete(candidate);
     }
     return null;
   }
@@ -161,8 +186,13 @@ export class SnapshotStore {
   }
 
   #removeFile(offset: number): void {
-    const path = this.#pathOf(offset);
-    if (this.#disk.exists(path)) this.#disk.remove(path);
+    for (const path of this.#existingPaths(offset)) this.#disk.remove(path);
+    this.#copies?.delete(offset);
+  }
+
+  #existingPaths(offset: number): string[] {
+    const copy = this.#copies?.has(offset) === true ? [this.#pathOf(offset, SNAPSHOT_COPY_SUFFIX)] : [];
+    return [this.#pathOf(offset), ...copy].filter((path) => this.#disk.exists(path));
   }
 
   #insert(offset: number): void {
@@ -170,7 +200,7 @@ export class SnapshotStore {
     this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b);
   }
 
-  #pathOf(offset: number): string {
-    return `${this.#location.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
+  #pathOf(offset: number, suffix = SNAPSHOT_SUFFIX): string {
+    return `${this.#location.path}/${offsetFileName(offset, suffix)}`;
   }
 }

@@ -14,6 +14,7 @@ import {
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA_FILE,
+  SNAPSHOT_COPY_SUFFIX,
   SNAPSHOT_SUFFIX,
 } from '../directory/file-names.ts';
 import { HeaderEvidence, isHeaderEvidenceFile } from '../segment/header-evidence.ts';
@@ -270,7 +271,9 @@ function* createLoadContext(
     producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
     corruptTxnIndexes: new Set<number>(),
     incompleteReplays: new Set<number>(),
-    snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)),
+    snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)).addCopies(
+      offsetsOf(SNAPSHOT_COPY_SUFFIX),
+    ),
     txnChecksumText,
     txnChecksums: parseTxnChecksums(txnChecksumText),
     epochs: epochs ?? new LeaderEpochCache(),

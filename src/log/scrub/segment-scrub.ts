@@ -175,7 +175,7 @@ export class SegmentScrub {
     if (magic < 0 || magic > CURRENT_MAGIC || sizeBytes < minSizeBytes || sizeBytes > availableBytes)
       return false;
     if (magic < CURRENT_MAGIC) return yield* this.#verifyLegacyEntry(sizeBytes);
-    const { baseOffset, endOffset, partitionLeaderEpoch, crc, maxTimestampMs } = view;
+    const { baseOffset, endOffset, partitionLeaderEpoch, crc, maxTimestamp: maxTimestampMs } = view;
     // Written so that an offset that is not a number fails too.
     if (!(baseOffset >= this.#nextOffset && endOffset > baseOffset && endOffset <= this.#endOffset))
       return false;

@@ -1,6 +1,5 @@
 import type { Steps } from '../../base/steps.ts';
-import { type DiskCallback, DiskError } from '../../io/disk.ts';
-import { completeDisk } from '../../io/disk-steps.ts';
+import { DiskError } from '../../io/disk.ts';
 import type { FileSlice } from '../../io/object-store.ts';
 import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
 import { TransactionIndex, TXN_ENTRY_BYTES } from '../index/transaction-index.ts';
@@ -157,19 +156,16 @@ export class LocalTier {
   }
 
   /** Makes the producer snapshot at `offset` durable, so that the earlier segments can be deleted. */
-  *secureProducerState(offset: number): Steps<void> {
-    const bytes = yield* this.#producerSnapshot(offset);
-    if (!this.#core.snapshots.offsets.includes(offset))
-      yield* completeDisk((done) => this.restoreSnapshot(offset, bytes, done));
-  }
-
-  restoreSnapshot(offset: number, bytes: Buffer, done: DiskCallback): void {
+  *secureProducerState(offset: number, snapshot?: Buffer): Steps<void> {
     const { snapshots, background } = this.#core;
+    const bytes = snapshot ?? (yield* this.#producerSnapshot(offset));
+    if (this.#core.offline) throw this.#canceled();
     background.begin();
-    snapshots.restore(offset, bytes, (error) => {
+    try {
+      yield* snapshots.preserve(offset, bytes);
+    } finally {
       background.end();
-      done(error);
-    });
+    }
   }
 
   /** Rebuilds the snapshot if its file is missing or corrupt. */

@@ -21,3 +21,8 @@ export function isInternalTopic(name: string): boolean {
 
 /** Brokers read and write it as clients do, so Kafka does not count it among the internal topics. */
 export const REMOTE_LOG_METADATA_TOPIC = '__remote_log_metadata';
+
+/** Whether brokers create the topic, with settings that they depend on. */
+export function isBrokerOwnedTopic(name: string): boolean {
+  return isInternalTopic(name) || name === REMOTE_LOG_METADATA_TOPIC;
+}
