@@ -42,6 +42,8 @@ test("a topic without overrides has Kafka's defaults", () => {
     fileDeleteDelayMs: 60_000,
     preallocate: false,
     minInsyncReplicas: 1,
+    tiering: null,
+    deletesRemoteOnDisable: false,
   });
 });
 
@@ -127,6 +129,22 @@ test("a topic's configs are validated individually and in combination, and tiere
     ['max.compaction.lag.ms', '5'],
   ]);
   assert.match(validateTopicConfigs(createBrokerConfig(), lags) ?? '', /must not be greater/);
+});
+
+test('local retention inherits from total retention, and copy lag from local retention', () => {
+  const overrides = Object.entries({
+    'remote.storage.enable': 'true',
+    'retention.ms': '9',
+    'remote.copy.lag.ms': '-1',
+    'local.retention.bytes': '5',
+  });
+  assert.deepEqual(resolveTopicConfig(createBrokerConfig(), new Map(overrides)).tiering, {
+    retentionMs: 9,
+    retentionBytes: 5,
+    isCopyDisabled: false,
+    copyLagMs: 9,
+    copyLagBytes: 5,
+  });
 });
 
 test('every referenced broker config exists, and every default satisfies its rule', () => {

@@ -105,10 +105,6 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   },
   { reason: 'odradek.remote.cache.bytes limits the cache', names: [], prefixes: ['remote.log.index.'] },
   {
-    reason: 'a fetch waits for remote data as it does for local data',
-    names: ['remote.fetch.max.wait.ms', 'remote.log.reader.max.pending.tasks'],
-  },
-  {
     reason: 'the copier, expiration and follower pool sizes replace it',
     names: ['remote.log.manager.thread.pool.size'],
   },
