@@ -30,6 +30,8 @@ export function* deleteLocalSegments(
   // Recovery could no longer rebuild the leader epochs or the producer state from these segments.
   if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
   yield* context.pools.follower.run(confirmObjects(context, log, endOffset));
+  // If tiering has just been enabled again, a deletion of these uploads may be in flight.
+  if (log.config.deletesRemoteOnDisable) yield* context.metadataLog.commit(log, []);
   yield* tier.secureProducerState(endOffset);
   const isUnchanged = log.localStartOffset === localStartOffset && tier.segmentStart(endOffset) === endOffset;
   if (!isUnchanged || deletableEnd() < endOffset) return false;

@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LATE_WRITE_MS } from '../../src/tiering/tasks/remote-deleter.ts';
+import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
+
+test('rolled segments are uploaded once, leave every replica and stay readable', async () => {
+  const f = await startTiered([1, 2]);
+  await f.produce(14);
+  for (const id of [1, 2]) await f.awaitLocalStart(12, id);
+  assert.deepEqual(f.remoteOffsets, [0, 4, 8]);
+  assert.deepEqual(await f.consume(), range(0, 14));
+  await f.cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), range(0, 14));
+});
+
+test('an idle active segment is uploaded after local.retention.ms', async () => {
+  const f = await startTiered([1, 2], { 'local.retention.ms': '1000' });
+  await f.produce(2);
+  for (const id of [1, 2]) await f.awaitLocalStart(2, id);
+  assert.deepEqual(await f.consume(), [0, 1]);
+});
+
+test('a segment with an open transaction is not uploaded', async () => {
+  const f = await startTiered([1]);
+  await f.produce(4);
+  const producer = f.cluster.producer({ transactionalId: 'tx' });
+  await f.cluster.wait(producer.begin());
+  await f.produce(9, producer);
+  await f.cluster.runFor(5000);
+  assert.deepEqual(f.remoteOffsets, [0]);
+  await f.cluster.wait(producer.abort());
+  await f.awaitLocalStart(12);
+  assert.deepEqual(await f.consume(), range(0, 4));
+});
+
+test('an outage deletes no local data, even past the total retention, and adds little metadata', async () => {
+  const f = await startTiered([1], { 'retention.ms': '1000' });
+  f.store.faults.isDown = true;
+  await f.produce(14);
+  await f.cluster.runFor(100_000);
+  await f.restart(1, 'clean');
+  assert.equal(f.log().localStartOffset, 0);
+  assert.equal(f.store.requestCounts.put, 4);
+  f.store.faults.clear();
+  await f.cluster.waitUntil('all has expired', () => f.log().logStartOffset === 14, 200_000);
+});
+
+test('a replica keeps the segments that it cannot find in the store', async () => {
+  const f = await startTiered([1], { 'local.retention.bytes': '-2' });
+  await f.produce(5);
+  await f.cluster.runFor(5000);
+  f.store.objects.clear();
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.cluster.runFor(5000);
+  assert.equal(f.log().localStartOffset, 0);
+  assert.match(f.failures(1)[0] ?? '', /manifest is missing/);
+});
+
+test('retention.bytes counts a segment that is both local and remote once', async () => {
+  const configs = {
+    'retention.bytes': String(3 * SEGMENT_BYTES),
+    'local.retention.bytes': String(2 * SEGMENT_BYTES),
+  };
+  const f = await startTiered([1], configs);
+  await f.produce(21);
+  await f.cluster.runFor(65_000);
+  assert.deepEqual(f.remoteOffsets, [8, 12, 16]);
+  assert.deepEqual(await f.consume(), range(8, 21));
+});
+
+test('retention.ms deletes remote segments, unless it is huge', async () => {
+  const f = await startTiered([1], { 'retention.ms': '9223372036854775807' });
+  await f.produce(8);
+  await f.cluster.runFor(65_000);
+  await f.produce(5);
+  await f.awaitLocalStart(12);
+  assert.deepEqual(f.remoteOffsets, [0, 4, 8]);
+  await f.alter({ 'retention.ms': '60000' });
+  await f.cluster.runFor(5000);
+  assert.deepEqual(f.remoteOffsets, [8]);
+});
+
+test('DeleteRecords removes remote records, also across a power loss', async () => {
+  const f = await startTiered([1]);
+  await f.produce(14);
+  await f.awaitLocalStart(12);
+  await f.cluster.wait(f.cluster.admin.deleteRecords([{ ...T0, offset: 6 }]));
+  await f.restart(1, 'power');
+  f.nextOffset = f.log().logEndOffset;
+  assert.deepEqual(f.remoteOffsets, [4, 8]);
+  assert.deepEqual(await f.consume(), range(6, f.nextOffset));
+});
+
+test('uploads wait for remote.copy.lag.ms or remote.copy.lag.bytes', async () => {
+  const f = await startTiered([1], {
+    'local.retention.bytes': '-2',
+    'remote.copy.lag.ms': '40000',
+    'remote.copy.lag.bytes': String(2 * SEGMENT_BYTES),
+  });
+  await f.produce(13);
+  await f.cluster.runFor(35_000);
+  assert.deepEqual(f.remoteOffsets, [0]);
+  await f.cluster.runFor(35_000);
+  assert.deepEqual(f.remoteOffsets, [0, 4, 8]);
+});
+
+test('the copy quota holds for segments that exceed its window', async () => {
+  const f = await startTiered(
+    [1],
+    {},
+    { 'remote.log.manager.copy.max.bytes.per.second': String(SEGMENT_BYTES / 40) },
+  );
+  await f.produce(21);
+  await f.cluster.runFor(90_000);
+  assert.deepEqual(f.remoteOffsets, [0, 4, 8]);
+});
+
+test('remote.log.copy.disable keeps the remote records until they expire with the local ones', async () => {
+  const f = await startTiered([1], {}, { 'log.retention.check.interval.ms': '1000' });
+  await f.produce(9);
+  await f.awaitLocalStart(8);
+  await f.alter({ 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
+  await f.produce(9);
+  await f.cluster.runFor(35_000);
+  assert.deepEqual(f.remoteOffsets, [0, 4]);
+  assert.deepEqual(await f.consume(), range(0, 18));
+  await f.alter({ 'retention.bytes': '1' });
+  await f.cluster.runFor(5000);
+  assert.deepEqual([f.log().logStartOffset, f.store.keys()], [16, []]);
+});
+
+test('disabling deletes the remote records, and enabling again uploads the rest', async () => {
+  const f = await startTiered([1, 2]);
+  await f.produce(9);
+  await f.awaitLocalStart(8);
+  await f.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
+  await f.cluster.waitUntil('the store is empty', () => f.store.objects.size === 0);
+  await f.produce(4);
+  await f.alter({ 'remote.storage.enable': 'true' });
+  await f.awaitLocalStart(12);
+  assert.deepEqual(await f.consume(), range(8, 13));
+});
+
+test('objects that arrive after their upload was abandoned are deleted', async () => {
+  const f = await startTiered([1]);
+  f.store.faults.affects = ({ key, operation }) => operation === 'put' && key.endsWith('.indexes');
+  Object.assign(f.store.faults, { lateWriteRate: 1, lateWriteMs: [LATE_WRITE_MS / 10, LATE_WRITE_MS / 10] });
+  await f.produce(5);
+  await f.cluster.waitUntil('an upload has failed', () => f.failures(1).length > 0);
+  f.store.faults.clear();
+  await f.cluster.waitUntil('the orphan has arrived', () => f.store.objects.size === 4, LATE_WRITE_MS);
+  await f.cluster.waitUntil('the orphan is deleted', () => f.store.objects.size === 3);
+  assert.deepEqual(await f.consume(), range(0, 5));
+});
+
+test('a deleted topic is removed from the store after an outage, although its only replica is gone', async () => {
+  const f = await startTiered([2]);
+  await f.produce(150);
+  await f.awaitLocalStart(148);
+  f.store.objects.set(`${f.store.keys()[0]}.orphan`, Buffer.alloc(1));
+  f.store.objects.set('prefix/other', Buffer.alloc(1));
+  await f.cluster.stopNode(2);
+  f.store.faults.isDown = true;
+  await f.cluster.wait(f.cluster.admin.deleteTopics(['t']));
+  await f.cluster.runFor(5000);
+  await f.cluster.stopNode(1);
+  await f.cluster.startNode(1);
+  f.store.faults.clear();
+  await f.cluster.runFor(35_000);
+  assert.deepEqual(f.store.keys(), ['prefix/other']);
+});
