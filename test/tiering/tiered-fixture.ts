@@ -1,7 +1,8 @@
 /** A simulated cluster with one tiered partition, `t-0`, whose record at offset N starts with N. */
 import assert from 'node:assert/strict';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../src/client/admin/configs.ts';
+import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import type { Settings } from '../harness/cluster/virtual-node.ts';
 
