@@ -2,7 +2,7 @@
 // legacy format), and how their offset gaps are told apart from lost records.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { crc32 } from 'node:zlib';
+import { legacyMessage } from '../../records/testing/legacy-message.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
@@ -421,16 +421,6 @@ suite('a follower', () => {
     assert.equal(errorName(replicate(harness, [message]).errorCode), 'CORRUPT_MESSAGE');
   });
 });
-
-/** A message with an empty key and value. */
-function legacyMessage(magic: 0 | 1, offset: number): Buffer {
-  const message = Buffer.alloc(magic === 0 ? 26 : 34);
-  message.writeBigInt64BE(BigInt(offset));
-  message.writeInt32BE(message.length - 12, 8);
-  message.writeInt8(magic, 16);
-  message.writeUInt32BE(crc32(message.subarray(16)), 12);
-  return message;
-}
 
 test('an emptied segment is still reported after a crash that prevented recording the loss', () => {
   expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');

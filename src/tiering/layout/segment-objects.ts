@@ -75,6 +75,7 @@ export function buildSegmentObjects(description: SegmentDescription): { indexes:
       segmentLeaderEpochs: Object.fromEntries(
         epochsOf(segment).map((entry) => [entry.epoch, entry.startOffset]),
       ),
+      txnIdxEmpty: indexes.transaction === null,
     },
   };
   return {

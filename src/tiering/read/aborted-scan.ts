@@ -4,13 +4,12 @@ import type { AbortedTransaction } from '../../log/index/transaction-index.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import type { SegmentMatch } from '../metadata/lineage.ts';
-import type { RemoteSegments } from './remote-segments.ts';
+import { NO_WAITER, type RemoteSegments } from './remote-segments.ts';
 
 /** Segments and index entries visited per call. */
 const MAX_STEP_ITEMS = 8192;
 /** Transaction indexes that are downloaded together with the one that the scan waits for. */
 const PREFETCHED_INDEXES = 4;
-const NO_WAITER: RemoteWaiter = { onRemoteProgress() {} };
 
 /**
  * Collects the aborted transactions that overlap a stable range of offsets. Their markers can be in any later

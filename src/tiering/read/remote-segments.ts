@@ -16,6 +16,7 @@ export interface RemoteSegmentsOptions extends ChunkCacheOptions {
   readonly uploadedEndOffset: (log: PartitionLog) => number | null;
 }
 
+export const NO_WAITER: RemoteWaiter = { onRemoteProgress() {} };
 const RETRY_MS = 200;
 
 /** Resolves an offset to its remote segment, and then to a cached chunk. */
@@ -25,6 +26,7 @@ export class RemoteSegments {
   readonly chunks: ChunkCache;
   readonly indexes: IndexCache;
   readonly #options: RemoteSegmentsOptions;
+  readonly #awaitingLayout = new WeakSet<RemoteWaiter>();
   #retrying = new Set<RemoteWaiter>();
   #retryTimer: TimerHandle | null = null;
   #isClosed = false;
@@ -65,6 +67,7 @@ export class RemoteSegments {
   ): CachedChunk | RemoteMiss | null {
     if (segment.sizeBytes === 0) return null;
     const layout = this.indexes.get({ log, segment }, 'layout', waiter);
+    if (layout === 'loading') this.#loadChunkAfterLayout({ log, segment }, offset, waiter);
     if (typeof layout === 'string') return layout;
     const { map } = layout;
     for (let boundary = map.find(offset); boundary !== null; boundary = map.find(offset)) {
@@ -81,6 +84,20 @@ export class RemoteSegments {
       chunk.isPartlyRead = false;
     }
     return null;
+  }
+
+  /** The request may have completed by the time that the layout arrives. */
+  #loadChunkAfterLayout(source: SegmentSource, offset: number, waiter: RemoteWaiter): void {
+    if (this.#awaitingLayout.has(waiter)) return;
+    this.#awaitingLayout.add(waiter);
+    const onRemoteProgress = (): void => {
+      this.#awaitingLayout.delete(waiter);
+      const layout = this.indexes.peekLayout(source.segment);
+      const boundary = layout?.map.find(offset) ?? null;
+      if (layout !== null && boundary !== null)
+        this.chunks.prefetch({ ...source, layout, boundary }, NO_WAITER);
+    };
+    this.indexes.get(source, 'layout', { onRemoteProgress });
   }
 
   /** Leases the batches `[first, end)` of a chunk. */

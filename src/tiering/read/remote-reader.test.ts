@@ -1,0 +1,273 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
+import { BatchField } from '../../records/batch.ts';
+import { legacyMessage } from '../../records/testing/legacy-message.ts';
+import { CACHE_DIR, drain, ReaderHarness } from './testing/reader-harness.ts';
+
+function flip(bytes: Buffer, position: number, mask = 1): void {
+  bytes.writeUInt8(bytes.readUInt8(position) ^ mask, position);
+}
+
+function assertBytes(actual: Buffer, expected: Buffer, message = 'the bytes must be those uploaded'): void {
+  assert.ok(actual.equals(expected), message);
+}
+
+test('concurrent readers share one download of every byte', () => {
+  const harness = new ReaderHarness();
+  const expected = harness.fill(3, 50);
+  const other = harness.startConsumer(0);
+  assertBytes(harness.consume(), expected);
+  assertBytes(Buffer.concat(other.parts), expected);
+  assert.ok(harness.counters.fetchBytes < 1.01 * expected.length);
+});
+
+test('a read honors its limits, and downloads only the chunks near its offset', () => {
+  const harness = new ReaderHarness();
+  const { length } = harness.fill(1, 400);
+  const offsets = (query: object) =>
+    harness
+      .read(501, query)
+      ?.headers(Infinity)
+      .map(({ baseOffset }) => baseOffset);
+  assert.deepEqual(offsets({ maxBytes: 1 }), [500]);
+  assert.deepEqual(offsets({ maxBytes: 1000 }), [500, 502]);
+  assert.deepEqual(offsets({ upperBoundOffset: 503 }), [500]);
+  assert.equal(offsets({ maxBytes: 1, minOneBatch: false }), undefined);
+  assert.ok(harness.counters.fetchBytes < length / 10);
+});
+
+test('read-ahead crosses segments, so a slow store rarely stalls a consumer', () => {
+  const harness = new ReaderHarness();
+  harness.fill(20, 36);
+  harness.store.faults.latencyMs = [15, 15];
+  harness.consume();
+  assert.equal(harness.store.requestCounts.download, 80);
+  assert.ok(harness.reader.cacheStatus.misses < 8);
+});
+
+for (const cacheBytes of [1, 12_000])
+  test(`many readers make progress with a cache of ${cacheBytes} bytes and little index memory`, () => {
+    const settings = { 'remote.log.reader.threads': '2', 'remote.log.reader.max.pending.tasks': '2' };
+    const harness = new ReaderHarness({ cacheBytes, memoryBytes: 16_000, settings });
+    const expected = harness.fill(4, 30);
+    const consumers = Array.from({ length: 12 }, (_, i) => harness.startConsumer(20 * i));
+    const isDone = (): boolean => {
+      const { usedBytes, activeDownloads } = harness.reader.cacheStatus;
+      assert.ok(usedBytes <= Math.max(cacheBytes, 8192) && activeDownloads <= 4);
+      return consumers.every((consumer) => consumer.isDone);
+    };
+    assert.ok(harness.clock.runUntilTrue(isDone));
+    for (const [i, { parts }] of consumers.entries())
+      assertBytes(Buffer.concat(parts), expected.subarray((i * expected.length) / 12));
+    assert.ok(harness.disk.list(CACHE_DIR).length <= 4);
+  });
+
+test('a leased chunk is evicted only after its lease has been released or has stalled', () => {
+  const harness = new ReaderHarness({ cacheBytes: 1 });
+  const expected = harness.fill(2, 2);
+  const { range } = harness.read(0) ?? assert.fail();
+  const blocked = harness.startConsumer(4);
+  harness.clock.runFor(10_000);
+  assert.equal(blocked.parts.length, 0);
+  assertBytes(drain(range), expected.subarray(0, expected.length / 2));
+  assert.ok(harness.clock.runUntilTrue(() => blocked.isDone, 1000));
+  const stalled = harness.read(0);
+  harness.consume(4);
+  assert.equal(stalled?.range.revoked, true);
+});
+
+test('gaps, empty segments, legacy entries, large batches and empty indexes survive a corrupting store', () => {
+  const harness = new ReaderHarness();
+  const legacy = Array.from({ length: 400 }, (_, i) => legacyMessage(i < 200 ? 0 : 1, 2 * i));
+  const sparse = Array.from({ length: 200 }, (_, i) => harness.batch(1000 + 5 * i, { valueBytes: 0 }));
+  const large = [10, 9000, 10, 3000, 3000].map((valueBytes, i) =>
+    harness.batch(4000 + 2 * i, { valueBytes }),
+  );
+  harness.upload(legacy);
+  harness.upload(sparse, { endOffset: 3000 });
+  harness.upload([], { endOffset: 4000 });
+  harness.upload(large, { endOffset: 5000, hasIndex: false });
+  for (let round = 0; round < 12; round++) {
+    assertBytes(harness.consume(), Buffer.concat([...legacy, ...sparse, ...large]));
+    assert.equal(harness.counters.fetchErrors > 0, round > 0);
+    for (const segment of harness.remote.finished) harness.reader.evict(segment);
+    Object.assign(harness.store.faults, { corruptionRate: 0.3, errorRate: 0.05 });
+  }
+});
+
+test('a download with a changed offset, length, epoch or magic is never served', () => {
+  for (const offsets of [[0, 2, 4], [1, 5, 9], [1]]) {
+    const harness = new ReaderHarness();
+    const batches = offsets.map((offset) => harness.batch(offset, { valueBytes: 0 }));
+    const stored = harness.object(harness.upload(batches).log);
+    for (let position = 0; position < stored.length; position++) {
+      if (position % (stored.length / offsets.length) > BatchField.crc) continue;
+      flip(stored, position);
+      const { fetchBytes } = harness.counters;
+      const consumer = harness.startConsumer(0);
+      harness.clock.runUntilTrue(() => harness.counters.fetchBytes > fetchBytes);
+      flip(stored, position);
+      harness.clock.runUntilTrue(() => consumer.isDone);
+      assertBytes(
+        Buffer.concat(consumer.parts),
+        Buffer.concat(batches),
+        `byte ${position} of ${offsets.join()}`,
+      );
+      harness.reader.evict(harness.remote.finished[0] ?? assert.fail());
+    }
+  }
+});
+
+test('a consumer stops at a batch that is corrupt in the store, and later chunks stay readable', () => {
+  for (const [position, mask] of [
+    [7, 1],
+    [7, 8],
+    [100, 1],
+  ] as const) {
+    const harness = new ReaderHarness();
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    const prefix = Buffer.concat(batches.slice(0, 12));
+    const stored = harness.object(harness.upload(batches).log);
+    flip(stored, prefix.length + position, mask);
+    const consumer = harness.startConsumer(0);
+    harness.clock.runFor(5000);
+    assertBytes(Buffer.concat(consumer.parts), prefix);
+    assertBytes(harness.consume(60), Buffer.concat(batches.slice(30)));
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /invalid batch at position/);
+    flip(stored, prefix.length + position, mask);
+    assert.ok(harness.clock.runUntilTrue(() => consumer.isDone));
+    assert.equal(harness.reader.problemOf(harness.log), null);
+  }
+});
+
+test('an offset index that is corrupt in the store skips no record', () => {
+  for (const [position, mask] of [
+    [3, 4],
+    [3, 8],
+    [7, 1],
+  ] as const) {
+    const harness = new ReaderHarness();
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    // The third chunk starts with batch 18.
+    flip(harness.object(harness.upload(batches).indexes), 18 * 8 + position, mask);
+    for (const first of [17, 20]) {
+      assertBytes(harness.consume(2 * first), Buffer.concat(batches.slice(first)));
+      harness.reader.evict(harness.remote.finished[0] ?? assert.fail());
+    }
+  }
+});
+
+test('a read waits for a missing segment, and stops where a segment leaves the lineage', () => {
+  const harness = new ReaderHarness();
+  const batches = [0, 2].map((offset) => harness.batch(offset));
+  harness.upload([...batches, harness.batch(4)]);
+  harness.state.epochOfOffset = (offset) => (offset < 4 ? 0 : 1);
+  harness.state.endOffsetForEpoch = (epoch) => ({ epoch, endOffset: epoch === 0 ? 4 : Infinity });
+  const consumer = harness.startConsumer(0);
+  assert.equal(harness.find(40), 'OFFSET_NOT_AVAILABLE');
+  assert.equal(harness.find('max'), 'OFFSET_NOT_AVAILABLE');
+  assertBytes(Buffer.concat(consumer.parts), Buffer.concat(batches));
+  assert.equal(consumer.isDone, false);
+  assert.equal(harness.reader.problemOf(harness.log)?.kind, 'missing');
+});
+
+test('aborted transactions are found in later segments, even if these leave the local log meanwhile', () => {
+  const harness = new ReaderHarness();
+  const abort = (firstOffset: number, lastOffset: number) => ({
+    producerId: firstOffset,
+    firstOffset,
+    lastOffset,
+    lastStableOffset: firstOffset,
+  });
+  const [remote, moving, local] = [abort(0, 9), abort(2, 11), abort(4, 20)];
+  harness.upload(
+    [0, 2, 4].map((offset) => harness.batch(offset, { transactional: true, producerId: offset })),
+  );
+  harness.upload([harness.batch(6)]);
+  harness.upload([harness.batch(8)], { aborted: [remote] });
+  harness.localAborts.push(moving, local);
+  harness.read(0);
+  harness.store.faults.corruptionRate = 0.4;
+  harness.clock.defer(() =>
+    harness.upload([harness.batch(10)], { aborted: harness.localAborts.splice(0, 1) }),
+  );
+  assert.deepEqual(harness.read(0, { isReadCommitted: true })?.aborted, [remote, moving, local]);
+  assert.deepEqual(harness.read(0, { isReadCommitted: true, maxBytes: 1 })?.aborted, [remote]);
+});
+
+test('timestamp lookups find the first matching record above the log start offset', () => {
+  const harness = new ReaderHarness();
+  harness.fill(3, 40);
+  assert.equal(harness.find(1000, { estimatesRemote: true }), 159);
+  assert.equal(harness.counters.fetchRequests, 0);
+  for (let offset = 0; offset < 240; offset += 7) assert.equal(harness.find(10 * offset + 1), offset + 1);
+  assert.equal(harness.find(2391), null);
+  assert.equal(harness.find('max'), 239);
+  harness.upload(
+    [9000, 100, 5000, 5000].map((timestampMs, i) => harness.batch(240 + 2 * i, { timestampMs })),
+  );
+  assert.equal(harness.find('max'), 241);
+  harness.state.logStartOffset = 243;
+  assert.deepEqual([harness.find(0), harness.find('max'), harness.find(6000)], [243, 245, null]);
+});
+
+test('a timestamp lookup returns to the remote tier if local retention overtakes it', () => {
+  const harness = new ReaderHarness();
+  harness.state.offsetForTimestamp = (_timestampMs, done) => {
+    harness.fill(1, 2);
+    done(ErrorCode.NONE, { offset: 4, timestampMs: 40, leaderEpoch: 0 });
+  };
+  assert.equal(harness.find(10), 1);
+});
+
+test('an unavailable store is retried with a backoff, and fails lookups with retriable errors', () => {
+  const harness = new ReaderHarness();
+  harness.fill(1, 2);
+  harness.store.faults.isDown = true;
+  assert.equal(harness.find(0), 'OFFSET_NOT_AVAILABLE');
+  harness.clock.runFor(100_000);
+  assert.ok(harness.counters.fetchErrors < 8);
+  Object.assign(harness.store.faults, { isDown: false, isFrozen: true });
+  assert.equal(harness.find(0, { timeoutMs: 5000 }), 'REQUEST_TIMED_OUT');
+  harness.store.faults.clear();
+  assert.equal(harness.find(0), 0);
+});
+
+test('the fetch quota limits downloads, including read-ahead', () => {
+  const harness = new ReaderHarness({
+    settings: { 'remote.log.manager.fetch.max.bytes.per.second': '20000' },
+  });
+  harness.fill(1, 400);
+  harness.startConsumer(0);
+  harness.clock.runFor(5000);
+  assert.ok(Math.abs(harness.counters.fetchBytes - 100_000) < 10_000);
+});
+
+test('the cache makes room on a volume that is smaller than its limit', () => {
+  const harness = new ReaderHarness();
+  const expected = harness.fill(20, 8);
+  harness.disk.capacityBytes = 10_000;
+  assertBytes(harness.consume(), expected);
+  assert.ok(harness.counters.fetchErrors > 0);
+});
+
+test('the cache is created on first use, and only its own files are discarded', () => {
+  const harness = new ReaderHarness({ cacheBytes: null });
+  const { disk, clock } = harness;
+  const names = (): string[] => disk.list(CACHE_DIR).map(({ name }) => name);
+  disk.capacityBytes = 100 << 20;
+  assert.equal(harness.reader.cacheStatus.maxBytes, 10 << 20);
+  assert.equal(disk.exists('/cache'), false);
+  harness.fill(3, 2);
+  harness.consume();
+  disk.open(`${CACHE_DIR}/other.chunk`, 'create').close();
+  assert.equal(names().length, 4);
+  harness.reader = harness.createReader();
+  assert.deepEqual(names(), ['other.chunk']);
+  harness.startConsumer(0);
+  assert.ok(clock.runUntilTrue(() => names().length > 2));
+  harness.reader.close();
+  clock.runFor(1000);
+  assert.deepEqual(names(), ['other.chunk']);
+});
