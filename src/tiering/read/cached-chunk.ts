@@ -1,7 +1,6 @@
 import type { DiskFile, FileRange } from '../../io/disk.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { BatchTable } from './batch-table.ts';
-import type { CacheDirectory } from './cache-directory.ts';
 import type { Cacheable } from './download-cache.ts';
 
 interface ChunkContent {
@@ -9,6 +8,7 @@ interface ChunkContent {
   readonly file: DiskFile;
   readonly table: BatchTable;
   readonly weightBytes: number;
+  readonly dispose: () => void;
 }
 
 /**
@@ -20,13 +20,13 @@ export class CachedChunk implements Cacheable {
   /** Not empty. */
   readonly table: BatchTable;
   readonly weightBytes: number;
+  readonly dispose: () => void;
   isPartlyRead = true;
   readonly #file: DiskFile;
-  readonly #directory: CacheDirectory;
   readonly #leases = new Set<FileRange>();
 
-  constructor(directory: CacheDirectory, { segment, file, table, weightBytes }: ChunkContent) {
-    this.#directory = directory;
+  constructor({ segment, file, table, weightBytes, dispose }: ChunkContent) {
+    this.dispose = dispose;
     this.#file = file;
     this.segment = segment;
     this.table = table;
@@ -49,10 +49,6 @@ export class CachedChunk implements Cacheable {
 
   revokeLeases(): void {
     this.#file.revokeLeases();
-  }
-
-  dispose(): void {
-    this.#directory.discard(this.#file);
   }
 
   #pruneLeases(): void {

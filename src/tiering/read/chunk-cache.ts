@@ -13,7 +13,7 @@ import { CachedChunk } from './cached-chunk.ts';
 import type { Boundary } from './chunk-map.ts';
 import { ChunkVerifier, LOOKAHEAD_BYTES, type Verification } from './chunk-verifier.ts';
 import { type Download, DownloadCache } from './download-cache.ts';
-import type { IndexCacheOptions, SegmentLayout } from './index-cache.ts';
+import type { IndexCache, IndexCacheOptions, SegmentLayout } from './index-cache.ts';
 import {
   isCacheFailure,
   type ReadMonitor,
@@ -36,7 +36,7 @@ const MAX_CHUNK_BYTES = 8 << 20;
 const MIN_CHUNK_BYTES = 4 << 10;
 /** A small cache uses smaller chunks, so that it can still serve many partitions concurrently. */
 const MIN_CHUNK_COUNT = 128;
-const CHUNK_OVERHEAD_BYTES = 4096;
+const MIN_CHUNK_MEMORY_BYTES = 4096;
 /** Bounds how far a corrupt batch length can overfill a small cache. */
 const MAX_OVERSIZED_BYTES = 128 << 20;
 
@@ -46,15 +46,17 @@ export class ChunkCache {
   readonly #options: ChunkCacheOptions;
   readonly #monitor: ReadMonitor;
   readonly #directory: CacheDirectory;
+  readonly #indexes: IndexCache;
   readonly #rate: SteadyRate;
   readonly #loadingFiles = new Set<DiskFile>();
   #scanner: BatchScanner | null = null;
   #isClosed = false;
 
-  constructor(options: ChunkCacheOptions, monitor: ReadMonitor) {
+  constructor(options: ChunkCacheOptions, monitor: ReadMonitor, indexes: IndexCache) {
     const { clock, config } = options;
     this.#options = options;
     this.#monitor = monitor;
+    this.#indexes = indexes;
     this.#directory = new CacheDirectory(options, (error) => monitor.onCacheFailure(error));
     this.#rate = new SteadyRate(
       config().get('remote.log.manager.fetch.quota.window.num'),
@@ -107,25 +109,20 @@ export class ChunkCache {
     const lengthBytes = layout.map.lengthAt(boundary, this.chunkBytes);
     return {
       key,
-      reservedBytes: lengthBytes,
+      reservedBytes: this.#weightOf(lengthBytes, 0),
       run: () => this.#monitor.observe(address, key, this.#load({ ...address, lengthBytes })),
     };
   }
 
   *#load(request: ChunkRequest): Steps<CachedChunk | 'obsolete'> {
-    const { segment, lengthBytes } = request;
     let file: DiskFile | null = null;
     try {
-      file = this.#directory.create(segment);
+      file = this.#directory.create(request.segment);
       this.#loadingFiles.add(file);
       const table = (yield* stepsWhile(() => !this.#isClosed, this.#loadInto(file, request))) ?? null;
       if (table === null) return 'obsolete';
       this.#loadingFiles.delete(file);
-      // A chunk of tiny batches counts for more, so that the disk limit also bounds the tables' memory.
-      const memoryShare =
-        (table.memoryBytes + CHUNK_OVERHEAD_BYTES) / this.#options.memory.indexes.limitBytes;
-      const weightBytes = Math.max(lengthBytes, Math.ceil(memoryShare * this.maxBytes));
-      return new CachedChunk(this.#directory, { segment, file, table, weightBytes });
+      return this.#createChunk(request, file, table);
     } catch (error) {
       // The volume may be full before the cache is.
       if (isCacheFailure(error)) this.downloads.evictAll();
@@ -133,6 +130,27 @@ export class ChunkCache {
     } finally {
       if (file !== null && this.#loadingFiles.delete(file) && !this.#isClosed) this.#directory.discard(file);
     }
+  }
+
+  #createChunk(
+    { segment, layout, lengthBytes }: ChunkRequest,
+    file: DiskFile,
+    table: BatchTable,
+  ): CachedChunk {
+    const releaseLayout = this.#indexes.retain(segment, layout);
+    const dispose = (): void => {
+      releaseLayout();
+      this.#directory.discard(file);
+    };
+    const weightBytes = this.#weightOf(lengthBytes, table.memoryBytes + layout.weightBytes);
+    return new CachedChunk({ segment, file, table, weightBytes, dispose });
+  }
+
+  /** A chunk of tiny batches counts for more than its size, so that the disk limit also bounds memory. */
+  #weightOf(lengthBytes: number, memoryBytes: number): number {
+    const memoryShare =
+      Math.max(memoryBytes, MIN_CHUNK_MEMORY_BYTES) / this.#options.memory.indexes.limitBytes;
+    return Math.max(lengthBytes, Math.ceil(memoryShare * this.maxBytes));
   }
 
   /**

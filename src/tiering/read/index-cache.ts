@@ -52,6 +52,7 @@ export class IndexCache {
   readonly #options: IndexCacheOptions;
   readonly #monitor: ReadMonitor;
   readonly #chunkBytes: () => number;
+  readonly #retained = new Map<string, { readonly layout: SegmentLayout; count: number }>();
 
   constructor(options: IndexCacheOptions, monitor: ReadMonitor, chunkBytes: () => number) {
     this.#options = options;
@@ -71,7 +72,8 @@ export class IndexCache {
   }
 
   get<K extends Kind>(source: SegmentSource, kind: K, waiter: RemoteWaiter): Indexes[K] | RemoteMiss {
-    return this.downloads.get(this.#download(source, kind), waiter) as Indexes[K] | RemoteMiss;
+    const retained = this.#retained.get(keyOf(source.segment, kind))?.layout;
+    return (retained ?? this.downloads.get(this.#download(source, kind), waiter)) as Indexes[K] | RemoteMiss;
   }
 
   prefetch<K extends Kind>(
@@ -79,11 +81,29 @@ export class IndexCache {
     kind: K,
     waiter: RemoteWaiter,
   ): Indexes[K] | 'loading' | null {
-    return this.downloads.prefetch(this.#download(source, kind), waiter) as Indexes[K] | 'loading' | null;
+    const retained = this.#retained.get(keyOf(source.segment, kind))?.layout;
+    return (retained ?? this.downloads.prefetch(this.#download(source, kind), waiter)) as
+      | Indexes[K]
+      | 'loading'
+      | null;
   }
 
   peekLayout(segment: RemoteSegment): SegmentLayout | null {
-    return this.downloads.peek(keyOf(segment, 'layout')) as SegmentLayout | null;
+    const key = keyOf(segment, 'layout');
+    return this.#retained.get(key)?.layout ?? (this.downloads.peek(key) as SegmentLayout | null);
+  }
+
+  /**
+   * Keeps the layout that a chunk was requested with, until the returned function is called. A new download
+   * would lack the verified boundaries that lead to the chunk.
+   */
+  retain(segment: RemoteSegment, layout: SegmentLayout): () => void {
+    const key = keyOf(segment, 'layout');
+    this.#retained.set(key, { layout, count: (this.#retained.get(key)?.count ?? 0) + 1 });
+    return () => {
+      const retained = this.#retained.get(key);
+      if (retained !== undefined && --retained.count === 0) this.#retained.delete(key);
+    };
   }
 
   evict(segment: RemoteSegment): void {

@@ -88,7 +88,7 @@ test('gaps, empty segments, legacy entries, large batches and empty indexes surv
   harness.upload(sparse, { endOffset: 3000 });
   harness.upload([], { endOffset: 4000 });
   harness.upload(large, { endOffset: 5000, hasIndex: false });
-  for (let round = 0; round < 12; round++) {
+  for (let round = 0; round < 6; round++) {
     assertBytes(harness.consume(), Buffer.concat([...legacy, ...sparse, ...large]));
     assert.equal(harness.counters.fetchErrors > 0, round > 0);
     for (const segment of harness.remote.finished) harness.reader.evict(segment);

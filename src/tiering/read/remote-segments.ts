@@ -35,8 +35,8 @@ export class RemoteSegments {
     this.#options = options;
     this.clock = options.clock;
     this.monitor = new ReadMonitor(options);
-    this.chunks = new ChunkCache(options, this.monitor);
     this.indexes = new IndexCache(options, this.monitor, () => this.chunks.chunkBytes);
+    this.chunks = new ChunkCache(options, this.monitor, this.indexes);
   }
 
   find(log: PartitionLog, offset: number): SegmentMatch | null {
