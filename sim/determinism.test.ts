@@ -8,6 +8,7 @@ import { REPLICATION_SCENARIO } from './replication/replication-scenario.ts';
 import { type AnyScenarioName, simulate } from './runner/simulate.ts';
 import { SCENARIOS } from './broker/scenario.ts';
 import { SHARE_SCENARIO } from './share/share-scenario.ts';
+import { TIERING_SCENARIO } from './tiering/tiering-scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /**
@@ -23,6 +24,7 @@ const scenarios: AnyScenarioName[] = [
   REPLICATION_SCENARIO,
   TRANSACTION_SCENARIO,
   SHARE_SCENARIO,
+  TIERING_SCENARIO,
   AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !SUBSET_SCENARIOS.test(scenario));
 

@@ -23,6 +23,7 @@ import {
 import { REPLICATED_SCENARIOS } from './replication/scenario-catalog.ts';
 import { SCENARIOS, type ScenarioName } from './broker/scenario.ts';
 import { SHARE_SCENARIO } from './share/share-scenario.ts';
+import { TIERING_SCENARIO } from './tiering/tiering-scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm run sim:raft -- --help)
@@ -40,11 +41,12 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${CORRUPTION_SCENARIO}: replication with on-disk record corruption (alias: damage);
                   ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
                   ${SHARE_SCENARIO}: a share group on replicated partitions;
+                  ${TIERING_SCENARIO}: tiered storage with a faulty object store;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults;
                   ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events)
-  --nodes N       cluster size (default 5); in the last nine scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
-  --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
+  --nodes N       cluster size (default 5); in the last ten scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
+  --events N      events to run before healing all faults (default 2000; 12000 for clusters and tiering; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        spread the seeds over N processes (default 1)
   --exhaustive    rerun each seed with a crash at every disk operation (default scenarios: segments and topics)
   --part I/N      with --exhaustive, crash only at every N-th operation, starting with the I-th (default 1/1)
@@ -58,7 +60,12 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
-const SCENARIOS_WITH_REPLICATION = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO, SHARE_SCENARIO] as const;
+const SCENARIOS_WITH_REPLICATION = [
+  ...REPLICATED_SCENARIOS,
+  TRANSACTION_SCENARIO,
+  SHARE_SCENARIO,
+  TIERING_SCENARIO,
+] as const;
 const MAX_NODES = 300;
 const EXHAUSTIVE_EVENTS = 400;
 /**
@@ -164,15 +171,26 @@ class Totals {
   observed = 0;
   /** Runs that neither acknowledged nor read anything, and so provide little coverage. */
   idle = 0;
+  readonly #coverage = new Map<string, { count: number; runs: number }>();
   readonly #startedMs = performance.now();
 
-  add({ failure, events, acknowledged, observed }: RunReport): void {
+  add({ failure, events, acknowledged, observed, coverage }: RunReport): void {
     this.runs++;
     if (failure !== null) this.failed++;
     this.events += events;
     this.acknowledged += acknowledged;
     this.observed += observed;
     if (acknowledged + observed === 0) this.idle++;
+    for (const [situation, added] of Object.entries(coverage)) {
+      const { count, runs } = this.#coverage.get(situation) ?? { count: 0, runs: 0 };
+      this.#coverage.set(situation, { count: count + added, runs: runs + 1 });
+    }
+  }
+
+  get coverageLines(): string[] {
+    return [...this.#coverage]
+      .map(([situation, { count, runs }]) => `covered ${situation}: ${count} times in ${runs} runs`)
+      .sort();
   }
 
   toString(): string {
@@ -216,5 +234,6 @@ if (values.exhaustive) {
 } else {
   await runAll(seeds, totals);
 }
+for (const line of totals.coverageLines) console.log(line);
 if (totals.runs > 1) console.log(`from seed ${common.seed}: ${String(totals)}`);
 process.exit(totals.failed === 0 ? 0 : 1);

@@ -45,6 +45,8 @@ export class ClusterMachines {
   readonly nodes: readonly ClusterNode[];
   readonly internet: VirtualInternet;
   readonly identity: ClusterIdentity;
+  /** Called between any two events. */
+  afterEvent: (() => void) | null = null;
   readonly #world: World;
   readonly #plan: ClusterPlan;
   readonly #random: Random;
@@ -125,6 +127,7 @@ export class ClusterMachines {
   #checkNodes(): void {
     for (const node of this.nodes)
       if (node.machine.pendingCrash !== null) this.#crash(node, node.machine.pendingCrash);
+    this.afterEvent?.();
     const { eventsRun } = this.#world.clock;
     if (eventsRun < this.#nextCheckEvent) return;
     this.#nextCheckEvent = eventsRun + EVENTS_BETWEEN_CHECKS * this.#checkStride;
@@ -324,13 +327,13 @@ export class ClusterMachines {
   }
 
   /** Waits until `findProblem` returns null, and fails the run on timeout. */
-  async expectEventually(findProblem: () => string | null): Promise<void> {
+  async expectEventually(findProblem: () => string | null, invariant = LIVENESS): Promise<void> {
     if (this.#world.failure !== null) return;
     let calls = 0;
     const hasRecovered = (): boolean => calls++ % this.#checkStride === 0 && findProblem() === null;
     const recovered = await this.drive(hasRecovered, HEAL_TIMEOUT_MS);
     if (!recovered)
-      this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'the cluster recovered after the deadline'));
+      this.#world.fail(new Violation(invariant, findProblem() ?? 'the cluster recovered after the deadline'));
   }
 
   /** Returns the reason the cluster is unhealthy, or null if it is healthy. */

@@ -257,6 +257,8 @@ export class SimulatedNode {
         // Stack traces contain the path of the checkout, which must not affect the hash of a run.
         this.#world.note(`${this.host}: ${line.replaceAll(STACK_FIELD, '')}`);
         this.#plan.onLogLine?.(line);
+        const event = this.#world.coveredEvents?.exec(line)?.[1];
+        if (event !== undefined) this.#world.cover(event);
         // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
         if (this.pendingCrash === null) this.logCheck.check(line);
         if (this.wasCleanShutdown && this.state === 'transitioning' && isRecovery(line))

@@ -34,6 +34,8 @@ export class World {
   readonly counts = new Map<SimulationEvent['kind'], number>();
   /** How often the run reached each situation that its scenario aims for. */
   readonly coverage: Record<string, number> = {};
+  /** Matches the log lines that count as coverage, and captures their event code. */
+  coveredEvents: RegExp | null = null;
   /** The first invariant violation or unexpected error. The run ends once this is set. */
   failure: Error | null = null;
 

@@ -75,12 +75,18 @@ export class Reader {
   }
 
   start(): void {
+    this.rewind();
+    this.#poll();
+  }
+
+  /** Continues at offset 0. */
+  rewind(): void {
     const { topic, partitions } = this.plan;
     const assignments: Assignment[] = [];
     for (let partition = 0; partition < partitions; partition++)
       assignments.push({ topic, partition, offset: 0 });
     this.#consumer.assign(assignments);
-    this.#poll();
+    this.#positions.clear();
   }
 
   stop(): void {

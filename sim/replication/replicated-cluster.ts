@@ -45,6 +45,7 @@ export function topicConfigs(topic: ReplicatedTopicPlan): Record<string, string>
   return {
     'min.insync.replicas': String(topic.minInsyncReplicas),
     'unclean.leader.election.enable': String(topic.hasUncleanElections),
+    ...topic.configs,
   };
 }
 

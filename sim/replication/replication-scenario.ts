@@ -37,6 +37,21 @@ export type ReplicationScenarioName = (typeof REPLICATION_SCENARIOS)[number];
 export const REPLICATION_FACTOR = 3;
 const OFFSETS_TOPIC = '__consumer_offsets';
 
+export const TWO_DIRECTORIES: Readonly<Record<string, string>> = {
+  'log.dirs': `${DATA_DIRECTORY},${SECOND_DIRECTORY}`,
+  'metadata.log.dir': DATA_DIRECTORY,
+};
+
+/**
+ * Advances the recovery point quickly. `CorruptionInjector` corrupts only batches below it, because crash
+ * recovery would truncate the others.
+ */
+export const FREQUENT_FLUSHES: Readonly<Record<string, string>> = {
+  'log.flush.interval.ms': '50',
+  'log.flush.offset.checkpoint.interval.ms': '100',
+  'log.initial.task.delay.ms': '100',
+};
+
 /**
  * What nodes can lose in a run, which determines the durability guarantee. See `guaranteesDurability` for the
  * exact conditions.
@@ -52,6 +67,7 @@ export interface ReplicatedTopicPlan {
   readonly partitions: number;
   readonly minInsyncReplicas: number;
   readonly hasUncleanElections: boolean;
+  readonly configs?: Readonly<Record<string, string>>;
 }
 
 /** All parameters of a run, fixed before it starts. */
@@ -185,11 +201,7 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
   return {
     ...scenario,
     faults: { ...scenario.faults, directoryFailsEveryMs: random.pick([0, 500, 2_000]) },
-    settings: {
-      ...scenario.settings,
-      'log.dirs': `${DATA_DIRECTORY},${SECOND_DIRECTORY}`,
-      'metadata.log.dir': DATA_DIRECTORY,
-    },
+    settings: { ...scenario.settings, ...TWO_DIRECTORIES },
     reassignEveryMs: random.pick([0, 0, 500]),
     directoryMovesEveryMs: random.pick([50, 200, 1_000]),
   };
@@ -204,14 +216,7 @@ function drawCorruptionScenario(brokers: number | undefined, random: Random): Re
     const scenario = drawReplicationScenario(brokers, random);
     // Redraw until the loss model is `kills`.
     if (scenario.losses !== 'kills') continue;
-    const settings = {
-      ...scenario.settings,
-      // Advance the recovery point quickly. The injector corrupts only batches below it, because crash
-      // recovery would truncate the others.
-      'log.flush.interval.ms': '50',
-      'log.flush.offset.checkpoint.interval.ms': '100',
-      'log.initial.task.delay.ms': '100',
-    };
+    const settings = { ...scenario.settings, ...FREQUENT_FLUSHES };
     return { ...scenario, settings, corruptionEveryMs: random.pick([100, 400, 1_500]) };
   }
 }

@@ -19,6 +19,8 @@ export interface WriterPlan {
   readonly pauseMs: number;
   readonly lingerMs: number;
   readonly valueBytes: number;
+  /** Defaults to the producer's batch size. */
+  readonly batchBytes?: number;
   /** Fraction of bursts that consist of one large record, up to nearly the maximum batch size. */
   readonly largeShare: number;
   readonly deliveryTimeoutMs: number;
@@ -51,6 +53,7 @@ export class Writer {
       compression: plan.codec,
       lingerMs: plan.lingerMs,
       deliveryTimeoutMs: plan.deliveryTimeoutMs,
+      ...(plan.batchBytes === undefined ? {} : { batchSizeBytes: plan.batchBytes }),
       allowAutoCreateTopics: false,
     });
   }

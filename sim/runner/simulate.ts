@@ -40,6 +40,9 @@ import {
 import { shareCheckers } from '../checkers/share/share-checkers.ts';
 import { ShareRun } from '../share/share-run.ts';
 import { drawShareScenario, SHARE_SCENARIO } from '../share/share-scenario.ts';
+import { tieringCheckers } from '../checkers/tiering/tiering-checkers.ts';
+import { TieringRun } from '../tiering/tiering-run.ts';
+import { drawTieringScenario, TIERING_SCENARIO } from '../tiering/tiering-scenario.ts';
 import { TransactionRun } from '../transactions/transaction-run.ts';
 import { drawTransactionScenario, TRANSACTION_SCENARIO } from '../transactions/transaction-scenario.ts';
 import { PRODUCERS_PER_INCARNATION } from '../broker/simulated-topic.ts';
@@ -52,6 +55,7 @@ export type AnyScenarioName =
   | ReplicatedScenarioName
   | typeof LIMITS_SCENARIO
   | typeof SHARE_SCENARIO
+  | typeof TIERING_SCENARIO
   | typeof TRANSACTION_SCENARIO;
 
 export interface SimulationOptions {
@@ -97,6 +101,8 @@ export interface SimulationResult {
   readonly observed: number;
   /** The operations that modified the disk, in order; empty if the scenario does not track them. */
   readonly operations: readonly string[];
+  /** See `World.coverage`. */
+  readonly coverage: Readonly<Record<string, number>>;
   /** The end of the trace, oldest line first. */
   readonly lastLines: readonly string[];
 }
@@ -105,6 +111,7 @@ const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
 const DEFAULT_SHARE_EVENTS = 6_500;
+const DEFAULT_TIERING_EVENTS = 12_000;
 const DEFAULT_LONG_EVENTS = 25_000;
 /** Leaves most events of a run to the share group. */
 const SHARE_VARIANT_PAUSE_MS = 300;
@@ -121,6 +128,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   if (isReplicatedScenario(name)) return simulateReplication(options, name, random);
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
   if (name === SHARE_SCENARIO) return simulateShareGroup(options, random);
+  if (name === TIERING_SCENARIO) return simulateTiering(options, random);
   if (name === LIMITS_SCENARIO) return simulateLimits(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
@@ -159,6 +167,7 @@ function commonResult(world: World, seed: number, scenario: SimulationResult['sc
     hash: world.trace.hash,
     events: world.clock.eventsRun,
     virtualMs: world.clock.monotonicMs(),
+    coverage: world.coverage,
     lastLines: world.trace.last(REPORTED_TRACE_LINES),
   };
 }
@@ -287,6 +296,25 @@ async function simulateShareGroup(options: SimulationOptions, random: Random): P
     ...commonResult(world, options.seed, SHARE_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('share-acquired') ?? 0,
+    operations: [],
+  };
+}
+
+async function simulateTiering(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const scenario = withNodeFaults(drawTieringScenario(options.nodes, random.fork()), options.seed);
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => true,
+    hasRetention: () => true,
+    checkInternals: options.checkInternals ?? true,
+    checkers: tieringCheckers(scenario),
+  });
+  world.note(`scenario ${JSON.stringify(scenario)}`);
+  await world.run(() => new TieringRun(world, scenario).run(options.events ?? DEFAULT_TIERING_EVENTS));
+  return {
+    ...commonResult(world, options.seed, TIERING_SCENARIO),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('observed') ?? 0,
     operations: [],
   };
 }

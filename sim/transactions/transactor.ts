@@ -32,6 +32,8 @@ export interface TransactorPlan extends ProducerPlan {
   /** Fraction of transactions that also write to the newest topic. */
   readonly newTopicShare: number;
   readonly pauseMs: number;
+  /** Mean time for which a transaction stays open after its writes. None by default. */
+  readonly holdMs?: number;
   /** Maximum number of records in a batch. */
   readonly burst: number;
   readonly abortShare: number;
@@ -249,6 +251,7 @@ export class Transactor {
       if (this.plan.isLegacyProtocol) throw error;
       return;
     }
+    if (this.plan.holdMs !== undefined) await this.#client.sleep(this.plan.holdMs);
     if (!random.chance(abortShare)) await this.#commit(session, written, consumed);
     else if (random.chance(this.plan.stragglerShare)) await this.#abortWithStragglers(session, consumed);
     else await session.end(false);

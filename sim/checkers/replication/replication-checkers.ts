@@ -46,7 +46,10 @@ export function replicationCheckers(options: ReplicationCheckerOptions): Checker
 }
 
 /** Wraps a checker so that it does not receive events about unselected partitions. */
-function filterPartitions(isSelected: (partition: PartitionName) => boolean, checker: Checker): Checker {
+export function filterPartitions(
+  isSelected: (partition: PartitionName) => boolean,
+  checker: Checker,
+): Checker {
   return {
     invariant: checker.invariant,
     onEvent(event: SimulationEvent) {

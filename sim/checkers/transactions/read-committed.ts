@@ -15,6 +15,11 @@ export class ReadCommittedChecker implements Checker {
   /** Maps each record to its transaction once the commit has been requested. */
   readonly #transactionByRecord = new Map<string, number>();
   readonly #rejected = new Set<number>();
+  readonly #isTransactional: (producer: number) => boolean;
+
+  constructor(isTransactional: (producer: number) => boolean = () => true) {
+    this.#isTransactional = isTransactional;
+  }
 
   onEvent(event: SimulationEvent): void {
     if (event.kind === 'commit-request')
@@ -27,6 +32,7 @@ export class ReadCommittedChecker implements Checker {
   }
 
   #checkRecord(partition: PartitionName, offset: number, record: RecordIdentity): void {
+    if (!this.#isTransactional(record.producer)) return;
     const id = this.#transactionByRecord.get(`${partition} ${recordKey(record)}`);
     if (id !== undefined && !this.#rejected.has(id)) return;
     const reason =
