@@ -66,6 +66,6 @@ function failedReport(task: Task, failure: string): RunReport {
     acknowledged: 0,
     observed: 0,
     operations: 0,
-    lastLines: [],
+    coverage: {}, lastLines: [],
   };
 }

@@ -53,7 +53,7 @@ export class Writer {
       compression: plan.codec,
       lingerMs: plan.lingerMs,
       deliveryTimeoutMs: plan.deliveryTimeoutMs,
-      ...(plan.batchBytes === undefined ? {} : { batchSizeBytes: plan.batchBytes }),
+      ...(plan.batchBytes === undefined ? {} : { batchBytes: plan.batchBytes }),
       allowAutoCreateTopics: false,
     });
   }

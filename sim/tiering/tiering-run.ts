@@ -29,7 +29,7 @@ const REREAD_EVERY_MS = 2_000;
 /** The conditions of the healing phase walk entire logs, which is too slow to do after every event. */
 const POLL_MS = 50;
 const READABLE = 'every retained record is readable after healing';
-const COVERED_EVENTS = /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|moved)|controller\.unclean\w+)"/;
+const COVERED_EVENTS = /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|move_completed)|controller\.unclean\w+)"/;
 
 /**
  * Simulates tiered storage. Clients write, and read from anywhere in the logs, while the cluster and the store
