@@ -66,6 +66,7 @@ function failedReport(task: Task, failure: string): RunReport {
     acknowledged: 0,
     observed: 0,
     operations: 0,
-    coverage: {}, lastLines: [],
+    coverage: {},
+    lastLines: [],
   };
 }

@@ -28,8 +28,11 @@ const PROBE_PAUSE_MS = 40;
 const REREAD_EVERY_MS = 2_000;
 /** The conditions of the healing phase walk entire logs, which is too slow to do after every event. */
 const POLL_MS = 50;
+/** For each step that follows the recovery of the cluster. */
+const TIERING_TIMEOUT_MS = 15_000;
 const READABLE = 'every retained record is readable after healing';
-const COVERED_EVENTS = /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|move_completed)|controller\.unclean\w+)"/;
+const COVERED_EVENTS =
+  /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|move_completed)|controller\.unclean\w+)"/;
 
 /**
  * Simulates tiered storage. Clients write, and read from anywhere in the logs, while the cluster and the store
@@ -196,10 +199,14 @@ export class TieringRun {
     const { clock } = this.#world;
     let problem: string | null = null;
     let nextPollMs = 0;
-    return this.#cluster.machines.expectEventually(() => {
-      if (clock.monotonicMs() < nextPollMs) return problem;
-      nextPollMs = clock.monotonicMs() + POLL_MS;
-      return (problem = findProblem());
-    }, invariant);
+    return this.#cluster.machines.expectEventually(
+      () => {
+        if (clock.monotonicMs() < nextPollMs) return problem;
+        nextPollMs = clock.monotonicMs() + POLL_MS;
+        return (problem = findProblem());
+      },
+      invariant,
+      invariant === undefined ? undefined : TIERING_TIMEOUT_MS,
+    );
   }
 }
