@@ -327,15 +327,11 @@ export class ClusterMachines {
   }
 
   /** Waits until `findProblem` returns null, and fails the run on timeout. */
-  async expectEventually(
-    findProblem: () => string | null,
-    invariant = LIVENESS,
-    timeoutMs = HEAL_TIMEOUT_MS,
-  ): Promise<void> {
+  async expectEventually(findProblem: () => string | null, invariant = LIVENESS): Promise<void> {
     if (this.#world.failure !== null) return;
     let calls = 0;
     const hasRecovered = (): boolean => calls++ % this.#checkStride === 0 && findProblem() === null;
-    const recovered = await this.drive(hasRecovered, timeoutMs);
+    const recovered = await this.drive(hasRecovered, HEAL_TIMEOUT_MS);
     if (!recovered)
       this.#world.fail(new Violation(invariant, findProblem() ?? 'the cluster recovered after the deadline'));
   }

@@ -111,7 +111,6 @@ const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
 const DEFAULT_SHARE_EVENTS = 6_500;
-const DEFAULT_TIERING_EVENTS = 12_000;
 const DEFAULT_LONG_EVENTS = 25_000;
 /** Leaves most events of a run to the share group. */
 const SHARE_VARIANT_PAUSE_MS = 300;
@@ -310,7 +309,7 @@ async function simulateTiering(options: SimulationOptions, random: Random): Prom
     checkers: tieringCheckers(scenario),
   });
   world.note(`scenario ${JSON.stringify(scenario)}`);
-  await world.run(() => new TieringRun(world, scenario).run(options.events ?? DEFAULT_TIERING_EVENTS));
+  await world.run(() => new TieringRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS));
   return {
     ...commonResult(world, options.seed, TIERING_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,

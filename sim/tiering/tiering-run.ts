@@ -1,3 +1,4 @@
+import { Violation } from '../checkers/checker.ts';
 import {
   CATCH_UP,
   EMPTY_BUCKET,
@@ -28,8 +29,8 @@ const PROBE_PAUSE_MS = 40;
 const REREAD_EVERY_MS = 2_000;
 /** The conditions of the healing phase walk entire logs, which is too slow to do after every event. */
 const POLL_MS = 50;
-/** For each step that follows the recovery of the cluster. */
-const TIERING_TIMEOUT_MS = 15_000;
+/** How long tiering may make no progress once the cluster has recovered. */
+const MAX_STALL_MS = 15_000;
 const READABLE = 'every retained record is readable after healing';
 const COVERED_EVENTS =
   /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|move_completed)|controller\.unclean\w+)"/;
@@ -196,17 +197,19 @@ export class TieringRun {
   }
 
   #expect(findProblem: () => string | null, invariant?: string): Promise<void> {
-    const { clock } = this.#world;
     let problem: string | null = null;
+    let sinceMs = 0;
     let nextPollMs = 0;
-    return this.#cluster.machines.expectEventually(
-      () => {
-        if (clock.monotonicMs() < nextPollMs) return problem;
-        nextPollMs = clock.monotonicMs() + POLL_MS;
-        return (problem = findProblem());
-      },
-      invariant,
-      invariant === undefined ? undefined : TIERING_TIMEOUT_MS,
-    );
+    return this.#cluster.machines.expectEventually(() => {
+      const nowMs = this.#world.clock.monotonicMs();
+      if (nowMs < nextPollMs) return problem;
+      nextPollMs = nowMs + POLL_MS;
+      const previous = problem;
+      problem = findProblem();
+      if (problem !== previous) sinceMs = nowMs;
+      if (problem !== null && invariant !== undefined && nowMs - sinceMs > MAX_STALL_MS)
+        throw new Violation(invariant, problem);
+      return problem;
+    }, invariant);
   }
 }

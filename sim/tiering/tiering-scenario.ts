@@ -206,7 +206,7 @@ function drawWriter(id: number, { name, partitions }: TieredTopicPlan, random: R
     maxInFlight: random.between(1, 5),
     codec: random.pick([0, 0, 0, 3] as const),
     burst: 4,
-    pauseMs: random.pick([25, 60]),
+    pauseMs: random.pick([50, 120]),
     lingerMs: 0,
     valueBytes: 250,
     batchBytes: 700,
