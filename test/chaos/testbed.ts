@@ -2,6 +2,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
 import { describeQuorum } from '../../src/client/admin/quorum-admin.ts';
 import { NodeCluster, type NodePlan, type Voters } from '../harness/cluster/node-cluster.ts';
 import {
@@ -303,6 +304,21 @@ export class Testbed {
     };
     await eventually('all nodes have caught up with the metadata log', isInSync, {
       timeoutMs,
+      intervalMs: 250,
+    });
+  }
+
+  /** Moves leadership of every partition to its preferred replica. */
+  async electPreferredLeaders(): Promise<void> {
+    const arePreferred = async (admin: Admin): Promise<boolean> => {
+      await electLeaders(admin, 'preferred', null);
+      const topics = await admin.describeTopics(null);
+      return topics.every(({ partitions }) =>
+        partitions.every(({ leader, replicas }) => leader === replicas[0]),
+      );
+    };
+    await eventually('all preferred replicas are leaders', () => this.withAdmin(arePreferred), {
+      timeoutMs: 60_000,
       intervalMs: 250,
     });
   }

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { Random } from '../../src/base/random.ts';
-import type { Admin } from '../../src/client/admin/admin.ts';
-import { electLeaders } from '../../src/client/admin/elections.ts';
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadata/topics/internal-topics.ts';
 import { Testbed } from '../chaos/testbed.ts';
 import type { ThirdPartyClient } from '../chaos/third-party-producers.ts';
@@ -121,7 +119,7 @@ export class Migration {
     afterEachNode: () => Promise<void> = () => Promise.resolve(),
   ): Promise<void> {
     await rollingRestartWith(this.testbed, program, this.#history, async () => {
-      await this.electPreferredLeaders();
+      await this.testbed.electPreferredLeaders();
       await this.waitForClientProgress();
       this.logProgress('node replaced and in sync');
       await afterEachNode();
@@ -135,20 +133,8 @@ export class Migration {
     await this.waitForClientProgress();
     await process.start();
     await this.testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
-    await this.electPreferredLeaders();
+    await this.testbed.electPreferredLeaders();
     this.logProgress(`node ${id} was killed and restarted`);
-  }
-
-  /** Moves leadership of every partition to its preferred replica. */
-  async electPreferredLeaders(): Promise<void> {
-    const arePreferred = async (admin: Admin): Promise<boolean> => {
-      await electLeaders(admin, 'preferred', null);
-      const topics = await admin.describeTopics(null);
-      return topics.every(({ partitions }) =>
-        partitions.every(({ leader, replicas }) => leader === replicas[0]),
-      );
-    };
-    await eventually('all preferred replicas are leaders', () => this.testbed.withAdmin(arePreferred), WAIT);
   }
 
   /** Waits until the producers, transactional producers and consumers have all made progress. */

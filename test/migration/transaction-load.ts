@@ -20,11 +20,12 @@ import { TransactionWorker } from './transaction-worker.ts';
 /** The topic that the transactions write to. */
 export const TRANSACTIONS = { name: 'transactions', partitions: 3 } as const;
 
+const DEFAULT_MAX_RECORDS = 30;
 const POLL_MS = 500;
 const REQUEST_TIMEOUT_MS = 5_000;
 const TIMEOUT_MS = 60_000;
 
-interface ConsumedRecord {
+export interface ConsumedRecord {
   readonly offset: number;
   readonly record: RecordIdentity;
 }
@@ -32,6 +33,8 @@ interface ConsumedRecord {
 /** Runs transactional producers and a read_committed consumer, and records their history. */
 export class TransactionLoad {
   readonly history: History;
+  /** The committed records of each partition, filled in by `finish`. */
+  readonly audited: (readonly ConsumedRecord[])[] = [];
   readonly #ports: ClientPorts;
   readonly #bootstrap: readonly string[];
   readonly #producers: TransactionWorker[] = [];
@@ -62,13 +65,14 @@ export class TransactionLoad {
   }
 
   /** Starts another producer, whose transactions are audited with the others. */
-  addProducer(transactionalId: string): TransactionWorker {
+  addProducer(transactionalId: string, maxRecordsPerTransaction = DEFAULT_MAX_RECORDS): TransactionWorker {
     const { name: topic, partitions } = TRANSACTIONS;
     const context = {
       ports: this.#ports,
       bootstrap: this.#bootstrap,
       topic,
       partitions,
+      maxRecordsPerTransaction,
       history: this.history,
     };
     const producer = new TransactionWorker(context, transactionalId, this.#random.fork());
@@ -78,6 +82,10 @@ export class TransactionLoad {
 
   get committedCount(): number {
     return this.#producers.reduce((sum, producer) => sum + producer.committedCount, 0);
+  }
+
+  get committedBytes(): number {
+    return this.#producers.reduce((sum, producer) => sum + producer.committedBytes, 0);
   }
 
   get summary(): string {
@@ -138,6 +146,7 @@ export class TransactionLoad {
       await this.#poll(consumer, (_, consumed) => records.push(consumed));
     }
     consumer.close();
+    this.audited[partition] = records;
     this.history.emit({ kind: 'audit', partition: `${topic}-${partition}`, start: 0, records });
   }
 

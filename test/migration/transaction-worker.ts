@@ -13,7 +13,6 @@ const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 /** The brokers' maximum, so that a node outage does not cause a transaction timeout. */
 const TRANSACTION_TIMEOUT_MS = 900_000;
-const MAX_RECORDS = 30;
 /** Fraction of transactions that are aborted. */
 const ABORT_RATIO = 0.25;
 const PAUSE_MS = 200;
@@ -25,6 +24,7 @@ export interface TransactionContext {
   readonly bootstrap: readonly string[];
   readonly topic: string;
   readonly partitions: number;
+  readonly maxRecordsPerTransaction: number;
   /** A history that contains only transactional events. */
   readonly history: History;
 }
@@ -45,6 +45,8 @@ export class TransactionWorker {
   #isStopped = false;
   committedCount = 0;
   abortedCount = 0;
+  /** The total size of the committed record values. */
+  committedBytes = 0;
 
   constructor(context: TransactionContext, name: string, random: Random) {
     this.group = `group of ${name}`;
@@ -89,10 +91,11 @@ export class TransactionWorker {
   }
 
   async #runTransaction(): Promise<void> {
-    const { history, topic, partitions } = this.#context;
+    const { history, topic, partitions, maxRecordsPerTransaction } = this.#context;
     await this.#withRetries(() => this.#producer.begin());
     const written: { readonly partition: string; readonly record: RecordIdentity; offset: number }[] = [];
-    for (let remaining = this.#random.between(1, MAX_RECORDS); remaining > 0; remaining--) {
+    let sizeBytes = 0;
+    for (let remaining = this.#random.between(1, maxRecordsPerTransaction); remaining > 0; remaining--) {
       const record = { producer: this.#producerNumber, number: this.#nextRecord++ };
       const partition = this.#random.below(partitions);
       const entry = { partition: `${topic}-${partition}`, record, offset: -1 };
@@ -101,6 +104,7 @@ export class TransactionWorker {
         entry.offset = offset;
       });
       written.push(entry);
+      sizeBytes += value.length;
     }
     const from = this.#offset;
     await this.#withRetries(() =>
@@ -124,6 +128,7 @@ export class TransactionWorker {
       if (offset < 0) history.acknowledgedWithoutOffset(partition, record);
       else history.emit({ kind: 'acknowledged', partition, offset, record, durable: true });
     this.committedCount++;
+    this.committedBytes += sizeBytes;
     this.#offset++;
   }
 
