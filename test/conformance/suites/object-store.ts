@@ -45,6 +45,16 @@ export async function objectStoreSuite(t: TestContext, env: ObjectStoreEnv): Pro
     assert.ok(expected.equals(env.readFile(target.path)));
   });
 
+  await t.test('transfers that start at a block boundary are exact', async () => {
+    const content = pattern((9 << 20) + 5);
+    const object = content.subarray(65_536);
+    await store.put('aligned', { ...env.createFile(content), position: 65_536, lengthBytes: object.length });
+    const { path } = env.createFile(Buffer.alloc(0));
+    await store.download('aligned', { path, position: 8192, lengthBytes: object.length - 8192 });
+    await store.download('aligned', { path, position: 0, lengthBytes: 8192 });
+    assert.ok(object.equals(env.readFile(path)));
+  });
+
   await t.test('a missing object differs from a short one', async () => {
     const file = env.createFile(pattern(2000));
     await store.put('short/object', small);
@@ -60,7 +70,7 @@ export async function objectStoreSuite(t: TestContext, env: ObjectStoreEnv): Pro
     const missing = { ...file, path: `${file.path}.missing` };
     await store.put('local/object', small);
     await assert.rejects(store.download('local/object', missing), { code: 'local' });
-    for (const source of [missing, { ...file, position: 1 }, { ...file, lengthBytes: 6 << 20 }])
+    for (const source of [missing, ...[1001, 4096, 6 << 20].map((lengthBytes) => ({ ...file, lengthBytes }))])
       await assert.rejects(store.put('local/failed', source), { code: 'local' });
     assert.deepEqual(await store.list('local/'), ['local/object']);
     assert.equal(await env.countPartialUploads(), 0);

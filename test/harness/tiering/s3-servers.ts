@@ -201,6 +201,8 @@ export class S3Server {
       `--addr=127.0.0.1:${this.#ports[0]}`,
       `--auth-key=${accessKeyId},${secretAccessKey}`,
       '--dir-cache-time=0s',
+      // Otherwise, every ranged read hashes the entire file.
+      '--etag-hash=',
     ];
   }
 

@@ -12,7 +12,9 @@ import { unpackExecutable } from '../../harness/release.ts';
 import { run } from '../../harness/run.ts';
 import { reservePorts } from '../../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
+import { startS3Server } from '../../harness/tiering/s3-servers.ts';
 import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
+import { checkRemoteStorage } from './remote-storage-check.ts';
 import { IS_FULL } from '../../harness/rounds.ts';
 
 const TIMEOUT = { timeoutMs: 120_000 };
@@ -74,6 +76,11 @@ test('a three-node cluster serves every codec with the addon, serves the gateway
   assert.deepEqual(readdirSync(env.TMPDIR), []);
 });
 
+test('remote storage works with S3 and with a directory', async (t) => {
+  const server = await startS3Server(t, 'rclone');
+  if (server !== null) await checkRemoteStorage(executable, server, { PATH: '/nowhere' });
+});
+
 test('the bundled libraries work and come with their licenses', async () => {
   await run(executable, ['certificates'], { ...TIMEOUT, cwd: work.path, env: { PATH: '/nowhere' } });
   const licenses = readFileSync(join(work.path, 'licenses.txt'), 'utf8');
@@ -87,6 +94,8 @@ test('the bundled libraries work and come with their licenses', async () => {
     'lz4-napi',
     'hono',
     'preact',
+    '@aws-sdk/client-s3',
+    '@aws-sdk/nested-clients',
   ])
     assert.match(licenses, new RegExp(`^${name} \\d`, 'm'));
 });

@@ -11,7 +11,9 @@ import { isEvent } from '../../harness/logged-events.ts';
 import { IS_FULL } from '../../harness/rounds.ts';
 import { run } from '../../harness/run.ts';
 import { freePort } from '../../harness/temporary.ts';
+import { startS3Server } from '../../harness/tiering/s3-servers.ts';
 import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
+import { checkRemoteStorage } from './remote-storage-check.ts';
 import {
   createProject,
   createRepository,
@@ -149,11 +151,14 @@ suite('npm package', () => {
   });
 
   for (const npm of NPM_VERSIONS) {
-    test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
+    test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async (t) => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
       await checkBrokerAndCli(directory, npm, 'addon');
       await checkPrograms(directory);
       await checkTypes(directory);
+      const server = await startS3Server(t, 'rclone');
+      if (server !== null)
+        await checkRemoteStorage(join(directory, 'node_modules/.bin/odradek'), server, userEnvironment());
     });
   }
 

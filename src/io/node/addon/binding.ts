@@ -213,7 +213,15 @@ export interface FilesBinding {
   /** Disables kernel read-ahead for the descriptor. */
   fileNoReadAhead(descriptor: number): void;
   /** Copies on libuv's pool. Returns the number of bytes copied, which is short only at end of file. */
-  fileCopy(source: number, from: number, target: number, to: number, lengthBytes: number): Promise<number>;
+  fileCopy(
+    source: number,
+    from: number,
+    target: number,
+    to: number,
+    lengthBytes: number,
+    isUpload: boolean,
+    scratch: Buffer,
+  ): Promise<number>;
   /** Lists a directory in the format parsed by `directory-listing.ts`. */
   fileList(path: string): string | number;
   /**

@@ -54,7 +54,12 @@ export class DirectoryBackend implements Backend {
           for (const { position, lengthBytes } of chunksOf(source)) {
             signal.throwIfAborted();
             if (position > source.position) await object.handle.datasync();
-            await copyRange(file, object, { from: position, to: position - source.position, lengthBytes });
+            await copyRange(file, object, {
+              from: position,
+              to: position - source.position,
+              lengthBytes,
+              isUpload: true,
+            });
             onProgress();
           }
         }),
@@ -78,7 +83,7 @@ export class DirectoryBackend implements Backend {
     return this.#read(key, target, (object, wanted, onProgress) =>
       withFile(openLocal(target.path, 'r+'), async (file) => {
         for (const { position, lengthBytes } of chunksOf(wanted)) {
-          await copyRange(object, file, { from: position, to: position, lengthBytes });
+          await copyRange(object, file, { from: position, to: position, lengthBytes, isUpload: false });
           onProgress();
         }
       }),

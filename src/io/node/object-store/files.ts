@@ -5,7 +5,8 @@ import { loadAddon } from '../addon/loader.ts';
 import { errorName, systemError } from '../addon/system-error.ts';
 import { systemCode } from '../system-code.ts';
 
-const COPY_BUFFER_BYTES = 1 << 20;
+/** The addon needs an extra block to align the buffer. */
+const COPY_BUFFER_BYTES = (1 << 20) + 4096;
 /** With these errors, the kernel cannot copy between two files that are otherwise usable. */
 const UNSUPPORTED = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
 
@@ -28,6 +29,8 @@ export interface CopyRange {
   readonly from: number;
   readonly to: number;
   readonly lengthBytes: number;
+  /** Whether the object is the target or the source. */
+  readonly isUpload: boolean;
 }
 
 /** Reports a hang if `work` neither ends nor calls `onProgress` in time. */
@@ -89,30 +92,30 @@ export async function writeFully(file: OpenFile, bytes: Buffer, position: number
   }
 }
 
-/** Copies within the kernel if possible. */
 export async function copyRange(source: OpenFile, target: OpenFile, range: CopyRange): Promise<void> {
+  const { from, to, lengthBytes, isUpload } = range;
   const { binding } = loadAddon();
-  if (binding === null) return copyThroughBuffer(source, target, range);
-  const result = await binding.fileCopy(
-    source.handle.fd,
-    range.from,
-    target.handle.fd,
-    range.to,
-    range.lengthBytes,
-  );
-  if (result === range.lengthBytes) return;
-  // The kernel does not say which of the files is at fault, but separate reads and writes do.
-  await copyThroughBuffer(source, target, range);
-  // A writeback error is reported only once, and may concern earlier bytes.
-  if (result < 0 && !UNSUPPORTED.has(errorName(result))) target.fail(systemError(result, 'copy'));
-}
-
-async function copyThroughBuffer(source: OpenFile, target: OpenFile, range: CopyRange): Promise<void> {
   const buffer = idleBuffers.pop() ?? Buffer.allocUnsafe(COPY_BUFFER_BYTES);
-  for (let offset = 0; offset < range.lengthBytes; offset += buffer.length) {
-    const chunk = buffer.subarray(0, range.lengthBytes - offset);
-    await readFully(source, chunk, range.from + offset);
-    await writeFully(target, chunk, range.to + offset);
+  try {
+    const result =
+      (await binding?.fileCopy(
+        source.handle.fd,
+        from,
+        target.handle.fd,
+        to,
+        lengthBytes,
+        isUpload,
+        buffer,
+      )) ?? 0;
+    // After an error, separate reads and writes also show which of the files is at fault.
+    for (let offset = Math.max(result, 0); offset < lengthBytes; offset += buffer.length) {
+      const chunk = buffer.subarray(0, lengthBytes - offset);
+      await readFully(source, chunk, from + offset);
+      await writeFully(target, chunk, to + offset);
+    }
+    // A writeback error is reported only once, and may concern earlier bytes.
+    if (result < 0 && !UNSUPPORTED.has(errorName(result))) target.fail(systemError(result, 'copy'));
+  } finally {
+    idleBuffers.push(buffer);
   }
-  idleBuffers.push(buffer);
 }

@@ -8,8 +8,7 @@ import { isRetriable, redirectedRegion, type SdkError, toStoreError, TransferErr
 const MAX_ATTEMPTS = 4;
 /** The first backoff as a fraction of the stall timeout. Both double with each attempt. */
 const BACKOFF_FACTOR = 0.1;
-/** Socket buffers hide the progress of a large upload, and the server needs time to store it. */
-const LARGE_STALL_FACTOR = 5;
+const MAX_STALL_MS = 120_000;
 /** Idle sockets are closed before S3 would close them. The backend limits the number of sockets. */
 const AGENT_OPTIONS = { keepAlive: true, timeout: 15_000 };
 
@@ -17,7 +16,8 @@ export interface S3Request {
   /** Completes "Cannot ...". */
   readonly action: string;
   readonly key: string;
-  readonly isLarge?: boolean;
+  /** Lengthens the stall timeout. */
+  readonly stallFactor?: number;
   readonly signal?: AbortSignal;
 }
 
@@ -54,7 +54,11 @@ export class S3Connection {
     for (let attempt = 1; ; attempt++) {
       const stallMs = this.#stallMs * 2 ** (attempt - 1);
       try {
-        return await this.#attempt(request, stallMs * (request.isLarge ? LARGE_STALL_FACTOR : 1), work);
+        return await this.#attempt(
+          request,
+          Math.min(stallMs * (request.stallFactor ?? 1), MAX_STALL_MS),
+          work,
+        );
       } catch (thrown) {
         request.signal?.throwIfAborted();
         const error = thrown as SdkError;

@@ -26,6 +26,10 @@ const MAX_PARTS = 10_000;
 const MAX_PARALLEL_PARTS = 4;
 /** A body is hashed and sent in slices, so that reads run in between and progress is visible. */
 const SLICE_BYTES = 512 << 10;
+/** Socket buffers hide the progress of a large upload, and the server needs time to store it. */
+const LARGE_STALL_FACTOR = 5;
+/** Some servers copy all parts before they respond. */
+const COMPLETION_STALL_FACTOR = 60;
 
 interface Upload {
   readonly key: string;
@@ -155,7 +159,8 @@ export class S3Uploader {
     }
     const headers = { ContentLength: bytes.length, ContentMD5: hash.digest('base64') };
     const isLarge = bytes.length > SLICE_BYTES;
-    return this.#connection.send({ action: 'upload', key, isLarge, signal }, async (attempt) => {
+    const stallFactor = isLarge ? LARGE_STALL_FACTOR : 1;
+    return this.#connection.send({ action: 'upload', key, stallFactor, signal }, async (attempt) => {
       const { client, abortSignal, onProgress } = attempt;
       // Each attempt has its own stream. The signature covers a stream only through its MD5.
       const body = isLarge ? Readable.from(slicesOf(bytes, onProgress), { highWaterMark: 1 }) : bytes;
@@ -170,7 +175,7 @@ export class S3Uploader {
   #complete({ key, sizeBytes, signal }: Upload, uploadId: string, parts: CompletedPart[]): Promise<void> {
     const object = { Bucket: this.#bucket, Key: key };
     const input = { ...object, UploadId: uploadId, MultipartUpload: { Parts: parts } };
-    const request = { action: 'complete the upload of', key, isLarge: true, signal };
+    const request = { action: 'complete the upload of', key, stallFactor: COMPLETION_STALL_FACTOR, signal };
     return this.#connection.send(request, async ({ client, abortSignal }) => {
       const response = await client
         .send(new CompleteMultipartUploadCommand(input), { abortSignal })
