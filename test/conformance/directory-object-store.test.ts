@@ -118,19 +118,23 @@ test(
   },
 );
 
-for (const [signal, message] of [
-  ['SIGKILL', /stopped unexpectedly/],
-  ['SIGSTOP', /stopped responding/],
-] as const) {
-  test(`the worker starts on demand and is replaced after ${signal}`, ON_LINUX, async (t) => {
-    const store = openStore(t, createHungRoot(t), { timeouts: { silentMs: 2000 } });
-    assert.equal(store.port.workerPid, undefined);
-    const pending = store.get('hung');
-    process.kill(Number(store.port.workerPid), signal);
-    await assert.rejects(pending, { code: 'unavailable', message });
-    await eventually('a listing succeeds', () => store.list(''), WAIT);
-  });
-}
+test('the worker starts on demand and is replaced after a crash', ON_LINUX, async (t) => {
+  const store = openStore(t, createHungRoot(t));
+  assert.equal(store.port.workerPid, undefined);
+  const pending = store.get('hung');
+  process.kill(Number(store.port.workerPid), 'SIGKILL');
+  await assert.rejects(pending, { code: 'unavailable', message: /stopped unexpectedly/ });
+  await eventually('a listing succeeds', () => store.list(''), WAIT);
+});
+
+test('a frozen worker is killed', ON_LINUX, async (t) => {
+  const store = openStore(t, createHungRoot(t), { timeouts: { silentMs: 100 } });
+  const pending = store.get('hung');
+  const pid = Number(store.port.workerPid);
+  process.kill(pid, 'SIGSTOP');
+  await assert.rejects(pending, { code: 'unavailable', message: /stopped responding/ });
+  await eventually('the worker exits', () => !existsSync(`/proc/${pid}`), WAIT);
+});
 
 test('a hung background store lets the process exit, and its worker exits too', ON_LINUX, async (t) => {
   const program = `
