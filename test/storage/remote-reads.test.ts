@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import type { FetchRequest } from '../../src/protocol/messages/fetch.ts';
 import type { InputOf } from '../../src/protocol/schema.ts';
-import { Fetch, ListOffsets } from '../broker/helpers/apis.ts';
+import { DeleteRecords, Fetch, ListOffsets } from '../broker/helpers/apis.ts';
 import { ShareCluster } from '../share/share-cluster.ts';
 
 const cluster = await ShareCluster.start({
@@ -158,4 +158,17 @@ test('a dead letter waits for its remote original, even on the only replica', as
   assert.deepEqual((await fetch(['dlq.remote'], { maxWaitMs: 5000 })).outcomes, [false]);
   faults.clear();
   assert.match((await fetch(['dlq.remote'])).first?.records?.toString('latin1') ?? '', /x{600}/);
+});
+
+test('DeleteRecords moves the start of remote reads, but cannot remove the remote metadata', async () => {
+  await createTiered('trimmed');
+  const partitions = [{ partitionIndex: 0, offset: 1 }];
+  const topics = ['trimmed', '__remote_log_metadata'].map((name) => ({ name, partitions }));
+  const response = await cluster.call(1, DeleteRecords, 2, { topics, timeoutMs: 5000 });
+  assert.deepEqual(
+    response.topics.map((topic) => topic.partitions[0]?.errorCode),
+    [ErrorCode.NONE, ErrorCode.INVALID_TOPIC_EXCEPTION],
+  );
+  assert.deepEqual((await fetch(['trimmed'])).outcomes, ['OFFSET_OUT_OF_RANGE']);
+  assert.equal(await listOffset('trimmed', 0), '1@0');
 });

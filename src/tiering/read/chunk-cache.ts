@@ -35,7 +35,7 @@ interface ChunkRequest extends ChunkAddress {
 const MAX_CHUNK_BYTES = 8 << 20;
 const MIN_CHUNK_BYTES = 4 << 10;
 /** A small cache uses smaller chunks, so that it can still serve many partitions concurrently. */
-const MIN_CHUNK_COUNT = 128;
+const MIN_CHUNK_COUNT = 64;
 const MIN_CHUNK_MEMORY_BYTES = 4096;
 /** Bounds how far a corrupt batch length can overfill a small cache. */
 const MAX_OVERSIZED_BYTES = 128 << 20;

@@ -11,7 +11,7 @@ import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../../protocol/m
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
-import { isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
+import { isBrokerOwnedTopic, isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { distinctPartitions } from './distinct-partitions.ts';
@@ -111,7 +111,9 @@ function checkTopic(services: Services, context: RequestContext, topic: string):
   if (!authorizer.authorize(context, AclOperation.DELETE, ResourceType.TOPIC, topic)) {
     return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   }
-  return isInternalTopic(topic) ? ErrorCode.INVALID_TOPIC_EXCEPTION : ErrorCode.NONE;
+  // Remote segments are unreachable without their records in `__remote_log_metadata`.
+  const isProtected = services.tiering ? isBrokerOwnedTopic(topic) : isInternalTopic(topic);
+  return isProtected ? ErrorCode.INVALID_TOPIC_EXCEPTION : ErrorCode.NONE;
 }
 
 function deleteRecordsBefore(

@@ -75,7 +75,7 @@ export class ReaderHarness {
 
   /** The default cache has chunks of 4 KiB. */
   createReader({
-    cacheBytes = 512 << 10,
+    cacheBytes = 256 << 10,
     memoryBytes = 1 << 24,
     settings = {},
   }: HarnessOptions = {}): RemoteReader {
