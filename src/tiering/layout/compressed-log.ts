@@ -9,7 +9,7 @@ const MAX_ENCODED_SIZES_BYTES = 10 << 20;
 /** The chunk count, the smallest size and the width of the differences. */
 const SIZES_HEADER_BYTES = 9;
 
-/** A `.log` object that Aiven's plugin has compressed: one zstd frame for every `chunkBytes` of the segment. */
+/** A `.log` object that Aiven's plugin has compressed: one zstd frame per chunk of the segment. */
 export class CompressedLog {
   readonly #compute: Compute;
   readonly #key: string;

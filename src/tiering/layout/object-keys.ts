@@ -1,4 +1,4 @@
-/** Object keys, as in Aiven's plugin: `{prefix}{topic}-{topicId}/{partition}/{offset}-{segmentId}.{suffix}`. */
+/** Aiven's object keys: `{prefix}{topic}-{topicId}/{partition}/{offset}-{segmentId}.{suffix}`. */
 import type { Uuid } from '../../base/uuid.ts';
 import { readUnsignedVarint, varintEnd } from '../../base/varint.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
