@@ -23,6 +23,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   corruption: 250,
   transactions: 500,
   'share-groups': 1000,
+  tiering: 1000,
   availability: 500,
   'default-timeouts': 250,
   'rack-loss': 40,

@@ -59,7 +59,6 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'tiering',
     'client',
     'broker/cluster',
-    'broker/replicas',
   ],
   'broker/coordinators': [
     'config',

@@ -97,8 +97,6 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
       hasTopic: (topicId) => metadataCache.image.topics.byId(topicId) !== undefined,
       onSegmentRemoved: (segment) => this.remoteReads.evict(segment),
     });
-    const pool = (name: keyof TieringContext['pools']): TaskPool =>
-      new TaskPool(clock, () => config().get(`remote.log.manager.${name}.thread.pool.size`));
     this.#options = options;
     this.#fetchClient = options.connect('remote-log-metadata-consumer');
     this.#produceClient = options.connect('remote-log-metadata-producer');
@@ -123,7 +121,11 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
         consumer: this.#consumer,
         createTopic: () => this.#createMetadataTopic(),
       }),
-      pools: { copier: pool('copier'), expiration: pool('expiration'), follower: pool('follower') },
+      pools: {
+        copier: new TaskPool(clock, () => config().get('remote.log.manager.copier.thread.pool.size')),
+        expiration: new TaskPool(clock, () => config().get('remote.log.manager.expiration.thread.pool.size')),
+        follower: new TaskPool(clock, () => config().get('remote.log.manager.follower.thread.pool.size')),
+      },
       copyQuota: new CopyQuota(clock, config),
       countersOf: (topic) => this.#countersOf(topic),
     };

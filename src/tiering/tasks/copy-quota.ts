@@ -30,10 +30,9 @@ export class CopyQuota {
 
   *#wait(bytes: number, isWanted: () => boolean): Steps<void> {
     while (isWanted()) {
-      const config = this.#config();
-      const bytesPerMs = config.get('remote.log.manager.copy.max.bytes.per.second') / 1000;
-      const sampleMs = 1000 * config.get('remote.log.manager.copy.quota.window.size.seconds');
-      const burstMs = sampleMs * (config.get('remote.log.manager.copy.quota.window.num') - 1);
+      const bytesPerMs = this.#config().get('remote.log.manager.copy.max.bytes.per.second') / 1000;
+      const sampleMs = 1000 * this.#config().get('remote.log.manager.copy.quota.window.size.seconds');
+      const burstMs = sampleMs * (this.#config().get('remote.log.manager.copy.quota.window.num') - 1);
       const nowMs = this.#clock.monotonicMs();
       this.#debtBytes = Math.max(0, this.#debtBytes - bytesPerMs * (nowMs - this.#updatedMs));
       this.#updatedMs = nowMs;

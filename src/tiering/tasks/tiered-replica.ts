@@ -157,7 +157,8 @@ export class TieredReplica {
     // An idle active segment would stay forever. A backlog of uploads must not cause tiny segments, though.
     const uploadedEnd = uploadedEndOffset(this.#remote, log);
     const isNext = this.#isLeader ? log.tier.segmentEnd(uploadedEnd) === Infinity : uploadedEnd >= endOffset;
-    if (endOffset === log.logEndOffset && isNext && !tiering.isCopyDisabled) yield* log.sealActive();
+    const isExpired = endOffset === log.logEndOffset && endOffset > log.tier.segmentStart(Infinity);
+    if (isExpired && isNext && !tiering.isCopyDisabled) yield* log.sealActive();
     return 'later';
   }
 
