@@ -12,9 +12,9 @@ export const TIERING_FAMILIES: readonly TieringFamily[] = [
   kafkaCounter('remotecopyrequests', 'Segment uploads.', 'copyRequests'),
   kafkaCounter('remotecopyerrors', 'Failed segment uploads.', 'copyErrors'),
   kafkaCounter('remotecopybytes', 'Bytes uploaded.', 'copyBytes'),
-  kafkaCounter('remotefetchrequests', 'Remote reads.', 'fetchRequests'),
-  kafkaCounter('remotefetcherrors', 'Failed remote reads.', 'fetchErrors'),
-  kafkaCounter('remotefetchbytes', 'Bytes read from remote segments.', 'fetchBytes'),
+  kafkaCounter('remotefetchrequests', 'Downloads.', 'fetchRequests'),
+  kafkaCounter('remotefetcherrors', 'Failed downloads.', 'fetchErrors'),
+  kafkaCounter('remotefetchbytes', 'Bytes downloaded.', 'fetchBytes'),
   kafkaCounter('remotedeleterequests', 'Deletions of remote segments.', 'deleteRequests'),
   kafkaCounter('remotedeleteerrors', 'Failed deletions of remote segments.', 'deleteErrors'),
   kafkaCounter(
@@ -73,7 +73,12 @@ export const TIERING_FAMILIES: readonly TieringFamily[] = [
   perNode('gauge', 'cache_used_bytes', 'Size of the disk cache.', ({ cache }) => cache.usedBytes),
   perNode('gauge', 'cache_limit_bytes', 'Maximum size of the disk cache.', ({ cache }) => cache.maxBytes),
   perNode('counter', 'cache_hits_total', 'Remote reads served from the cache.', ({ cache }) => cache.hits),
-  perNode('counter', 'cache_misses_total', 'Remote reads that had to wait.', ({ cache }) => cache.misses),
+  perNode(
+    'counter',
+    'cache_misses_total',
+    'Chunks that a read had to wait for.',
+    ({ cache }) => cache.misses,
+  ),
   perNode('gauge', 'active_downloads', 'Downloads in flight.', ({ cache }) => cache.activeDownloads),
   perNode('gauge', 'queued_downloads', 'Downloads waiting to start.', ({ cache }) => cache.queuedDownloads),
 ];

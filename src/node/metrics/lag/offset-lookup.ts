@@ -144,7 +144,7 @@ export class OffsetLookup {
       if (errorCode === ErrorCode.NONE) onResult(found);
     });
     this.#localSearches++;
-    replica.log.offsetForTimestamp(timestampMs, (errorCode, found) => {
+    replica.findTimestamp({ timestampMs, estimatesRemote: true }, (errorCode, found) => {
       this.#localSearches--;
       onSearched(errorCode, found);
     });
