@@ -35,6 +35,7 @@ export interface Session {
   note(line: string): void;
   /** Reports an error without stopping the command. The process will exit with `EXIT_FAILURE`. */
   fail(error: Error): void;
+  hasFailed(): boolean;
 }
 
 /** The network layer reports the cause of a failed TLS handshake only as text. */
@@ -94,6 +95,7 @@ export async function withSession(
       json: flags.json ?? false,
       out: lineSink('stdout'),
       note: err,
+      hasFailed: () => failed,
       fail(error) {
         failed = true;
         for (const line of formatError(explain(error))) err(line);

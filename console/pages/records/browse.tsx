@@ -86,11 +86,13 @@ export function Browse({ topic, view }: { readonly topic: string; readonly view:
 }
 
 function NoRecords({ page }: { readonly page: RecordPage }): VNode {
+  if (page.errors.length > 0)
+    return <EmptyState title="The records could not be read">Refresh to try again.</EmptyState>;
   if (!page.hasNext && page.omitted.some(({ reason }) => reason === 'open-transaction')) {
     const show = <Button onClick={() => changeView({ uncommitted: true })}>Show uncommitted records</Button>;
     return <EmptyState icon="transactions" title="No committed records to show" action={show} />;
   }
-  const isEmpty = page.errors.length === 0 && page.partitions.every((p) => p.startOffset === p.endOffset);
+  const isEmpty = page.partitions.every((p) => p.startOffset === p.endOffset);
   const action = (
     <Button icon="play" onClick={() => changeView({ live: true })}>
       Wait for new records

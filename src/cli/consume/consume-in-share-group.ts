@@ -179,6 +179,8 @@ class IdleTimer {
       return remote.length === 0;
     }
     if (!hasTimedOut) return false;
+    const remote = await this.#remoteStartOffsets();
+    if (remote.length > 0) throw remoteTimeoutError(remote);
     const problem =
       this.#consumer.assignment.length === 0
         ? 'no partitions were assigned'

@@ -109,7 +109,8 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       const count = isScan
         ? await search.scan({ partitions, start, maxMessages, isolation: isolationLevel })
         : await consumeRecords(session, { ...source, ...output });
-      if (count === 0 && !follow && !session.json && maxMessages !== 0) session.note('No records found.');
+      if (count === 0 && !follow && !session.json && maxMessages !== 0 && !session.hasFailed())
+        session.note('No records found.');
     } finally {
       search?.reportOmissions();
     }

@@ -343,7 +343,11 @@ export class TopicReader {
   }
 
   #fetchError(partition: number, errorCode: ErrorCode): ClientError {
-    return responseError(`fetch from ${this.topic}-${partition}`, errorCode);
+    const detail =
+      errorCode === ErrorCode.KAFKA_STORAGE_ERROR
+        ? 'the leader cannot read from its disk or from remote storage'
+        : null;
+    return responseError(`fetch from ${this.topic}-${partition}`, errorCode, detail);
   }
 
   #throwIfDenied<T>(results: ByPartition<T>): ByPartition<T> {

@@ -18,7 +18,7 @@ import { toolOrSkip } from '../../harness/environment.ts';
 import { expectErrors } from '../../harness/error-guard.ts';
 import { run } from '../../harness/run.ts';
 import { certificateFor } from '../../harness/security/tls.ts';
-import { freePort } from '../../harness/temporary.ts';
+import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually, retryUntilPasses, sleep } from '../../harness/wait.ts';
 import { dashboardQueries } from './dashboard.ts';
 import { MONITORING_DIRECTORY, Prometheus } from './prometheus.ts';
@@ -126,10 +126,17 @@ async function startCluster(t: TestContext) {
     REPLICATED,
   );
   const [saslAddress = ''] = await addSaslListeners(cluster);
+  const store = temporaryDirectory('remote');
+  t.after(store.remove);
   const adminAddresses: string[] = [];
   for (const node of cluster.nodes) {
     const port = await freePort();
-    node.amend({ 'odradek.admin.port': String(port) });
+    node.amend({
+      'odradek.admin.port': String(port),
+      'odradek.remote.storage': store.path,
+      'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+      'remote.log.manager.task.interval.ms': '500',
+    });
     adminAddresses.push(`127.0.0.1:${port}`);
   }
   const tlsAddress = `127.0.0.1:${await freePort()}`;
@@ -144,7 +151,15 @@ async function startCluster(t: TestContext) {
   });
   await cluster.format();
   await cluster.start();
-  await cliOf(cluster, 1).text(['topics', 'create', 'orders', '--partitions', '6']);
+  await cliOf(cluster, 1).text([
+    'topics',
+    'create',
+    'orders',
+    '--partitions',
+    '6',
+    '-c',
+    'remote.storage.enable=true',
+  ]);
   return { cluster, adminAddresses, saslAddress, tlsAddress };
 }
 
