@@ -27,7 +27,7 @@ import {
 const MAX_UPLOADS = 4;
 const MAX_READS = 12;
 const MAX_OTHER_OPERATIONS = 6;
-/** An upload is flushed after each chunk. A backlog of dirty pages would delay the log's writes and fsyncs. */
+/** An upload is flushed after each chunk. Many dirty pages would delay the log's writes and fsyncs. */
 const CHUNK_BYTES = 8 << 20;
 
 /** Stores each object as a file whose path below the root is its key. */

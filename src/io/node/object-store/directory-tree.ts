@@ -107,7 +107,11 @@ export class DirectoryTree {
     if (process.platform === 'win32') return;
     try {
       const handle = await open(directory, 'r');
-      await handle.sync().finally(() => handle.close());
+      try {
+        await handle.sync();
+      } finally {
+        await handle.close();
+      }
     } catch (error) {
       // Some network file systems cannot flush a directory.
       if (systemCode(error) !== 'EINVAL') await this.tolerateMissing(error);
