@@ -247,6 +247,7 @@ export type LogEvent =
   | 'tiering.read_failed'
   | 'tiering.segment_copied'
   | 'tiering.segment_corrupt'
+  | 'tiering.snapshot_lost'
   | 'tiering.task_failed'
   | 'tls.certificate_expired'
   | 'tls.certificate_not_yet_valid'

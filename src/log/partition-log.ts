@@ -301,12 +301,13 @@ export class PartitionLog extends ReadableLog {
     else this.#core.listener?.onReadableRangeChanged?.();
   }
 
-  /** Like `advanceLogStart`, but keeps the log start offset. The records must be in remote storage. */
+  /** Like `advanceLogStart`, but keeps the log start offset, so that reads go to remote storage. */
   advanceLocalStart(offset: number): void {
     const { offsets, segments } = this.#core;
     assert(offset <= offsets.end, 'the local start offset must not exceed the log end offset');
     if (offset <= offsets.localStart || this.offline) return;
     offsets.localStart = offset;
+    if (offsets.start < offset) this.#core.gaps.dropUndecided((lostOffset) => lostOffset < offset);
     this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>
       this.#prepareSegmentDeletion(done),
     );

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LATE_WRITE_MS } from '../../src/tiering/tasks/remote-deleter.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
 
 test('rolled segments are uploaded once, leave every replica and stay readable', async () => {
@@ -38,9 +39,9 @@ test('an outage deletes no local data, even past the total retention, and adds l
   f.store.faults.isDown = true;
   await f.produce(14);
   await f.cluster.runFor(100_000);
+  assert.equal(f.store.requestCounts.put, 4);
   await f.restart(1, 'clean');
   assert.equal(f.log().localStartOffset, 0);
-  assert.equal(f.store.requestCounts.put, 4);
   f.store.faults.clear();
   await f.cluster.waitUntil('all has expired', () => f.log().logStartOffset === 14, 200_000);
 });
@@ -168,4 +169,44 @@ test('a deleted topic is removed from the store after an outage, although its on
   f.store.faults.clear();
   await f.cluster.runFor(35_000);
   assert.deepEqual(f.store.keys(), ['prefix/other']);
+});
+
+test('records with old timestamps do not cause a stream of tiny segments', async () => {
+  const f = await startTiered([1], { 'local.retention.ms': '3600000', 'internal.segment.bytes': '1000000' });
+  const producer = f.cluster.producer();
+  for (let i = 0; i < 80; i++) {
+    await f.cluster.wait(
+      producer.send({ ...T0, value: 'v', timestampMs: f.cluster.clock.wallMs() - 7_200_000 }),
+    );
+    await f.cluster.runFor(500);
+  }
+  assert.deepEqual(f.remoteOffsets, [0]);
+});
+
+test('an object that cannot be deleted holds up neither uploads nor other deletions', async () => {
+  const f = await startTiered([1]);
+  await f.produce(9);
+  await f.awaitLocalStart(8);
+  const locked = f.store.keys()[2];
+  f.store.faults.isDown = true;
+  await f.cluster.wait(f.cluster.admin.deleteRecords([{ ...T0, offset: 8 }]));
+  await f.produce(4);
+  await f.cluster.runFor(15_000);
+  f.store.faults.affects = ({ key }) => key === locked;
+  await f.cluster.waitUntil('the rest is done', () => f.remoteOffsets.join() === '0,8', 120_000);
+});
+
+test('a corrupt segment is not uploaded, and blocks the later ones only until it expires', async () => {
+  expectErrors('replica.corrupt', 'replica.unrepairable');
+  const f = await startTiered([1], { 'remote.storage.enable': 'false' });
+  await f.produce(4);
+  await f.cluster.runFor(60_000);
+  await f.produce(5);
+  f.log().segments[0]?.file.write(1500, Buffer.from('x'));
+  await f.alter({ 'remote.storage.enable': 'true' });
+  await f.cluster.runFor(3000);
+  assert.deepEqual(f.store.keys(), []);
+  await f.alter({ 'retention.ms': '60000' });
+  await f.awaitLocalStart(8);
+  assert.deepEqual(await f.consume(), range(4, 9));
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { runSteps } from '../../src/base/steps.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
 import { alterReplicaLogDir } from '../../src/client/admin/replica-log-dirs.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
 
 type Fixture = Awaited<ReturnType<typeof startTiered>>;
@@ -140,4 +141,45 @@ test("after an unclean election, the former leader's uploads are not part of the
   await f.cluster.startNode(1);
   await reassign(f, [1]);
   assert.deepEqual(await f.consume(), range(0, 9));
+});
+
+test('read_committed waits rather than expose aborted records if the first snapshot is lost', async () => {
+  const f = await startTiered([1]);
+  await abortAcrossTiers(f, 1);
+  await f.cluster.runFor(1000);
+  await f.restart(1, 'process', (path) => {
+    for (const suffix of ['', '-copy'])
+      f.cluster.disk(1).remove(`${path}/00000000000000000012.snapshot${suffix}`);
+  });
+  assert.ok(f.cluster.node(1).loggedEvents('warn').includes('tiering.snapshot_lost'));
+  await assert.rejects(f.consume(), /stuck after (0,1,2,3)?$/);
+});
+
+for (const [lost, configs] of [
+  ['oldest', { 'local.retention.bytes': String(SEGMENT_BYTES) }],
+  ['only', { 'local.retention.ms': '1000' }],
+] as const)
+  test(`the only replica keeps its remote records when it loses its ${lost} local segment`, async () => {
+    expectErrors('log.records_missing_between_segments');
+    const f = await startTiered([1], configs);
+    await f.produce(9);
+    await f.cluster.runFor(35_000);
+    const path = f.log().segments[0]?.file.path ?? '';
+    await f.restart(1, 'clean', () => f.cluster.disk(1).remove(path));
+    await f.produce(1);
+    assert.deepEqual(await f.consume(), range(0, 10));
+  });
+
+test('a replica that copied a compacted log applies local retention and serves the uploads', async () => {
+  const f = await startTiered([2], { 'remote.storage.enable': 'false', 'cleanup.policy': 'compact' });
+  const producer = f.cluster.producer();
+  for (; f.nextOffset < 9; f.nextOffset++)
+    await f.cluster.wait(producer.send({ ...T0, key: 'k', value: String(f.nextOffset).padEnd(990) }));
+  await f.cluster.runFor(40_000);
+  await reassign(f, [2, 1]);
+  await f.alter({ 'cleanup.policy': 'delete', 'remote.storage.enable': 'true' });
+  await f.produce(12);
+  await f.awaitLocalStart(16, 1);
+  await f.cluster.stopNode(2);
+  assert.deepEqual(await f.consume(), range(7, 21));
 });

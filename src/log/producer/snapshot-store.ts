@@ -40,6 +40,10 @@ export class SnapshotStore {
     return this;
   }
 
+  lacksCopy(offset: number): boolean {
+    return this.#offsets.includes(offset) && this.#copies?.has(offset) !== true;
+  }
+
   /** Whether no snapshot exists or is being written. */
   get isEmpty(): boolean {
     return this.#offsets.length === 0 && this.#writing === null;
@@ -73,8 +77,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Durably stores a snapshot that cannot be rebuilt, because the earlier records are remote. One with open
-   * transactions is stored twice: without it, recovery would not abort their remote records.
+   * Durably stores a snapshot that cannot be rebuilt, because the earlier records are remote. It is stored
+   * twice: without it, recovery would not abort the remote records of the transactions that are open there.
    * @throws DiskError
    */
   *preserve(offset: number, bytes: Buffer): Steps<void> {
@@ -82,10 +86,6 @@ export class SnapshotStore {
       completeDisk((done) => this.#disk.replaceFile(this.#pathOf(offset, suffix), bytes, done));
     if (!this.#offsets.includes(offset)) yield* write(SNAPSHOT_SUFFIX);
     this.#insert(offset);
-    const open = yield* decodeInSteps(bytes, this.#compute, (entry) =>
-      entry.hasOpenTransaction ? entry : null,
-    );
-    if (open.length === 0) return;
     this.addCopies([offset]);
     yield* write(SNAPSHOT_COPY_SUFFIX);
   }

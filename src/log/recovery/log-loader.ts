@@ -38,6 +38,7 @@ import { SnapshotStore } from '../producer/snapshot-store.ts';
 import type { DirectoryEntry } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
+import { checkFirstSnapshot, firstRetainedOffset, tieredStartOffset } from './tiered-loading.ts';
 import { salvageTail } from './salvage.ts';
 import { firstUnflushedSegment } from './unflushed-segments.ts';
 import {
@@ -113,6 +114,12 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     context.missingOffsets.reduce((a, b) => Math.min(a, b), Infinity),
     localStartOffset,
   );
+  const offsets = loadedOffsets(context, segments, {
+    start,
+    localStart: localStartOffset,
+    end: logEndOffset,
+  });
+  checkFirstSnapshot(context, offsets);
   return new PartitionLog(resources, {
     topic: request.topic,
     partition: request.partition,
@@ -125,7 +132,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     irregularities: context.irregularities,
     producers,
     snapshots,
-    offsets: loadedOffsets(context, segments, { start, localStart: localStartOffset, end: logEndOffset }),
+    offsets,
     txnChecksumsDirty: formatTxnChecksums(segments) !== context.txnChecksumText,
     epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
     needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
@@ -134,15 +141,6 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     headers: context.headers,
     missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
-}
-
-/**
- * The checkpoint has no entry if the log was not tiered yet when it was written. An offset that is too low is
- * corrected by the leader, whereas one that is too high would delete remote segments.
- */
-function tieredStartOffset({ request, logStartOffset, epochs, needsEpochRebuild }: LoadContext): number {
-  if (request.hasLogStartEntry === true || needsEpochRebuild) return logStartOffset;
-  return epochs.entries[0]?.startOffset ?? logStartOffset;
 }
 
 /** @throws DiskError */
@@ -246,7 +244,11 @@ function* createLoadContext(
     : usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
   const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
   const evidence = GapEvidence.parse(textOf(GAP_EVIDENCE_FILE) ?? '', compute);
-  const localStartOffset = Math.max(logStartOffset, firstRetainedOffset(request, baseOffsets, evidence));
+  const retainedOffset = firstRetainedOffset(
+    { resources, request, baseOffsets, files },
+    evidence?.baseOffsets,
+  );
+  const localStartOffset = Math.max(logStartOffset, retainedOffset);
   // Finish deleting the earlier segments. Some may already be gone, so the rest need not be contiguous.
   while (baseOffsets[1] !== undefined && baseOffsets[1] <= localStartOffset) {
     partitionLogger.info('Deleting segment below the log start offset', {
@@ -286,17 +288,6 @@ function* createLoadContext(
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
-}
-
-/** Local retention leaves the log start offset unchanged, so only the gap evidence records its deletions. */
-function firstRetainedOffset(
-  { config }: LoadRequest,
-  baseOffsets: readonly number[],
-  evidence: { readonly baseOffsets: readonly number[] } | null,
-): number {
-  const first = evidence?.baseOffsets[0] ?? 0;
-  const mayHaveBeenTiered = config.tiering !== null || config.deletesRemoteOnDisable;
-  return mayHaveBeenTiered && baseOffsets.includes(first) ? first : 0;
 }
 
 /**

@@ -12,7 +12,7 @@ import { SegmentScrub } from '../scrub/segment-scrub.ts';
 import { breachedEndOffset, type RetentionLimits } from '../segment/retention.ts';
 import type { Segment } from '../segment/segment.ts';
 import { ExportIndexes } from './export-indexes.ts';
-import type { LogPrefix } from './log-prefix.ts';
+import { isFirstSnapshotNeeded, type LogPrefix } from './log-prefix.ts';
 
 const MAX_WINDOW_BYTES = 256 << 10;
 
@@ -98,8 +98,8 @@ export class LocalTier {
       if (built.position < 0) continue;
       const producerSnapshot = yield* this.#producerSnapshot(endOffset);
       if (!isUnchanged() || offset < core.offsets.localStart) throw this.#canceled();
-      if (this.hasUndecidedTransactions(offset, endOffset))
-        throw this.#corrupt('a transaction marker is lost');
+      if (this.hasUndecidedTransactions(core.offsets.start, endOffset))
+        throw this.#corrupt('a transaction marker or the first producer snapshot is lost');
       const { startOffset, position, maxTimestampMs } = built;
       const history = this.epochs.filter((entry) => entry.startOffset < endOffset);
       const epochs = [
@@ -126,7 +126,10 @@ export class LocalTier {
       upload: { startOffset, onBatch: (batch) => built.add(batch) },
     }).run();
     if (result === 'interrupted') throw this.#canceled();
-    if (result === 'corrupt') throw this.#corrupt(`the segment at offset ${segment.baseOffset} is corrupt`);
+    if (result === 'corrupt')
+      throw this.#corrupt(
+        `the segment that ends at offset ${this.segmentEnd(segment.baseOffset)} is corrupt`,
+      );
     return built;
   }
 
@@ -168,6 +171,13 @@ export class LocalTier {
     }
   }
 
+  /** Applies `secureProducerState` to a log whose earlier segments were deleted by Apache Kafka. */
+  *secureFirstSnapshot(): Steps<void> {
+    const { start, localStart } = this.#core.offsets;
+    if (start < localStart && this.#core.snapshots.lacksCopy(localStart))
+      yield* this.secureProducerState(localStart);
+  }
+
   /** Rebuilds the snapshot if its file is missing or corrupt. */
   *#producerSnapshot(offset: number): Steps<Buffer> {
     const core = this.#core;
@@ -179,6 +189,8 @@ export class LocalTier {
       const earlier = segments.all().filter(({ baseOffset }) => baseOffset < offset);
       bytes = yield* snapshots.read(offset);
       if (bytes === null) {
+        if (isFirstSnapshotNeeded(core) && !snapshots.offsets.some((other) => other <= offset))
+          throw this.#corrupt('the first producer snapshot is lost');
         const producers = new ProducerStateManager<never>(resources.producerExpiration);
         const nowMs = resources.environment.clock.wallMs();
         const source = {

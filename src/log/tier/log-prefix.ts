@@ -1,4 +1,6 @@
 import type { EpochEntry } from '../directory/checkpoint-file.ts';
+import type { LogOffsets } from '../log-offsets.ts';
+import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
 
 /** What a replica must know about the records that it has only in remote storage. */
 export interface LogPrefix {
@@ -10,4 +12,15 @@ export interface LogPrefix {
   readonly epochs: readonly EpochEntry[];
   /** The contents of a valid producer snapshot for `endOffset`. */
   readonly producerSnapshot: Buffer;
+}
+
+/** Whether a transaction may have begun in the remote records, so that a replay of the local ones is wrong. */
+export function isFirstSnapshotNeeded(log: {
+  readonly offsets: LogOffsets;
+  readonly producers: ProducerStateManager<unknown>;
+}): boolean {
+  if (log.offsets.start === log.offsets.localStart) return false;
+  return [...log.producers.entries()].some(
+    (entry) => entry.hasOpenTransaction || entry.coordinatorEpoch >= 0,
+  );
 }

@@ -6,6 +6,8 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemotePartition } from './remote-partition.ts';
 import { epochsOf, type RemoteSegment } from './remote-segment.ts';
 
+const MAX_UNMATCHED_SEGMENTS = 64;
+
 export type Lineage = Pick<PartitionLog, 'epochOfOffset' | 'endOffsetForEpoch' | 'logEndOffset'>;
 
 /** Returns the segments of a partition that have been replayed so far, or null if there are none. */
@@ -42,7 +44,24 @@ export function findSegment(remote: RemotePartition, log: Lineage, offset: numbe
     if (endOffset === segment.endOffset) return { segment, endOffset };
     if (endOffset > offset) partial ??= { segment, endOffset };
   }
-  return partial;
+  return findBySuccessor(remote, log, offset) ?? partial;
+}
+
+/**
+ * Replicas of a formerly compacted topic can disagree on the epochs of removed records. Uploads are
+ * contiguous, so the only segment that precedes a matching one belongs to the log as well.
+ */
+function findBySuccessor(remote: RemotePartition, log: Lineage, offset: number): SegmentMatch | null {
+  const [segment] = remote.containing(offset);
+  if (segment === undefined || segment.endOffset <= remote.deletedEndOffset) return null;
+  for (let i = 0, current = segment; i < MAX_UNMATCHED_SEGMENTS; i++) {
+    const { endOffset } = current;
+    const [next] = remote.containing(endOffset);
+    if (next?.startOffset !== endOffset || [...remote.containing(endOffset - 1)].length > 1) return null;
+    if (matchingEnd(next, log, endOffset) > endOffset) return { segment, endOffset: segment.endOffset };
+    current = next;
+  }
+  return null;
 }
 
 /** Yields consecutive segments from `offset` on, as long as each matches the log up to its own end. */
@@ -67,5 +86,19 @@ export function uploadedEndOffset(
 ): number {
   let offset = log.localStartOffset;
   for (const { endOffset } of segmentsFrom(remote, log, offset)) offset = endOffset;
+  return offset;
+}
+
+/** Returns where the leader's next upload starts. It is below `uploadedEndOffset` only for Kafka's sake. */
+export function nextUploadOffset(
+  remote: RemotePartition,
+  log: Lineage & { localStartOffset: number },
+): number {
+  let offset = uploadedEndOffset(remote, log);
+  for (const segment of remote.shadowing) {
+    const { endOffset } = segment;
+    if (endOffset >= log.localStartOffset && matchingEnd(segment, log, endOffset - 1) === endOffset)
+      offset = Math.min(offset, endOffset);
+  }
   return offset;
 }

@@ -29,6 +29,7 @@ export class RemotePartition implements TopicIdPartition {
   deletion: { readonly brokerId: number; readonly timestampMs: number } | null = null;
   readonly #finished: RemoteSegment[] = [];
   readonly #pending = new Map<Uuid, PendingSegment>();
+  #shadowing: readonly RemoteSegment[] = [];
   #finishedBytes = 0;
   /** No segment has had more offsets. */
   #maxSpan = 0;
@@ -42,6 +43,14 @@ export class RemotePartition implements TopicIdPartition {
   /** The readable segments, ascending by end offset. They may overlap. */
   get finished(): readonly RemoteSegment[] {
     return this.#finished;
+  }
+
+  /**
+   * The segments that finished inside a longer one, because two leaders raced. Kafka finds only the segment
+   * that starts last, so it cannot read the rest of the longer one until that is uploaded again.
+   */
+  get shadowing(): readonly RemoteSegment[] {
+    return this.#shadowing;
   }
 
   get finishedBytes(): number {
@@ -94,9 +103,22 @@ export class RemotePartition implements TopicIdPartition {
     const { segment } = pending;
     segment.customMetadata = customMetadata;
     this.#pending.delete(id);
+    this.#updateShadowing(segment);
     this.#finished.splice(this.indexAbove(segment.endOffset), 0, segment);
     this.#finishedBytes += segment.sizeBytes;
     this.#maxSpan = Math.max(this.#maxSpan, segment.endOffset - segment.startOffset);
+  }
+
+  #updateShadowing(segment: RemoteSegment): void {
+    const { startOffset, endOffset } = segment;
+    const following = [...this.containing(endOffset)];
+    const isNested = following.length > 0 && following.every((other) => other.startOffset <= startOffset);
+    if (!isNested && this.#shadowing.length === 0) return;
+    this.#shadowing = this.#shadowing
+      .filter(
+        (other) => this.isFinished(other) && (other.endOffset < startOffset || other.endOffset >= endOffset),
+      )
+      .concat(isNested ? segment : []);
   }
 
   onDeleteStarted(id: Uuid): void {

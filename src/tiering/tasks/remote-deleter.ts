@@ -16,6 +16,8 @@ export class RemoteDeleter {
   readonly #context: TieringContext;
   /** When this broker first and last deleted the objects of each unfinished upload. */
   readonly #swept = new WeakMap<RemoteSegment, { readonly firstMs: number; readonly lastMs: number }>();
+  /** A segment that cannot be deleted must not hold up the others. */
+  readonly #attempts = new WeakMap<RemoteSegment, number>();
 
   constructor(context: TieringContext) {
     this.#context = context;
@@ -43,7 +45,10 @@ export class RemoteDeleter {
     const repeated = [...remote.pending.values()]
       .filter((pending) => lastSweepMs(pending) <= sweptBeforeMs)
       .sort((a, b) => lastSweepMs(a) - lastSweepMs(b));
-    const due = [...this.backlog(remote), ...repeated].slice(0, MAX_SEGMENTS_PER_ROUND);
+    const attempts = ({ segment }: PendingSegment): number => this.#attempts.get(segment) ?? 0;
+    const due = [...this.backlog(remote), ...repeated]
+      .sort((a, b) => attempts(a) - attempts(b))
+      .slice(0, MAX_SEGMENTS_PER_ROUND);
     if (due.length === 0) return false;
     const deleted: RemoteSegment[] = [];
     const failure = yield* attempt(context.pools.expiration.run(this.#sweep(remote, due, deleted)));
@@ -58,7 +63,9 @@ export class RemoteDeleter {
     for (const { segment, wasFinished } of due) {
       const lastMs = clock.monotonicMs();
       countersOf(remote.topic).deleteRequests++;
+      this.#attempts.set(segment, (this.#attempts.get(segment) ?? 0) + 1);
       yield* deleteObjects(this.#context, remote, segment, wasFinished);
+      this.#attempts.delete(segment);
       const firstMs = this.#swept.get(segment)?.firstMs ?? clock.monotonicMs();
       if (wasFinished || lastMs - firstMs >= LATE_WRITE_MS) deleted.push(segment);
       else this.#swept.set(segment, { firstMs, lastMs });

@@ -3,7 +3,7 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { findSegment, uploadedEndOffset } from '../metadata/lineage.ts';
+import { findSegment, nextUploadOffset, uploadedEndOffset } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { deleteLocalSegments } from './local-retention.ts';
@@ -12,10 +12,13 @@ import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { attempt, TieringError } from './tiering-error.ts';
-import { obsoleteSegments, retainedStartOffset } from './total-retention.ts';
+import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } from './total-retention.ts';
 
-/** Uploads pause while this many failed ones await their cleanup, so that an outage adds no metadata. */
+/** While this many failed uploads await their cleanup, retries are rare, since each adds metadata. */
 const MAX_FAILED_UPLOADS = 4;
+const RARE_RETRY_MS = 300_000;
+/** Exceeds the time for which a leader retries COPY_SEGMENT_FINISHED. */
+const COPY_STOP_MS = 45_000;
 
 /** A recurring part of a replica's work, with its own schedule and backoff. */
 interface Task {
@@ -54,6 +57,9 @@ export class TieredReplica {
   #isContiguous = false;
   #isClosed = false;
   #upload: SegmentUpload | null = null;
+  #configuredMs = Infinity;
+  #lastUploadMs = -Infinity;
+  #lastRollMs = -Infinity;
   #copyDueSinceMs: number | null = null;
   /** The state at the last poll. A change makes the affected tasks due. */
   #seen = { activeOffset: -1, startOffset: -1, remoteBytes: -1, config: {} };
@@ -101,6 +107,7 @@ export class TieredReplica {
     const activeOffset = tier.segmentStart(Infinity);
     const remoteBytes = this.#remote.finishedBytes;
     this.#seen = { activeOffset, startOffset, remoteBytes, config };
+    if (config !== before.config) this.#configuredMs = this.#context.clock.monotonicMs();
     if (config !== before.config) expedite(this.#copy, this.#localRetention, this.#retention, this.#deletion);
     if (startOffset !== before.startOffset) expedite(this.#deletion);
     if (activeOffset !== before.activeOffset || remoteBytes !== before.remoteBytes)
@@ -143,6 +150,7 @@ export class TieredReplica {
   *#loadMetadata(): Steps<NextRun> {
     yield* this.#context.metadataLog.commit(this.#remote, []);
     if (this.isCurrent) yield* restoreEpochs(this.#remote, this.#log);
+    if (this.isCurrent) yield* attempt(this.#log.tier.secureFirstSnapshot());
     this.#isLoaded = true;
     return 'now';
   }
@@ -152,31 +160,43 @@ export class TieredReplica {
     const { tiering } = log.config;
     if (tiering === null) return 'later';
     const endOffset = log.tier.breachedEndOffset(tiering, this.#context.clock.wallMs());
-    if (yield* deleteLocalSegments(this.#context, log, endOffset)) return 'now';
-    if (!this.isCurrent || log.isTruncating) return 'later';
-    // An idle active segment would stay forever. A backlog of uploads must not cause tiny segments, though.
-    const uploadedEnd = uploadedEndOffset(this.#remote, log);
-    const isNext = this.#isLeader ? log.tier.segmentEnd(uploadedEnd) === Infinity : uploadedEnd >= endOffset;
-    const isExpired = endOffset === log.logEndOffset && endOffset > log.tier.segmentStart(Infinity);
-    if (isExpired && isNext && !tiering.isCopyDisabled) yield* log.sealActive();
+    const mayUpload = this.#isLeader && !tiering.isCopyDisabled;
+    const maxOffset = Math.min(endOffset, mayUpload ? nextUploadOffset(this.#remote, log) : Infinity);
+    if (yield* deleteLocalSegments(this.#context, log, maxOffset)) return 'now';
+    const isActiveExpired = endOffset === log.logEndOffset && endOffset > log.tier.segmentStart(Infinity);
+    if (isActiveExpired && !tiering.isCopyDisabled) yield* this.#rollExpired();
     return 'later';
+  }
+
+  /** An idle active segment would stay forever. Backlogs and old timestamps must not cause tiny ones, though. */
+  *#rollExpired(): Steps<void> {
+    const { clock, config } = this.#context;
+    const log = this.#log;
+    const neededOffset = this.#isLeader ? log.tier.segmentStart(Infinity) : log.logEndOffset;
+    if (!this.isCurrent || log.isTruncating || uploadedEndOffset(this.#remote, log) < neededOffset) return;
+    if (clock.monotonicMs() - this.#lastRollMs < config().get('log.retention.check.interval.ms')) return;
+    this.#lastRollMs = clock.monotonicMs();
+    yield* log.sealActive();
   }
 
   *#copyNext(): Steps<NextRun> {
     const log = this.#log;
-    const offset = uploadedEndOffset(this.#remote, log);
+    const offset = nextUploadOffset(this.#remote, log);
     const dueOffset = yield* this.#copyDueOffset(offset);
     const endOffset = log.tier.segmentEnd(offset);
     if (endOffset > dueOffset || !this.isCurrent) {
       this.#copyDueSinceMs = null;
       return 'later';
     }
-    this.#copyDueSinceMs ??= this.#context.clock.monotonicMs();
+    const nowMs = this.#context.clock.monotonicMs();
+    this.#copyDueSinceMs ??= nowMs;
     const maxEndOffset = Math.min(dueOffset, log.lastStableOffset, log.tier.segmentStart(Infinity));
     if (endOffset > maxEndOffset) return 'soon';
     const failed = this.#deleter.backlog(this.#remote).filter(({ wasFinished }) => !wasFinished);
     if (failed.length > 0) expedite(this.#deletion);
-    if (failed.length >= MAX_FAILED_UPLOADS) return 'soon';
+    const isFailing = this.#copy.failures > 0 && failed.length >= MAX_FAILED_UPLOADS;
+    if (isFailing && nowMs - this.#lastUploadMs < RARE_RETRY_MS) return 'soon';
+    this.#lastUploadMs = nowMs;
     if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
     const isWanted = (): boolean => this.isCurrent && log.config.tiering?.isCopyDisabled === false;
     this.#upload = new SegmentUpload(this.#context, log, isWanted);
@@ -212,6 +232,8 @@ export class TieredReplica {
     if (offset <= logStartOffset)
       offset = yield* retainedStartOffset(this.#remote, log, this.#context.clock.wallMs());
     if (!this.isCurrent || log.config !== config) return 'soon';
+    if (this.#copy.problem?.kind === 'local' && log.hasFoundLoss)
+      offset = Math.max(offset, startOffsetAfterCorruption(log, this.#context.clock.wallMs()));
     if (offset > log.logStartOffset) {
       log.advanceLogStart(offset);
       const fields = { topic: log.topic, partition: log.partition, logStartOffset: offset };
@@ -229,7 +251,10 @@ export class TieredReplica {
   *#deleteObsolete(): Steps<NextRun> {
     const log = this.#log;
     const { config } = log;
-    const state = { leaderEpoch: this.#leaderEpoch, nowMs: this.#context.clock.wallMs() };
+    const { clock } = this.#context;
+    const hasCopyingStopped =
+      config.tiering?.isCopyDisabled === true && clock.monotonicMs() - this.#configuredMs > COPY_STOP_MS;
+    const state = { leaderEpoch: this.#leaderEpoch, nowMs: clock.wallMs(), hasCopyingStopped };
     const obsolete = obsoleteSegments(this.#remote, log, state);
     // After a crash, the log must not start at records that are gone.
     if (obsolete.length > 0) yield* completeDisk((done) => log.saveLogStart(done));

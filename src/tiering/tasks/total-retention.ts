@@ -1,10 +1,17 @@
 /** Decides what `retention.ms`, `retention.bytes` and DeleteRecords remove from remote storage. */
 import type { Steps } from '../../base/steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { findSegment, matchingEnd, uploadedEndOffset } from '../metadata/lineage.ts';
+import { findSegment, matchingEnd, nextUploadOffset } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { liveSegments } from './remote-deleter.ts';
+
+interface LeaderView {
+  readonly leaderEpoch: number;
+  readonly nowMs: number;
+  /** Whether copying has been disabled for so long that no upload will finish. */
+  readonly hasCopyingStopped: boolean;
+}
 
 interface Extent {
   readonly segment: RemoteSegment;
@@ -42,6 +49,14 @@ export function* retainedStartOffset(
   return startOffset;
 }
 
+/** A corrupt segment is never uploaded, so it expires locally once it is the oldest. */
+export function startOffsetAfterCorruption(log: PartitionLog, nowMs: number): number {
+  const { tier, config, logStartOffset } = log;
+  const endOffset = tier.segmentEnd(logStartOffset);
+  const isOldest = logStartOffset === log.localStartOffset && config.cleanupPolicy.includes('delete');
+  return isOldest && endOffset <= tier.breachedEndOffset(config, nowMs) ? endOffset : logStartOffset;
+}
+
 function* extentsFrom(remote: RemotePartition, log: PartitionLog, startOffset: number): Generator<Extent> {
   for (let offset = startOffset; ; ) {
     const match = findSegment(remote, log, offset);
@@ -65,20 +80,22 @@ function isExpired({ maxTimestampMs }: RemoteSegment, { config }: PartitionLog, 
 export function obsoleteSegments(
   remote: RemotePartition,
   log: PartitionLog,
-  { leaderEpoch, nowMs }: { readonly leaderEpoch: number; readonly nowMs: number },
+  { leaderEpoch, nowMs, hasCopyingStopped }: LeaderView,
 ): RemoteSegment[] {
   const { logStartOffset, config } = log;
-  const uploadedEnd = uploadedEndOffset(remote, log);
+  const uploadedEnd = nextUploadOffset(remote, log);
   const isObsolete = (segment: RemoteSegment, i: number): boolean => {
     if (config.tiering === null) return config.deletesRemoteOnDisable;
     const { startOffset, endOffset } = segment;
     if (endOffset <= logStartOffset) return true;
     const offset = Math.max(startOffset, logStartOffset);
     const isUnfinished = i >= remote.finished.length;
+    if (isUnfinished && hasCopyingStopped) return true;
     if (isUnfinished && matchingEnd(segment, log, offset) <= uploadedEnd && findSegment(remote, log, offset))
       return true;
+    if (!isExpired(segment, log, nowMs) || matchingEnd(segment, log, offset) > offset) return false;
     // An unclean election has left the segment outside the log.
-    return isExpired(segment, log, nowMs) && matchingEnd(segment, log, offset) === offset;
+    return findSegment(remote, log, offset)?.segment !== segment;
   };
   // A later epoch shows that this broker is no longer the leader.
   return liveSegments(remote).filter(

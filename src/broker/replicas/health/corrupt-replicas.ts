@@ -203,7 +203,10 @@ export class CorruptReplicas {
     // Losing the oldest segments of the only replica amounts to retention, which consumers can detect.
     if (replicas.length === 1 && offset < baseOffset) {
       log.highWatermark = Math.max(log.highWatermark, baseOffset);
-      return log.advanceLogStart(baseOffset);
+      // Remote storage has the earlier records of a tiered log, and maybe these too.
+      return log.config.tiering === null
+        ? log.advanceLogStart(baseOffset)
+        : log.advanceLocalStart(baseOffset);
     }
     // The lost segments may have had the abort markers of earlier records, so withhold those too.
     this.onCorruption(
