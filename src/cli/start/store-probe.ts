@@ -36,6 +36,8 @@ export async function probeStore(
     }
     return false;
   };
+  // Some servers create a mistyped bucket on the first write.
+  if (!(await attempt<string[]>('list', (done) => store.list(key, '', done)))) return failures;
   if (!(await attempt('write', (done) => store.put(key, CONTENT, done)))) return failures;
   const expected = CONTENT.subarray(RANGE.position, RANGE.position + RANGE.lengthBytes);
   await Promise.all([

@@ -149,8 +149,7 @@ function* findLogs(
         path,
       });
     } else {
-      const { topic, partition } = parsed;
-      const key = partitionDirectoryName(topic, partition);
+      const key = partitionDirectoryName(parsed.topic, parsed.partition);
       const entries = (): DirectoryEntry[] => listing.entriesOf(entry.name);
       const checkpointed = {
         recoveryPoint: recoveryPoints.get(key) ?? 0,
@@ -162,8 +161,8 @@ function* findLogs(
       const bytes = directory.hadCleanShutdown ? 0 : bytesToRecover(entries(), checkpointed.recoveryPoint);
       progress.onLogFound(bytes);
       const log = {
-        topic,
-        partition,
+        topic: parsed.topic,
+        partition: parsed.partition,
         directory,
         location: new LogLocation(path),
         trusted: directory.hadCleanShutdown,

@@ -224,12 +224,7 @@ function* createLoadContext(
   const { disk, compute, logger } = resources.environment;
   const { path } = request.location;
   const files = yield* completeInterruptedOperations(resources.environment, path, scanner, entries);
-  const offsetsOf = (suffix: string): number[] =>
-    [...files.keys()]
-      .map((name) => offsetOfFileName(name, suffix))
-      .filter((offset) => offset !== null)
-      .sort((a, b) => a - b);
-  const baseOffsets = offsetsOf(LOG_SUFFIX);
+  const baseOffsets = offsetsOf(files, LOG_SUFFIX);
   const textOf = (name: string): string | null =>
     files.has(name) ? disk.readFile(`${path}/${name}`).toString() : null;
   const epochText = textOf(LEADER_EPOCH_FILE);
@@ -273,9 +268,12 @@ function* createLoadContext(
     producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
     corruptTxnIndexes: new Set<number>(),
     incompleteReplays: new Set<number>(),
-    snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)).addCopies(
-      offsetsOf(SNAPSHOT_COPY_SUFFIX),
-    ),
+    snapshots: new SnapshotStore(
+      disk,
+      compute,
+      request.location,
+      offsetsOf(files, SNAPSHOT_SUFFIX),
+    ).addCopies(offsetsOf(files, SNAPSHOT_COPY_SUFFIX)),
     txnChecksumText,
     txnChecksums: parseTxnChecksums(txnChecksumText),
     epochs: epochs ?? new LeaderEpochCache(),
@@ -288,6 +286,13 @@ function* createLoadContext(
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
+}
+
+function offsetsOf(files: LoadContext['files'], suffix: string): number[] {
+  return [...files.keys()]
+    .map((name) => offsetOfFileName(name, suffix))
+    .filter((offset) => offset !== null)
+    .sort((a, b) => a - b);
 }
 
 /**

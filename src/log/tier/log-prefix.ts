@@ -14,7 +14,7 @@ export interface LogPrefix {
   readonly producerSnapshot: Buffer;
 }
 
-/** Whether a transaction may have begun in the remote records, so that a replay of the local ones is wrong. */
+/** Whether a transaction may have begun in the remote records, which a local replay would miss. */
 export function isFirstSnapshotNeeded(log: {
   readonly offsets: LogOffsets;
   readonly producers: ProducerStateManager<unknown>;

@@ -18,7 +18,7 @@ import { attempt, TieringError } from './tiering-error.ts';
 const CLAIM_TIMEOUT_MS = 2 * LATE_WRITE_MS;
 
 /**
- * Deletes the remote segments of deleted topics. A topic that is missing from the cluster metadata may just be
+ * Deletes the remote segments of deleted topics. A topic missing from the cluster metadata may just be
  * new, so only a broker that once knew it reports the deletion. That record is proof for the other brokers,
  * and makes its writer responsible for the cleanup.
  */

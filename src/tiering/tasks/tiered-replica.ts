@@ -168,7 +168,7 @@ export class TieredReplica {
     return 'later';
   }
 
-  /** An idle active segment would stay forever. Backlogs and old timestamps must not cause tiny ones, though. */
+  /** An idle active segment would stay forever. Backlogs and old timestamps must not cause tiny ones. */
   *#rollExpired(): Steps<void> {
     const { clock, config } = this.#context;
     const log = this.#log;

@@ -188,7 +188,7 @@ export class LeaderFetcher {
     return follower.prepare(this.#suspend(fetchState));
   }
 
-  /** Excludes the partition until the returned callback is called. The other partitions do not wait for it. */
+  /** Excludes the partition until the returned callback is called. The others do not wait for it. */
   #suspend(fetchState: PartitionFetchState): WriteCallback {
     const { follower } = fetchState;
     this.#session.exclude(follower);
