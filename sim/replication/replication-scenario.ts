@@ -324,8 +324,11 @@ export function drawSettings(
 }
 
 /** Generates one or three controllers, some of which may also be brokers, and `brokers` brokers in total. */
-export function drawNodes(brokers: number, random: Random): ClusterNodePlan[] {
-  const controllers = random.pick([1, 1, 3]);
+export function drawNodes(
+  brokers: number,
+  random: Random,
+  controllers: number = random.pick([1, 1, 3]),
+): ClusterNodePlan[] {
   const dedicatedControllers = random.between(0, controllers);
   const ids = Array.from({ length: brokers + dedicatedControllers }, (_, i) => i + 1);
   return ids.map((id) => ({ id, isController: id <= controllers, isBroker: id > dedicatedControllers }));
