@@ -198,6 +198,8 @@ export class TieringRun {
 
   #expect(findProblem: () => string | null, invariant?: string): Promise<void> {
     let problem: string | null = null;
+    // While copying is disabled, a leader waits 45 s before it gives up another's upload.
+    const mustProgress = invariant !== undefined && invariant !== NO_ORPHANS;
     let sinceMs = 0;
     let nextPollMs = 0;
     return this.#cluster.machines.expectEventually(() => {
@@ -207,7 +209,7 @@ export class TieringRun {
       const previous = problem;
       problem = findProblem();
       if (problem !== previous) sinceMs = nowMs;
-      if (problem !== null && invariant !== undefined && nowMs - sinceMs > MAX_STALL_MS)
+      if (problem !== null && mustProgress && nowMs - sinceMs > MAX_STALL_MS)
         throw new Violation(invariant, problem);
       return problem;
     }, invariant);
