@@ -69,6 +69,6 @@ function overdueFinding(replicas: readonly TieredReplicaStatus[], nodeId: number
     code: 'remote_upload_overdue',
     message: `Broker ${nodeId} has ${formatBytes(lagBytes)} of ${formatSomePartitions(replicas)} to upload, overdue by up to ${Math.floor(overdueMs / 60_000)} minutes.`,
     action:
-      'Check the speed of the store and remote.log.manager.copy.max.bytes.per.second. Local logs grow until the uploads catch up.',
+      'Check the speed of the store and remote.log.manager.copy.max.bytes.per.second, and run "odradek transactions find-hanging". Local logs grow meanwhile.',
   };
 }
