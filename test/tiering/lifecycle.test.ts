@@ -113,6 +113,7 @@ test('the copy quota holds for segments that exceed its window', async () => {
   );
   await f.produce(21);
   await f.cluster.runFor(90_000);
+  assert.match(await f.cluster.metrics(1), /remote_upload_overdue_seconds\{topic="t"\} 8\d/);
   assert.deepEqual(f.remoteOffsets, [0, 4, 8]);
 });
 
@@ -209,4 +210,13 @@ test('a corrupt segment is not uploaded, and blocks the later ones only until it
   await f.alter({ 'retention.ms': '60000' });
   await f.awaitLocalStart(8);
   assert.deepEqual(await f.consume(), range(4, 9));
+});
+
+test('an upload does not finish if its segment becomes corrupt meanwhile', async () => {
+  expectErrors('replica.corrupt', 'replica.unrepairable');
+  const f = await startTiered([1]);
+  f.store.onPut = () => f.log().segments[0]?.file.write(1500, Buffer.from('x'));
+  await f.produce(5);
+  await f.cluster.runFor(10_000);
+  assert.deepEqual([f.store.requestCounts.put, f.store.keys(), f.log().localStartOffset], [3, [], 0]);
 });

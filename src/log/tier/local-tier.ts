@@ -30,6 +30,8 @@ export interface SegmentExport {
   };
   /** Whether the path has referred to the verified file ever since. */
   readonly isUnchanged: () => boolean;
+  /** Verifies the batches again. The file must be unchanged. */
+  readonly verify: () => Steps<unknown>;
 }
 
 /**
@@ -113,7 +115,8 @@ export class LocalTier {
         transaction: this.#transactionIndex(segment, startOffset),
       };
       const file = { path: segment.file.path, position, lengthBytes: segment.sizeBytes - position };
-      return { startOffset, endOffset, maxTimestampMs, epochs, file, indexes, isUnchanged };
+      const verify = (): Steps<unknown> => this.#verify(segment, offset);
+      return { startOffset, endOffset, maxTimestampMs, epochs, file, indexes, isUnchanged, verify };
     }
     return null;
   }

@@ -101,6 +101,9 @@ export class SegmentUpload {
       });
     }
     this.#checkCurrent(source);
+    // The store may have read the pages from the device again, and the followers will delete their copies.
+    yield* source.verify();
+    this.#checkCurrent(source);
   }
 
   #checkCurrent(source: SegmentExport): void {

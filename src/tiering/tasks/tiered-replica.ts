@@ -60,7 +60,8 @@ export class TieredReplica {
   #configuredMs = Infinity;
   #lastUploadMs = -Infinity;
   #lastRollMs = -Infinity;
-  #copyDueSinceMs: number | null = null;
+  /** The segments below `offset` have been due since `sinceMs`. */
+  #backlog: { readonly offset: number; readonly sinceMs: number } | null = null;
   /** The state at the last poll. A change makes the affected tasks due. */
   #seen = { activeOffset: -1, startOffset: -1, remoteBytes: -1, config: {} };
 
@@ -185,11 +186,12 @@ export class TieredReplica {
     const dueOffset = yield* this.#copyDueOffset(offset);
     const endOffset = log.tier.segmentEnd(offset);
     if (endOffset > dueOffset || !this.isCurrent) {
-      this.#copyDueSinceMs = null;
+      this.#backlog = null;
       return 'later';
     }
     const nowMs = this.#context.clock.monotonicMs();
-    this.#copyDueSinceMs ??= nowMs;
+    if (offset >= (this.#backlog?.offset ?? 0))
+      this.#backlog = { offset: log.tier.segmentStart(dueOffset), sinceMs: nowMs };
     const maxEndOffset = Math.min(dueOffset, log.lastStableOffset, log.tier.segmentStart(Infinity));
     if (endOffset > maxEndOffset) return 'soon';
     const failed = this.#deleter.backlog(this.#remote).filter(({ wasFinished }) => !wasFinished);
@@ -202,7 +204,7 @@ export class TieredReplica {
     this.#upload = new SegmentUpload(this.#context, log, isWanted);
     const upload = this.#upload.run(offset, Math.min(maxEndOffset, log.flushedEndOffset));
     const isCopied = yield* this.#context.pools.copier.run(upload);
-    this.#copyDueSinceMs = null;
+    if (!isCopied) this.#backlog = null;
     return isCopied ? 'now' : 'later';
   }
 
@@ -288,7 +290,7 @@ export class TieredReplica {
       remoteSegments: finished.length,
       copyLagBytes: lag.sizeBytes,
       copyLagSegments: lag.count,
-      copyOverdueMs: Math.floor(nowMs - (this.#copyDueSinceMs ?? nowMs)),
+      copyOverdueMs: Math.floor(nowMs - (this.#backlog?.sinceMs ?? nowMs)),
       deleteLagBytes: deletable.reduce((sum, segment) => sum + segment.sizeBytes, 0),
       deleteLagSegments: deletable.length,
       problem: tasks.find(({ problem }) => problem !== null)?.problem ?? readProblem,
