@@ -77,7 +77,8 @@ export class AbortedScan {
     if (typeof index === 'string') return index;
     for (const aborted of index?.between(this.#nextOffset, endOffset) ?? []) {
       if (aborted.firstOffset < this.#endOffset) this.#found.push(aborted);
-      const isLast = aborted.lastStableOffset >= this.#endOffset;
+      // A Kafka follower can record a stable offset beyond the marker, past the producer's next transaction.
+      const isLast = Math.min(aborted.lastStableOffset, aborted.lastOffset + 1) >= this.#endOffset;
       this.#nextOffset = isLast ? Infinity : aborted.lastOffset + 1;
       if (isLast || --this.#remainingItems <= 0) return null;
     }

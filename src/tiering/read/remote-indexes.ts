@@ -55,9 +55,9 @@ export class RemoteTransactionIndex implements Cacheable {
       throw new RemoteFormatError('The transaction index is truncated');
     let minOffset = segment.startOffset;
     for (let i = 0; i < entries.length / TXN_ENTRY_BYTES; i++) {
-      const { firstOffset, lastOffset, lastStableOffset } = parseTxnEntry(entries, i);
+      const { firstOffset, lastOffset } = parseTxnEntry(entries, i);
       const isInOrder = lastOffset >= minOffset && lastOffset < segment.endOffset;
-      if (!isInOrder || firstOffset < 0 || firstOffset > lastOffset || lastStableOffset > lastOffset + 1)
+      if (!isInOrder || firstOffset < 0 || firstOffset > lastOffset)
         throw new RemoteFormatError(`Entry ${i} of the transaction index is invalid`);
       minOffset = lastOffset + 1;
       if ((i + 1) % ENTRIES_PER_STEP === 0) yield;

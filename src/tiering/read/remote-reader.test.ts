@@ -196,6 +196,19 @@ test('aborted transactions are found in later segments, even if these leave the 
   assert.deepEqual(harness.read(0, { isReadCommitted: true, maxBytes: 1 })?.aborted, [remote]);
 });
 
+test('a stable offset beyond its marker, as Kafka followers write it, hides no aborted transaction', () => {
+  const harness = new ReaderHarness();
+  const aborted = [0, 2].map((firstOffset) => ({
+    producerId: 1,
+    firstOffset,
+    lastOffset: firstOffset + 1,
+    lastStableOffset: 4,
+  }));
+  const batches = [0, 2].map((offset) => harness.batch(offset, { transactional: true, producerId: 1 }));
+  harness.upload(batches, { aborted });
+  assert.deepEqual(harness.read(0, { isReadCommitted: true })?.aborted, aborted);
+});
+
 test('timestamp lookups find the first matching record above the log start offset', () => {
   const harness = new ReaderHarness();
   harness.fill(3, 40);
