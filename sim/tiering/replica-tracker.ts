@@ -1,7 +1,9 @@
 import { LOG_SUFFIX, offsetFileName, SWAP_SUFFIX } from '../../src/log/directory/file-names.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
+import type { Segment } from '../../src/log/segment/segment.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
+import type { TreeNode } from '../virtual/disk-tree.ts';
 import { type HistoryBatch, lastBelow, type PartitionHistory, splitBatches } from './partition-history.ts';
 
 /** A replica between two events. */
@@ -11,6 +13,7 @@ export interface ReplicaState {
   readonly localStartOffset: number;
   readonly highWatermark: number;
   readonly endOffset: number;
+  readonly segmentCount: number;
   /** Null if the log is empty. */
   readonly last: HistoryBatch | null;
   /** Changes when the log is loaded, replaced or truncated. */
@@ -24,6 +27,8 @@ export class ReplicaTracker {
   /** Null while the broker has no online log. */
   state: ReplicaState | null = null;
   #generation = 0;
+  /** A broker keeps appending to a file whose directory has been lost. */
+  readonly #files = new WeakMap<Segment, TreeNode | null>();
   /** Where the last scan ended. */
   #scanned = { baseOffset: -1, position: 0 };
 
@@ -57,13 +62,15 @@ export class ReplicaTracker {
       this.#scanned = { baseOffset: -1, position: 0 };
     }
     let last = isContinued ? before.last : this.#lastRemoteBatch(log);
-    if (last?.endOffset !== endOffset) last = this.#scan(log, last);
+    if (last?.endOffset !== endOffset || log.segments.at(-1)?.baseOffset !== this.#scanned.baseOffset)
+      last = this.#scan(log, last);
     return {
       log,
       startOffset,
       localStartOffset,
       highWatermark,
       endOffset,
+      segmentCount: log.segmentCount,
       last,
       generation: this.#generation,
     };
@@ -78,13 +85,16 @@ export class ReplicaTracker {
 
   #scan(log: PartitionLog, known: HistoryBatch | null): HistoryBatch | null {
     const view = new BatchView();
+    const { tree } = this.node.machine.disk;
     let last = known;
-    for (const { baseOffset } of log.segments) {
+    for (const segment of log.segments) {
+      const { baseOffset } = segment;
       if (baseOffset < this.#scanned.baseOffset) continue;
       if (baseOffset > this.#scanned.baseOffset) this.#scanned = { baseOffset, position: 0 };
       const path = `${log.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`;
-      const { position } = this.#scanned;
-      const bytes = peekFile(this.node, path, position) ?? peekFile(this.node, path + SWAP_SUFFIX, position);
+      const file = tree.find(path) ?? tree.find(path + SWAP_SUFFIX) ?? this.#files.get(segment) ?? null;
+      this.#files.set(segment, file);
+      const bytes = peekFile(file, this.#scanned.position);
       for (const batch of bytes === null ? [] : splitBatches(bytes)) {
         if (view.moveTo(batch, 0).endOffset > log.logEndOffset) return last;
         last = this.history.find(batch) ?? this.history.add(batch, last);
@@ -99,6 +109,7 @@ function isCurrent(state: ReplicaState | null, log: PartitionLog): boolean {
   return (
     state?.log === log &&
     state.endOffset === log.logEndOffset &&
+    state.segmentCount === log.segmentCount &&
     state.highWatermark === log.highWatermark &&
     state.localStartOffset === log.localStartOffset &&
     state.startOffset === log.logStartOffset
@@ -106,8 +117,7 @@ function isCurrent(state: ReplicaState | null, log: PartitionLog): boolean {
 }
 
 /** Reads a file from `position` on without triggering disk faults. Returns null if it does not exist. */
-export function peekFile({ machine }: ClusterNode, path: string, position = 0): Buffer | null {
-  const file = machine.disk.tree.find(path);
+export function peekFile(file: TreeNode | null, position = 0): Buffer | null {
   if (file?.kind !== 'file') return null;
   const bytes = Buffer.allocUnsafe(Math.max(file.content.sizeBytes - position, 0));
   file.content.read(position, bytes, 0, bytes.length);

@@ -73,7 +73,8 @@ export class TieredPartitionChecker {
     if (maxStartOffset <= this.#checkpointedOffset) return;
     for (const { node, state } of this.replicas) {
       if (state === null || state.startOffset <= this.#checkpointedOffset) continue;
-      const text = peekFile(node, `${state.log.directory.path}/${LOG_START_FILE}`)?.toString();
+      const file = node.machine.disk.tree.find(`${state.log.directory.path}/${LOG_START_FILE}`);
+      const text = peekFile(file)?.toString();
       const entries = text === undefined ? [] : parseOffsetCheckpoint(text);
       const entry = entries.find((listed) => listed.topic === topic && listed.partition === partition);
       this.#checkpointedOffset = Math.max(this.#checkpointedOffset, entry?.offset ?? 0);
