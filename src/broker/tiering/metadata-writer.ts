@@ -33,6 +33,8 @@ export interface MetadataWriterOptions {
 
 interface Commit {
   readonly values: readonly Buffer[];
+  readonly isWanted: () => boolean;
+  isDropped: boolean;
   readonly done: (failure: TieringError | undefined) => void;
 }
 
@@ -49,12 +51,12 @@ export class MetadataWriter implements RemoteMetadataLog {
     this.#options = options;
   }
 
-  *commit(id: TopicIdPartition, values: readonly Buffer[]): Steps<void> {
+  *commit(id: TopicIdPartition, values: readonly Buffer[], isWanted = (): boolean => true): Steps<void> {
     const { partitionCount } = yield* this.#retry(() => this.#findTopic());
     const partition = metadataPartitionFor(id, partitionCount);
     const failure = yield* awaitResult<TieringError | undefined>((done) => {
       const queue = this.#queues.get(partition) ?? new Fifo<Commit>();
-      queue.push({ values, done });
+      queue.push({ values, isWanted, isDropped: false, done });
       if (this.#queues.has(partition)) return;
       this.#queues.set(partition, queue);
       runSteps(this.#options.clock, this.#drain(partition, queue), (error) => {
@@ -79,33 +81,27 @@ export class MetadataWriter implements RemoteMetadataLog {
         commits.push(commit);
         for (const value of commit.values) bytes += value.length;
       }
-      const failure = yield* attempt(
-        this.#write(
-          partition,
-          commits.flatMap(({ values }) => values),
-        ),
-      );
-      for (const { done } of commits) {
-        done(failure);
+      const failure = yield* attempt(this.#write(partition, commits));
+      for (const { isDropped, done } of commits) {
+        done(isDropped ? new TieringError('canceled', 'the replica has changed') : failure);
         yield;
       }
     }
     this.#queues.delete(partition);
   }
 
-  *#write(partition: number, values: readonly Buffer[]): Steps<undefined> {
-    const { partitions, consumer } = this.#options;
-    const endOffset = yield* this.#retry(() =>
-      values.length === 0
-        ? partitions.listOffset(partition, OffsetSpec.LATEST)
-        : this.#produce(partition, values),
-    );
-    yield* consumer.awaitOffset(partition, endOffset, COMMIT_TIMEOUT_MS);
+  *#write(partition: number, commits: readonly Commit[]): Steps<undefined> {
+    const endOffset = yield* this.#retry(() => this.#produce(partition, commits));
+    yield* this.#options.consumer.awaitOffset(partition, endOffset, COMMIT_TIMEOUT_MS);
   }
 
-  *#produce(index: number, values: readonly Buffer[]): Steps<number> {
+  /** Returns the partition's end offset, also if there is nothing to produce. */
+  *#produce(index: number, commits: readonly Commit[]): Steps<number> {
     const { partitions, clock, compute } = this.#options;
     const { name, id: topicId } = yield* this.#findTopic();
+    for (const commit of commits) commit.isDropped ||= !commit.isWanted();
+    const values = commits.flatMap((commit) => (commit.isDropped ? [] : commit.values));
+    if (values.length === 0) return yield* partitions.listOffset(index, OffsetSpec.LATEST);
     const timestampMs = clock.wallMs();
     const records = buildBatch(
       { records: values.map((value) => ({ key: null, value, timestampMs })) },

@@ -10,6 +10,7 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
+import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { ConfigResourceType, parseConfigResourceKey } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -42,6 +43,8 @@ import { MetadataWriter } from './metadata-writer.ts';
 
 /** How soon a roll, a leader change or another broker's upload is noticed. */
 const MAX_POLL_MS = 1000;
+/** Exceeds the time for which a broker retries a record, or acts on stale cluster metadata. */
+const SETTLE_MS = 45_000;
 
 export interface TieredStorageOptions {
   readonly settings: RemoteStorageConfig;
@@ -82,6 +85,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
   /** The topics that have a config that may call for remote segments or their deletion. */
   readonly #topics = new Set<string>();
   readonly #replicas = new Map<Partition, TieredReplica>();
+  readonly #firstSeenMs = new WeakMap<LogConfig, number>();
   #isCreatingTopic = false;
   #creationError: ErrorCode = ErrorCode.NONE;
   #state: 'new' | 'running' | 'closed' = 'new';
@@ -126,6 +130,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
         expiration: new TaskPool(clock, () => config().get('remote.log.manager.expiration.thread.pool.size')),
         follower: new TaskPool(clock, () => config().get('remote.log.manager.follower.thread.pool.size')),
       },
+      isSettled: (logConfig) => this.#isSettled(logConfig),
       copyQuota: new CopyQuota(clock, config),
       countersOf: (topic) => this.#countersOf(topic),
     };
@@ -208,6 +213,12 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
     if (log === null || log.offline) return false;
     const { tiering, deletesRemoteOnDisable } = log.config;
     return tiering !== null || (deletesRemoteOnDisable && this.#context.catalog.get(log)?.isEmpty === false);
+  }
+
+  #isSettled(config: LogConfig): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!this.#firstSeenMs.has(config)) this.#firstSeenMs.set(config, nowMs);
+    return nowMs - (this.#firstSeenMs.get(config) as number) > SETTLE_MS;
   }
 
   #createMetadataTopic(): ErrorCode {

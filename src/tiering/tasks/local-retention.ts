@@ -19,6 +19,8 @@ export function* deleteLocalSegments(
   const { tier, localStartOffset } = log;
   const deletableEnd = (): number => {
     if (log.offline || log.isTruncating || log.config.tiering === null) return 0;
+    // If tiering has just been enabled again, a deletion of these uploads may be in flight.
+    if (log.config.deletesRemoteOnDisable && !context.isSettled(log.config)) return 0;
     const uploadedEnd = uploadedEndOffset(context.catalog.getOrAdd(log), log);
     return Math.min(maxOffset, uploadedEnd, log.highWatermark, log.refetchOffset ?? Infinity);
   };
@@ -30,7 +32,6 @@ export function* deleteLocalSegments(
   // Recovery could no longer rebuild the leader epochs or the producer state from these segments.
   if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
   yield* context.pools.follower.run(confirmObjects(context, log, endOffset));
-  // If tiering has just been enabled again, a deletion of these uploads may be in flight.
   if (log.config.deletesRemoteOnDisable) yield* context.metadataLog.commit(log, []);
   yield* tier.secureProducerState(endOffset);
   const isUnchanged = log.localStartOffset === localStartOffset && tier.segmentStart(endOffset) === endOffset;

@@ -10,12 +10,14 @@ import { attempt, TieringError } from './tiering-error.ts';
 export const MAX_SEGMENTS_PER_ROUND = 32;
 /** How long the objects of an unfinished upload may still arrive. S3 rejects requests older than this. */
 export const LATE_WRITE_MS = 15 * 60_000;
+/** The delay between repeated deletions grows with the upload's age. */
+const MIN_SWEEP_DELAY_MS = 1000;
 
 /** Deletes remote segments: commits DELETE_STARTED, deletes the objects, and commits DELETE_FINISHED. */
 export class RemoteDeleter {
   readonly #context: TieringContext;
-  /** When this broker first and last deleted the objects of each unfinished upload. */
-  readonly #swept = new WeakMap<RemoteSegment, { readonly firstMs: number; readonly lastMs: number }>();
+  /** When this broker first deleted the objects of each unfinished upload, and when it will again. */
+  readonly #swept = new WeakMap<RemoteSegment, { readonly firstMs: number; readonly nextMs: number }>();
   /** A segment that cannot be deleted must not hold up the others. */
   readonly #attempts = new WeakMap<RemoteSegment, number>();
 
@@ -31,20 +33,24 @@ export class RemoteDeleter {
   }
 
   /** Starts deleting `obsolete`, and continues the earlier deletions. Returns whether more work is left. */
-  *delete(remote: RemotePartition, obsolete: readonly RemoteSegment[]): Steps<boolean> {
+  *delete(
+    remote: RemotePartition,
+    obsolete: readonly RemoteSegment[],
+    isWanted?: () => boolean,
+  ): Steps<boolean> {
     const context = this.#context;
     yield* commitState(
       context,
       remote,
       obsolete.slice(0, MAX_SEGMENTS_PER_ROUND),
       SegmentState.DELETE_STARTED,
+      isWanted,
     );
-    const sweptBeforeMs =
-      context.clock.monotonicMs() - context.config().get('remote.log.manager.task.interval.ms');
-    const lastSweepMs = ({ segment }: PendingSegment): number => this.#swept.get(segment)?.lastMs ?? Infinity;
+    const nowMs = context.clock.monotonicMs();
+    const nextSweepMs = ({ segment }: PendingSegment): number => this.#swept.get(segment)?.nextMs ?? Infinity;
     const repeated = [...remote.pending.values()]
-      .filter((pending) => lastSweepMs(pending) <= sweptBeforeMs)
-      .sort((a, b) => lastSweepMs(a) - lastSweepMs(b));
+      .filter((pending) => nextSweepMs(pending) <= nowMs)
+      .sort((a, b) => nextSweepMs(a) - nextSweepMs(b));
     const attempts = ({ segment }: PendingSegment): number => this.#attempts.get(segment) ?? 0;
     const due = [...this.backlog(remote), ...repeated]
       .sort((a, b) => attempts(a) - attempts(b))
@@ -68,7 +74,11 @@ export class RemoteDeleter {
       this.#attempts.delete(segment);
       const firstMs = this.#swept.get(segment)?.firstMs ?? clock.monotonicMs();
       if (wasFinished || lastMs - firstMs >= LATE_WRITE_MS) deleted.push(segment);
-      else this.#swept.set(segment, { firstMs, lastMs });
+      else
+        this.#swept.set(segment, {
+          firstMs,
+          nextMs: lastMs + Math.max(MIN_SWEEP_DELAY_MS, (lastMs - firstMs) / 4),
+        });
     }
   }
 }

@@ -65,13 +65,13 @@ export class SegmentUpload {
       mayHaveAbortedTransactions: source.indexes.transaction !== null,
       customMetadata: null,
     };
-    yield* commitState(context, log, [segment], SegmentState.COPY_STARTED);
+    yield* commitState(context, log, [segment], SegmentState.COPY_STARTED, this.#isWanted);
     const failure = yield* attempt(this.#putObjects(segment, source));
     if (failure instanceof TieringError) {
       yield* commitState(context, log, [segment], SegmentState.DELETE_STARTED);
     } else {
       // If this fails, other replicas may still see the segment as finished, so its objects must stay.
-      yield* commitState(context, log, [segment], SegmentState.COPY_FINISHED);
+      yield* commitState(context, log, [segment], SegmentState.COPY_FINISHED, this.#isWanted);
       if (context.catalog.get(log)?.isFinished(segment) === true) return;
     }
     // If this broker was paused, the next leader may already have completed the cleanup.

@@ -17,8 +17,6 @@ import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } fro
 /** While this many failed uploads await their cleanup, retries are rare, since each adds metadata. */
 const MAX_FAILED_UPLOADS = 4;
 const RARE_RETRY_MS = 300_000;
-/** Exceeds the time for which a leader retries COPY_SEGMENT_FINISHED. */
-const COPY_STOP_MS = 45_000;
 
 /** A recurring part of a replica's work, with its own schedule and backoff. */
 interface Task {
@@ -57,7 +55,6 @@ export class TieredReplica {
   #isContiguous = false;
   #isClosed = false;
   #upload: SegmentUpload | null = null;
-  #configuredMs = Infinity;
   #lastUploadMs = -Infinity;
   #lastRollMs = -Infinity;
   /** The segments below `offset` have been due since `sinceMs`. */
@@ -108,7 +105,6 @@ export class TieredReplica {
     const activeOffset = tier.segmentStart(Infinity);
     const remoteBytes = this.#remote.finishedBytes;
     this.#seen = { activeOffset, startOffset, remoteBytes, config };
-    if (config !== before.config) this.#configuredMs = this.#context.clock.monotonicMs();
     if (config !== before.config) expedite(this.#copy, this.#localRetention, this.#retention, this.#deletion);
     if (startOffset !== before.startOffset) expedite(this.#deletion);
     if (activeOffset !== before.activeOffset || remoteBytes !== before.remoteBytes)
@@ -254,14 +250,15 @@ export class TieredReplica {
     const log = this.#log;
     const { config } = log;
     const { clock } = this.#context;
-    const hasCopyingStopped =
-      config.tiering?.isCopyDisabled === true && clock.monotonicMs() - this.#configuredMs > COPY_STOP_MS;
+    const hasCopyingStopped = config.tiering?.isCopyDisabled === true && this.#context.isSettled(config);
     const state = { leaderEpoch: this.#leaderEpoch, nowMs: clock.wallMs(), hasCopyingStopped };
     const obsolete = obsoleteSegments(this.#remote, log, state);
     // After a crash, the log must not start at records that are gone.
     if (obsolete.length > 0) yield* completeDisk((done) => log.saveLogStart(done));
-    if (!this.isCurrent || log.config !== config || !this.#context.hasRecentHeartbeat()) return 'soon';
-    return (yield* this.#deleter.delete(this.#remote, obsolete)) ? 'now' : 'later';
+    const isWanted = (): boolean =>
+      this.isCurrent && log.config === config && this.#context.hasRecentHeartbeat();
+    if (!isWanted()) return 'soon';
+    return (yield* this.#deleter.delete(this.#remote, obsolete, isWanted)) ? 'now' : 'later';
   }
 
   /** @param readProblem reported unless a task has a problem too */

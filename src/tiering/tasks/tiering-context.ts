@@ -5,6 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
+import type { LogConfig } from '../../log/log-config.ts';
 import { segmentRecord } from '../metadata/metadata-records.ts';
 import type { RemoteCatalog } from '../metadata/remote-catalog.ts';
 import type { RemoteSegment, SegmentState, TopicIdPartition } from '../metadata/remote-segment.ts';
@@ -17,9 +18,10 @@ export interface RemoteMetadataLog {
   /**
    * Commits the record values, if any, and waits until the catalog has replayed them and all earlier records
    * of the partition.
+   * @param isWanted checked before each attempt, because a commit may wait for a long time
    * @throws TieringError; the records may be committed nonetheless
    */
-  commit(partition: TopicIdPartition, values: readonly Buffer[]): Steps<void>;
+  commit(partition: TopicIdPartition, values: readonly Buffer[], isWanted?: () => boolean): Steps<void>;
 }
 
 /** What the background tasks of a broker share. */
@@ -41,6 +43,8 @@ export interface TieringContext {
   readonly pools: Readonly<Record<'copier' | 'expiration' | 'follower', TaskPool>>;
   readonly copyQuota: CopyQuota;
   readonly countersOf: (topic: string) => TieringCounters;
+  /** False while a leader may still be writing records that an earlier config called for. */
+  readonly isSettled: (config: LogConfig) => boolean;
   /** False while the broker may be acting on stale cluster metadata. It then deletes nothing remote. */
   readonly hasRecentHeartbeat: () => boolean;
 }
@@ -51,8 +55,9 @@ export function* commitState(
   partition: TopicIdPartition,
   segments: readonly RemoteSegment[],
   state: SegmentState,
+  isWanted?: () => boolean,
 ): Steps<void> {
   const origin = { brokerId, eventTimestampMs: clock.wallMs() };
   const values = segments.map((segment) => segmentRecord(partition, segment, state, origin));
-  if (values.length > 0) yield* metadataLog.commit(partition, values);
+  if (values.length > 0) yield* metadataLog.commit(partition, values, isWanted);
 }
