@@ -122,7 +122,14 @@ export class FetchReader {
     if (this.#abandonedReads?.shouldVerify(fetchOffset)) remoteReads.invalidate(log, fetchOffset);
     const upperBoundOffset = Math.min(this.#bounds.upperBound(isolation), this.#withheldFrom);
     const isReadCommitted = isolation === 'last-stable';
-    const query = { fetchOffset, maxBytes, minOneBatch, upperBoundOffset, isReadCommitted };
+    const query = {
+      fetchOffset,
+      maxBytes,
+      minOneBatch,
+      upperBoundOffset,
+      isReadCommitted,
+      skipEmptyLastBatch: true,
+    };
     const remote = remoteReads.read(log, query, this.#bounds);
     if (remote === 'local')
       return this.read(log, log.localStartOffset, { ...options, lastFetchedEpoch: -1 }, result);

@@ -48,6 +48,19 @@ export class CompressedLog {
   }
 
   /**
+   * The size of the frames that `read` downloads for a range.
+   * @throws RemoteFormatError
+   */
+  storedBytes({ position, lengthBytes }: ByteRange): number {
+    const { chunkBytes } = this.#manifest;
+    const start = this.#positions[Math.floor(position / chunkBytes)] as number;
+    const end = this.#positions[Math.ceil((position + lengthBytes) / chunkBytes)] as number;
+    if (end <= start || end - start > MAX_GET_BYTES)
+      throw new RemoteFormatError(`The manifest of ${this.#key} has invalid chunk sizes`);
+    return end - start;
+  }
+
+  /**
    * Passes a range of the original segment to `consume`, in order.
    * @throws ObjectStoreError, RemoteFormatError
    */
@@ -57,9 +70,7 @@ export class CompressedLog {
     const first = Math.floor(range.position / chunkBytes);
     const positions = this.#positions.subarray(first, Math.ceil(end / chunkBytes) + 1);
     const position = positions[0] as number;
-    const lengthBytes = (positions.at(-1) as number) - position;
-    if (lengthBytes <= 0 || lengthBytes > MAX_GET_BYTES)
-      throw new RemoteFormatError(`The manifest of ${this.#key} has invalid chunk sizes`);
+    const lengthBytes = this.storedBytes(range);
     const frames = yield* completeStore<Buffer>((done) =>
       store.get(this.#key, { position, lengthBytes }, done),
     );

@@ -61,6 +61,8 @@ for (const name of ['plain', 'compressed'])
       [[5, 9]],
     );
     assert.equal(harness.counters.fetchErrors, 0);
+    const logs = [...harness.store.keys()].filter((key) => key.endsWith('.log'));
+    assert.equal(harness.counters.fetchBytes, Buffer.concat(logs.map((key) => harness.object(key))).length);
   });
 
 test('a range of a compressed segment may start and end within chunks', () => {

@@ -14,6 +14,8 @@ const TRANSACTION_BYTES = 80;
 /** The headers of consecutive batches, so that reads need no disk access before `sendfile`. */
 export class BatchTable {
   readonly position: number;
+  /** The size in the unverified header that follows the batches. */
+  nextBatchBytes = 0;
   #rows = new DataView(new ArrayBuffer(INITIAL_ROWS * ROW_BYTES));
   #count = 0;
   #markerCount = 0;

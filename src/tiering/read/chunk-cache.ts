@@ -7,6 +7,7 @@ import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import { ActivePartitions } from './active-partitions.ts';
 import type { BatchTable } from './batch-table.ts';
 import { CacheDirectory, type CacheDirectoryOptions } from './cache-directory.ts';
 import { CachedChunk } from './cached-chunk.ts';
@@ -36,6 +37,10 @@ const MAX_CHUNK_BYTES = 8 << 20;
 const MIN_CHUNK_BYTES = 4 << 10;
 /** A small cache uses smaller chunks, so that it can still serve many partitions concurrently. */
 const MIN_CHUNK_COUNT = 64;
+/** Leaves each partition room for the chunk that it is reading, and for read-ahead. */
+const CHUNKS_PER_PARTITION = 4;
+/** Bounds the number of requests, and of the boundaries that they add to a map. */
+const MAX_SHRINK_FACTOR = 16;
 const MIN_CHUNK_MEMORY_BYTES = 4096;
 /** Bounds how far a corrupt batch length can overfill a small cache. */
 const MAX_OVERSIZED_BYTES = 128 << 20;
@@ -43,6 +48,7 @@ const MAX_OVERSIZED_BYTES = 128 << 20;
 /** Downloads, verifies and retains the chunks of remote segments. */
 export class ChunkCache {
   readonly downloads: DownloadCache<CachedChunk>;
+  readonly activePartitions: ActivePartitions;
   readonly #options: ChunkCacheOptions;
   readonly #monitor: ReadMonitor;
   readonly #directory: CacheDirectory;
@@ -55,6 +61,7 @@ export class ChunkCache {
   constructor(options: ChunkCacheOptions, monitor: ReadMonitor, indexes: IndexCache) {
     const { clock, config } = options;
     this.#options = options;
+    this.activePartitions = new ActivePartitions(clock);
     this.#monitor = monitor;
     this.#indexes = indexes;
     this.#directory = new CacheDirectory(options, (error) => monitor.onCacheFailure(error));
@@ -84,6 +91,19 @@ export class ChunkCache {
     return Number(this.#options.config().get('remote.log.manager.fetch.max.bytes.per.second'));
   }
 
+  /** Chunks shrink if many partitions are being read, or they would evict each other's unread batches. */
+  lengthAt({ map, compressed }: SegmentLayout, boundary: Boundary): number {
+    const { chunkBytes } = this;
+    const totalBytes = Math.max(this.maxBytes, MIN_CHUNK_COUNT * MIN_CHUNK_BYTES);
+    const shareBytes = totalBytes / (CHUNKS_PER_PARTITION * this.activePartitions.count);
+    // Compressed frames can only be downloaded whole.
+    if (shareBytes >= chunkBytes || compressed !== null) return map.lengthAt(boundary, chunkBytes);
+    // A partial batch is downloaded in vain, and neighboring batches tend to have similar sizes.
+    const batchBytes = Math.max(boundary.batchBytes ?? 0, 1);
+    const batchCount = Math.ceil(Math.max(shareBytes, chunkBytes / MAX_SHRINK_FACTOR) / batchBytes);
+    return map.lengthAt(boundary, Math.min(batchCount * batchBytes, chunkBytes));
+  }
+
   get(address: ChunkAddress, waiter: RemoteWaiter): CachedChunk | RemoteMiss {
     return this.downloads.get(this.#download(address), waiter);
   }
@@ -106,10 +126,11 @@ export class ChunkCache {
   #download(address: ChunkAddress): Download<CachedChunk> {
     const { segment, layout, boundary } = address;
     const key = keyOf(segment, boundary.position);
-    const lengthBytes = layout.map.lengthAt(boundary, this.chunkBytes);
+    const lengthBytes = this.lengthAt(layout, boundary);
     return {
       key,
       reservedBytes: this.#weightOf(lengthBytes, 0),
+      retain: () => this.#indexes.retain(segment, layout),
       run: () => this.#monitor.observe(address, key, this.#load({ ...address, lengthBytes })),
     };
   }
@@ -137,11 +158,7 @@ export class ChunkCache {
     file: DiskFile,
     table: BatchTable,
   ): CachedChunk {
-    const releaseLayout = this.#indexes.retain(segment, layout);
-    const dispose = (): void => {
-      releaseLayout();
-      this.#directory.discard(file);
-    };
+    const dispose = (): void => this.#directory.discard(file);
     const weightBytes = this.#weightOf(lengthBytes, table.memoryBytes + layout.weightBytes);
     return new CachedChunk({ segment, file, table, weightBytes, dispose });
   }
@@ -170,7 +187,8 @@ export class ChunkCache {
         this.#monitor.onCorruption(request, why);
       }
     }
-    const { table, isCorrupt, nextBatchBytes } = verified;
+    const { table, isCorrupt } = verified;
+    const { nextBatchBytes } = table;
     const why = `${layout.keys.log} has an invalid batch at position ${table.endPosition}`;
     if (table.count > 0) {
       if (isCorrupt) this.#monitor.onCorruption(request, why);
@@ -194,7 +212,8 @@ export class ChunkCache {
     const { position } = boundary;
     const lengthBytes = Math.min(request.lengthBytes + LOOKAHEAD_BYTES, segment.sizeBytes - position);
     const target = { path: file.path, position, lengthBytes };
-    this.#rate.record(lengthBytes, clock.monotonicMs());
+    const storedBytes = layout.compressed?.storedBytes(target) ?? lengthBytes;
+    this.#rate.record(storedBytes, clock.monotonicMs());
     if (layout.compressed === null) {
       file.truncate(position + lengthBytes);
       yield* completeStore((done) => store.download(layout.keys.log, target, done));
@@ -204,7 +223,7 @@ export class ChunkCache {
         completeDisk((done) => file.append([part], done)),
       );
     }
-    countersOf(log.topic).fetchBytes += lengthBytes;
+    countersOf(log.topic).fetchBytes += storedBytes;
     this.#scanner ??= ChunkVerifier.createScanner();
     const chunk = { segment, file, boundary, endPosition: position + request.lengthBytes };
     return yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();

@@ -1,4 +1,5 @@
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import type { BatchTable } from './batch-table.ts';
 import { bisect } from './bisect.ts';
 
 /** A batch at which a chunk can start. */
@@ -8,6 +9,8 @@ export interface Boundary {
   readonly offset: number;
   /** If so, `offset` is the end of the previous batch. Otherwise both fields are from the offset index. */
   readonly isVerified: boolean;
+  /** The probable size of the batch. */
+  readonly batchBytes?: number;
   /** Set once a download has turned out to be shorter than the batch. */
   minBytes: number;
 }
@@ -55,11 +58,11 @@ export class ChunkMap {
     return Math.max(distance <= 2 * chunkBytes ? distance : chunkBytes, boundary.minBytes);
   }
 
-  onVerified(position: number, endPosition: number, endOffset: number): void {
+  onVerified({ position, endPosition, endOffset, nextBatchBytes: batchBytes }: BatchTable): void {
     const first = this.#indexAbove(position);
     const next = this.#boundaries[first];
     if (next?.isVerified === true && next.position === endPosition && next.offset === endOffset) return;
-    const boundary = { position: endPosition, offset: endOffset, isVerified: true, minBytes: 0 };
+    const boundary = { position: endPosition, offset: endOffset, isVerified: true, batchBytes, minBytes: 0 };
     this.#boundaries.splice(first, this.#indexAbove(endPosition) - first, boundary);
   }
 

@@ -33,8 +33,6 @@ export interface Verification {
   readonly digest: number;
   /** Whether an invalid batch follows the valid ones. */
   readonly isCorrupt: boolean;
-  /** The size in the header that follows the valid batches. */
-  readonly nextBatchBytes: number;
 }
 
 /** Bytes verified on the main thread per step. */
@@ -89,9 +87,10 @@ export class ChunkVerifier {
     const endOffset = table.count > 0 ? table.endOffset : -1;
     const hasMoved = this.#mayHaveMoved && next.baseOffset < endOffset;
     const isCorrupt = hasMoved || (table.endPosition < endPosition && !isPartial);
+    table.nextBatchBytes = next.sizeBytes;
     table.seal(table.count - Number(hasMoved));
     const isConfirmed = this.#isConfirmed && next.baseOffset === endOffset;
-    return { table, isConfirmed, digest: this.#digest, isCorrupt, nextBatchBytes: next.sizeBytes };
+    return { table, isConfirmed, digest: this.#digest, isCorrupt };
   }
 
   *#verifyOnThread(): Steps<Buffer> {

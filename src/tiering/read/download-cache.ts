@@ -3,7 +3,7 @@
  *
  *     queued ──▶ loading ──▶ ready
  *        ▲          │
- *      failed ◀── backoff
+ *       idle ◀─── backoff
  *
  * A failed download is retried only if it is requested again. A download waits for space instead of evicting
  * a value whose readers have not had their turn, so every reader makes progress in a cache of any size.
@@ -27,6 +27,8 @@ export interface Download<T> {
   readonly key: string;
   /** Reserved until the weight of the value is known. */
   readonly reservedBytes: number;
+  /** Keeps what the download depends on, from the first request until the returned function is called. */
+  retain?(): () => void;
   /** `obsolete` makes the waiters ask again without a backoff. */
   run(): Steps<T | 'failed' | 'obsolete'>;
 }
@@ -42,7 +44,8 @@ export interface DownloadLimits {
 interface Entry<T> {
   readonly key: string;
   readonly waiters: Set<RemoteWaiter>;
-  state: 'queued' | 'loading' | 'ready' | 'backoff' | 'failed';
+  readonly release: (() => void) | undefined;
+  state: 'idle' | 'queued' | 'loading' | 'ready' | 'backoff';
   value: T | null;
   weightBytes: number;
   failures: number;
@@ -53,7 +56,7 @@ interface Entry<T> {
 }
 
 /** Values are evicted in this order, and by recency within a rank. */
-const Rank = { UNNEEDED: 0, PREFETCHED: 1, IN_USE: 2, PROTECTED: 3 } as const;
+const Rank = { UNNEEDED: 0, ABANDONED: 1, PREFETCHED: 2, IN_USE: 3, PROTECTED: 4 } as const;
 
 /** How long a value is protected before its first read, and after it. */
 const AWAITED_MS = 5000;
@@ -62,6 +65,9 @@ const TURN_MS = 1000;
 const IDLE_MS = 30_000;
 /** A response that takes this long has timed out in the client, and must not block all other readers. */
 const STALLED_LEASE_MS = 60_000;
+/** Only the oldest leases get that long: slow readers finish, but frozen ones cannot hold the whole cache. */
+const MAX_STALLED_FRACTION = 0.75;
+const EXCESS_LEASE_MS = 3000;
 const EXPIRY_MS = 15 * 60_000;
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
@@ -107,19 +113,18 @@ export class DownloadCache<T extends Cacheable> {
   /** Evicts nothing synchronously, so the values of earlier calls stay valid. */
   get(download: Download<T>, waiter: RemoteWaiter): T | RemoteMiss {
     if (this.#isClosed) return 'failing';
-    let entry = this.#entries.get(download.key);
-    const miss = (entry?.failures ?? 0) > 0 ? 'failing' : 'loading';
-    if (entry === undefined || entry.state === 'failed') {
+    const entry = this.#entries.get(download.key) ?? this.#add(download);
+    const miss = entry.failures > 0 ? 'failing' : 'loading';
+    this.#touch(entry);
+    if (entry.state === 'idle') {
       this.#dispatchSoon();
       if (this.#queue.size >= this.#limits.maxQueued()) {
         this.#rejected.add(waiter);
         return miss;
       }
-      entry ??= this.#add(download.key);
       entry.state = 'queued';
       this.#queue.set(entry, download);
     }
-    this.#touch(entry);
     if (entry.value === null) {
       if (entry.use !== 'awaited') this.missCount++;
       entry.use = 'awaited';
@@ -134,10 +139,10 @@ export class DownloadCache<T extends Cacheable> {
   /** Starts the download only if no reader needs the capacity. Returns null if it is not in progress. */
   prefetch(download: Download<T>, waiter: RemoteWaiter): T | 'loading' | null {
     let entry = this.#entries.get(download.key);
-    if (entry === undefined) {
+    if (entry === undefined || (entry.state === 'idle' && entry.failures === 0)) {
       if (this.queuedCount > 0 || !this.#canStart()) return null;
-      if (!this.#freeSpace(download.reservedBytes, Rank.UNNEEDED)) return null;
-      entry = this.#add(download.key);
+      if (!this.#freeSpace(download.reservedBytes, Rank.ABANDONED)) return null;
+      entry ??= this.#add(download);
       this.#start(entry, download);
     }
     if (entry.state !== 'loading') return entry.value;
@@ -176,11 +181,12 @@ export class DownloadCache<T extends Cacheable> {
     this.#rejected.clear();
   }
 
-  #add(key: string): Entry<T> {
+  #add(download: Download<T>): Entry<T> {
     const entry: Entry<T> = {
-      key,
+      key: download.key,
       waiters: new Set(),
-      state: 'queued',
+      release: download.retain?.(),
+      state: 'idle',
       value: null,
       weightBytes: 0,
       failures: 0,
@@ -203,6 +209,7 @@ export class DownloadCache<T extends Cacheable> {
     this.#entries.delete(entry.key);
     this.#setWeight(entry, 0);
     entry.value?.dispose?.();
+    entry.release?.();
   }
 
   #setWeight(entry: Entry<T>, weightBytes: number): void {
@@ -259,13 +266,16 @@ export class DownloadCache<T extends Cacheable> {
       entry.state = 'backoff';
       this.#setWeight(entry, 0);
       this.#after(backoffMsFor(entry.failures++, MIN_BACKOFF_MS, MAX_BACKOFF_MS), () => {
-        entry.state = 'failed';
+        entry.state = 'idle';
         notify(entry.waiters);
       });
       return;
     }
-    if (result === 'obsolete') this.#remove(entry);
-    else {
+    if (result === 'obsolete') {
+      entry.state = 'idle';
+      entry.failures = 0;
+      this.#setWeight(entry, 0);
+    } else {
       entry.state = 'ready';
       entry.value = result;
       entry.protectedUntilMs = entry.usedMs + AWAITED_MS;
@@ -276,15 +286,19 @@ export class DownloadCache<T extends Cacheable> {
 
   /** Evicts values up to `maxRank` until `neededBytes` fit, and returns whether they do. */
   #freeSpace(neededBytes: number, maxRank: number): boolean {
-    const targetBytes = Math.max(this.#limits.maxBytes() - neededBytes, 0);
+    const maxBytes = this.#limits.maxBytes();
+    const targetBytes = Math.max(maxBytes - neededBytes, 0);
     if (this.#reservedBytes > targetBytes) return false;
     const nowMs = this.#clock.monotonicMs();
     for (let rank = 0; rank <= maxRank; rank++) {
+      let leasedBytes = 0;
       for (const entry of this.#entries.values()) {
         if (this.#usedBytes <= targetBytes) return true;
         if (entry.value === null || rankOf(entry, nowMs) > rank) continue;
-        if (rank === Rank.IN_USE && nowMs - entry.usedMs >= STALLED_LEASE_MS) entry.value.revokeLeases?.();
-        if (entry.value.isLeased?.() !== true) this.#remove(entry);
+        const leaseMs = leasedBytes < MAX_STALLED_FRACTION * maxBytes ? STALLED_LEASE_MS : EXCESS_LEASE_MS;
+        if (rank === Rank.IN_USE && nowMs - entry.usedMs >= leaseMs) entry.value.revokeLeases?.();
+        if (entry.value.isLeased?.() === true) leasedBytes += entry.weightBytes;
+        else this.#remove(entry);
       }
     }
     return this.#usedBytes <= targetBytes;
@@ -299,10 +313,10 @@ export class DownloadCache<T extends Cacheable> {
       for (const entry of this.#entries.values()) {
         const { state, value, usedMs } = entry;
         const hasExpired = value !== null && nowMs - usedMs >= EXPIRY_MS && value.isLeased?.() !== true;
-        if (hasExpired || (state === 'failed' && nowMs - usedMs >= IDLE_MS)) this.#remove(entry);
+        if (hasExpired || (state === 'idle' && nowMs - usedMs >= IDLE_MS)) this.#remove(entry);
       }
       // The limit may have dropped.
-      this.#freeSpace(0, Rank.UNNEEDED);
+      this.#freeSpace(0, Rank.ABANDONED);
       this.#scheduleExpiry();
     });
   }
@@ -317,7 +331,8 @@ export class DownloadCache<T extends Cacheable> {
 }
 
 function rankOf({ use, usedMs, protectedUntilMs, value }: Entry<Cacheable>, nowMs: number): number {
-  if (nowMs - usedMs >= IDLE_MS || (use === 'read' && value?.isPartlyRead !== true)) return Rank.UNNEEDED;
+  if (use === 'read' && value?.isPartlyRead !== true) return Rank.UNNEEDED;
+  if (nowMs - usedMs >= IDLE_MS) return Rank.ABANDONED;
   if (use === 'prefetched') return Rank.PREFETCHED;
   return nowMs < protectedUntilMs ? Rank.PROTECTED : Rank.IN_USE;
 }

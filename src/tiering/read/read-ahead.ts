@@ -12,17 +12,14 @@ const CACHE_FRACTION = 0.5;
 /** Manifests and indexes take two more round trips than data. */
 const LAYOUT_WINDOW_FACTOR = 3;
 const MAX_SEGMENTS = 64;
-/** A partition counts as active for one to two periods after a read. */
-const PERIOD_MS = 10_000;
+/** After a pause of this length, the window starts small again. */
+const IDLE_MS = 20_000;
 
 /** Downloads the chunks that sequential readers will need next. */
 export class ReadAhead {
   readonly #segments: RemoteSegments;
   readonly #maxChunks: () => number;
   readonly #streams = new WeakMap<PartitionLog, Stream>();
-  #period = 0;
-  #activeCount = 0;
-  #previousCount = 0;
 
   constructor(segments: RemoteSegments, maxChunks: () => number) {
     this.#segments = segments;
@@ -36,7 +33,7 @@ export class ReadAhead {
     const windowBytes = Math.min(
       stream.readBytes * WINDOW_BYTES_PER_READ_BYTE,
       chunks.chunkBytes * this.#maxChunks(),
-      (chunks.maxBytes * CACHE_FRACTION) / Math.max(this.#activeCount, this.#previousCount),
+      (chunks.maxBytes * CACHE_FRACTION) / chunks.activePartitions.count,
     );
     if (stream.offset === table.endOffset && stream.windowBytes === windowBytes) return;
     stream.offset = table.endOffset;
@@ -45,19 +42,13 @@ export class ReadAhead {
   }
 
   #activate(log: PartitionLog): Stream {
-    const period = Math.floor(this.#segments.clock.monotonicMs() / PERIOD_MS);
-    if (period !== this.#period) {
-      this.#previousCount = period === this.#period + 1 ? this.#activeCount : 0;
-      this.#activeCount = 0;
-      this.#period = period;
-    }
+    const nowMs = this.#segments.clock.monotonicMs();
     let stream = this.#streams.get(log);
-    if (stream === undefined || stream.period < period - 1) {
+    if (stream === undefined || nowMs - stream.readMs >= IDLE_MS) {
       stream = new Stream(this.#segments, log);
       this.#streams.set(log, stream);
     }
-    if (stream.period !== period) this.#activeCount++;
-    stream.period = period;
+    stream.readMs = nowMs;
     return stream;
   }
 }
@@ -67,7 +58,7 @@ class Stream implements RemoteWaiter {
   offset = -1;
   windowBytes = 0;
   readBytes = 0;
-  period = -1;
+  readMs = 0;
   readonly #segments: RemoteSegments;
   readonly #log: PartitionLog;
 
@@ -102,12 +93,11 @@ class Stream implements RemoteWaiter {
     maxBytes: number,
   ): void {
     const { chunks } = this.#segments;
-    const { chunkBytes } = chunks;
     const { map } = layout;
     let boundary = map.find(offset);
     const endPosition = (boundary?.position ?? 0) + maxBytes;
     for (; boundary !== null && boundary.offset < endOffset; boundary = map.after(boundary)) {
-      if (boundary.position + map.lengthAt(boundary, chunkBytes) > endPosition) return;
+      if (boundary.position + chunks.lengthAt(layout, boundary) > endPosition) return;
       if (chunks.prefetch({ log: this.#log, segment, layout, boundary }, this) === null) return;
     }
   }

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
-import { BatchField } from '../../records/batch.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
 import { legacyMessage } from '../../records/testing/legacy-message.ts';
+import { NO_WAITER } from './remote-segments.ts';
 import { CACHE_DIR, drain, ReaderHarness } from './testing/reader-harness.ts';
+
+const ONE_BATCH = { maxBytes: 1, minOneBatch: true, upperBoundOffset: Infinity, isReadCommitted: false };
 
 function flip(bytes: Buffer, position: number, mask = 1): void {
   bytes.writeUInt8(bytes.readUInt8(position) ^ mask, position);
@@ -283,4 +287,98 @@ test('the cache is created on first use, and only its own files are discarded', 
   harness.reader.close();
   clock.runFor(1000);
   assert.deepEqual(names(), ['other.chunk']);
+});
+
+test('a layout is downloaded once, even if its chunk has to wait for the queue', () => {
+  const getCounts = [16_000, 1 << 24].map((memoryBytes) => {
+    const settings = { 'remote.log.reader.max.pending.tasks': '2' };
+    const harness = new ReaderHarness({ cacheBytes: 1, memoryBytes, settings });
+    harness.fill(12, 1);
+    harness.read(0);
+    for (let i = 0; i < 120; i++) {
+      harness.reader.read(harness.log, { ...ONE_BATCH, fetchOffset: 2 * (i % 12) }, NO_WAITER);
+      harness.clock.runFor(100);
+    }
+    return harness.store.requestCounts.get;
+  });
+  assert.equal(getCounts[0], getCounts[1]);
+});
+
+test('unread responses cannot hold the whole cache, and the oldest stay readable', () => {
+  const harness = new ReaderHarness({ cacheBytes: 32_000 });
+  harness.fill(9, 8);
+  const unread = Array.from({ length: 8 }, (_, i) => harness.read(16 * i));
+  const consumer = harness.startConsumer(128);
+  assert.ok(harness.clock.runUntilTrue(() => consumer.isDone, 5000));
+  assert.equal(
+    unread.findIndex((records) => records?.range.revoked),
+    7,
+  );
+});
+
+test('a slow consumer of more partitions than the cache has chunks downloads its data about once', () => {
+  const harness = new ReaderHarness();
+  const { length } = harness.fill(100, 8);
+  const cursors = Array.from({ length: 100 }, (_, i) => ({
+    log: Object.create(harness.log) as PartitionLog,
+    fetchOffset: 16 * i,
+    upperBoundOffset: 16 * (i + 1),
+  }));
+  for (let round = 0; round < 16; round++) {
+    for (const cursor of cursors) {
+      const read = harness.reader.read(cursor.log, { ...ONE_BATCH, ...cursor }, NO_WAITER);
+      if (read === null || typeof read === 'string') continue;
+      read.range.release();
+      cursor.fetchOffset += 2;
+    }
+    harness.clock.runFor(6000);
+  }
+  assert.ok(cursors.every(({ fetchOffset, upperBoundOffset }) => fetchOffset === upperBoundOffset));
+  assert.ok(harness.counters.fetchBytes < 1.5 * length);
+});
+
+test('an empty last batch is skipped if data follows, even with room for only one chunk', () => {
+  const harness = new ReaderHarness({ cacheBytes: 1 });
+  for (const offset of [0, 4]) {
+    const empty = harness.batch(offset + 2).subarray(0, BATCH_HEADER_BYTES);
+    empty.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
+    empty.writeInt32BE(0, BatchField.recordCount);
+    empty.writeUInt32BE(harness.compute.crc32c(empty, BatchField.attributes, empty.length), BatchField.crc);
+    harness.upload([harness.batch(offset), empty]);
+  }
+  harness.upload([], { endOffset: 10 });
+  const baseOffsets = [2, 6].map((offset) => {
+    const { range } =
+      harness.read(offset, { skipEmptyLastBatch: true, upperBoundOffset: 10 }) ?? assert.fail();
+    return drain(range).readBigInt64BE();
+  });
+  assert.deepEqual(baseOffsets, [4n, 6n]);
+});
+
+test('the search for aborted transactions survives evictions of its chunk', () => {
+  const harness = new ReaderHarness({ settings: { 'remote.log.reader.threads': '1' } });
+  harness.upload([harness.batch(0, { transactional: true, producerId: 1 })]);
+  for (let offset = 2; offset < 30; offset += 2) {
+    const aborted = [{ producerId: 2, firstOffset: offset, lastOffset: offset + 1, lastStableOffset: 0 }];
+    harness.upload([harness.batch(offset)], { aborted });
+  }
+  harness.store.faults.latencyMs = [50, 50];
+  let isDone = false;
+  harness.startRead(0, { isReadCommitted: true }, () => {
+    isDone = true;
+  });
+  for (let i = 0; i < 30; i++) {
+    harness.clock.runFor(700);
+    for (const segment of harness.remote.finished) harness.reader.evict(segment);
+  }
+  assert.ok(isDone);
+});
+
+test('the chunk that a timestamp lookup has found stays cached for the fetch', () => {
+  const harness = new ReaderHarness({ cacheBytes: 12_000 });
+  harness.fill(6, 8);
+  assert.equal(harness.find(20), 2);
+  harness.consume(16);
+  harness.store.faults.isDown = true;
+  assert.notEqual(harness.read(2), null);
 });

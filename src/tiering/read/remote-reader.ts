@@ -11,6 +11,7 @@ import type {
   RemoteWaiter,
   TimestampQuery,
 } from '../../replication/remote-reads.ts';
+import type { SegmentMatch } from '../metadata/lineage.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { RemoteCacheStatus, TieringProblem } from '../tiering-status.ts';
 import { AbortedScan } from './aborted-scan.ts';
@@ -31,6 +32,8 @@ interface Located {
 
 /** Downloads complete in bursts, so the window is larger than what can be in flight. */
 const WINDOW_CHUNKS_PER_THREAD = 1.5;
+/** Per partition. Their readers may never return. */
+const MAX_UNFINISHED_SCANS = 16;
 
 /** Serves the remote part of tiered logs from a disk cache. */
 export class RemoteReader implements RemoteReads {
@@ -38,6 +41,8 @@ export class RemoteReader implements RemoteReads {
   readonly #segments: RemoteSegments;
   readonly #readAhead: ReadAhead;
   readonly #abortedScans = new WeakMap<CachedChunk, AbortedScan>();
+  /** A scan may take longer than its chunk stays cached. */
+  readonly #unfinishedScans = new WeakMap<PartitionLog, AbortedScan[]>();
   readonly #searches = new Set<TimestampSearch>();
   #hits = 0;
 
@@ -79,6 +84,7 @@ export class RemoteReader implements RemoteReads {
     query: RemoteQuery,
     waiter: RemoteWaiter,
   ): RemoteRecords | RemoteMiss | 'local' | null {
+    this.#segments.chunks.activePartitions.add(log);
     const located = this.#locate(log, query, waiter);
     if (located === null || typeof located === 'string') return located;
     const { chunk, first } = located;
@@ -111,14 +117,24 @@ export class RemoteReader implements RemoteReads {
     query: RemoteQuery,
     waiter: RemoteWaiter,
   ): Located | RemoteMiss | 'local' | null {
+    const skips = ({ segment, endOffset }: SegmentMatch, offset: number): boolean =>
+      query.skipEmptyLastBatch === true &&
+      this.#segments.isEmptyFrom(segment, offset) &&
+      this.#segments.hasMoreData(log, endOffset, query.upperBoundOffset);
     for (let offset = query.fetchOffset; offset < query.upperBoundOffset; ) {
       if (offset >= log.localStartOffset) return 'local';
       const match = this.#segments.require(log, offset, waiter);
       if (typeof match === 'string') return match;
-      const chunk = this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
+      const chunk = skips(match, offset)
+        ? null
+        : this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
       if (typeof chunk === 'string') return chunk;
       const first = chunk?.table.countBelow(offset) ?? 0;
-      if (chunk !== null && chunk.table.headerAt(first, offset).baseOffset < match.endOffset)
+      if (
+        chunk !== null &&
+        !skips(match, offset) &&
+        chunk.table.headerAt(first, offset).baseOffset < match.endOffset
+      )
         return {
           log,
           chunk,
@@ -138,12 +154,17 @@ export class RemoteReader implements RemoteReads {
     endOffset: number,
     waiter: RemoteWaiter,
   ): AbortedTransaction[] | RemoteMiss {
-    let scan = this.#abortedScans.get(chunk);
-    if (scan?.covers(log, fromOffset, endOffset) !== true) {
-      scan = new AbortedScan(this.#segments, log, fromOffset, chunk.table.endOffsetAt(end - 1));
-      this.#abortedScans.set(chunk, scan);
-    }
-    return scan.find(fromOffset, endOffset, waiter);
+    const unfinished = this.#unfinishedScans.get(log) ?? [];
+    const scan =
+      [this.#abortedScans.get(chunk), ...unfinished].find((known) =>
+        known?.covers(log, fromOffset, endOffset),
+      ) ?? new AbortedScan(this.#segments, log, fromOffset, chunk.table.endOffsetAt(end - 1));
+    this.#abortedScans.set(chunk, scan);
+    const found = scan.find(fromOffset, endOffset, waiter);
+    const remaining = unfinished.filter((other) => other !== scan);
+    if (typeof found === 'string') remaining.push(scan);
+    this.#unfinishedScans.set(log, remaining.slice(-MAX_UNFINISHED_SCANS));
+    return found;
   }
 
   invalidate(log: PartitionLog, offset: number): void {

@@ -1,8 +1,10 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { findSegment, type RemotePartitionLookup, type SegmentMatch } from '../metadata/lineage.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { BatchTable } from './batch-table.ts';
 import type { CachedChunk } from './cached-chunk.ts';
 import { ChunkCache, type ChunkCacheOptions } from './chunk-cache.ts';
@@ -16,6 +18,12 @@ export interface RemoteSegmentsOptions extends ChunkCacheOptions {
   readonly uploadedEndOffset: (log: PartitionLog) => number | null;
 }
 
+/** Where the batches of a compacted segment end, with and without an empty last one. */
+interface Tail {
+  readonly endOffset: number;
+  readonly dataEndOffset: number;
+}
+
 export const NO_WAITER: RemoteWaiter = { onRemoteProgress() {} };
 const RETRY_MS = 200;
 
@@ -27,6 +35,8 @@ export class RemoteSegments {
   readonly indexes: IndexCache;
   readonly #options: RemoteSegmentsOptions;
   readonly #awaitingLayout = new WeakSet<RemoteWaiter>();
+  /** Outlives the chunks, so that a read that skips a tail does not need two segments cached at once. */
+  readonly #tails = new WeakMap<RemoteSegment, Tail>();
   #retrying = new Set<RemoteWaiter>();
   #retryTimer: TimerHandle | null = null;
   #isClosed = false;
@@ -65,7 +75,7 @@ export class RemoteSegments {
     offset: number,
     waiter: RemoteWaiter,
   ): CachedChunk | RemoteMiss | null {
-    if (segment.sizeBytes === 0) return null;
+    if (segment.sizeBytes === 0 || offset >= (this.#tails.get(segment)?.endOffset ?? Infinity)) return null;
     const layout = this.indexes.get({ log, segment }, 'layout', waiter);
     if (layout === 'loading') this.#loadChunkAfterLayout({ log, segment }, offset, waiter);
     if (typeof layout === 'string') return layout;
@@ -79,11 +89,36 @@ export class RemoteSegments {
         this.chunks.delete(segment, table.position);
         continue;
       }
-      map.onVerified(table.position, table.endPosition, table.endOffset);
+      map.onVerified(table);
+      if (table.endPosition === segment.sizeBytes) this.#recordTail(segment, table, boundary);
       if (offset < table.endOffset) return chunk;
       chunk.isPartlyRead = false;
     }
     return null;
+  }
+
+  #recordTail(segment: RemoteSegment, table: BatchTable, boundary: Boundary): void {
+    const { baseOffset, endOffset, sizeBytes, hasData } = table.headerAt(table.count - 1, 0);
+    const previousEnd =
+      table.count > 1 ? table.endOffsetAt(table.count - 2) : Math.min(boundary.offset, baseOffset);
+    const dataEndOffset = !hasData && sizeBytes === BATCH_HEADER_BYTES ? previousEnd : endOffset;
+    if (dataEndOffset < segment.endOffset) this.#tails.set(segment, { endOffset, dataEndOffset });
+    else this.#tails.delete(segment);
+  }
+
+  /** Whether `chunkAt` has found that the segment has at most an empty batch from `offset` on. */
+  isEmptyFrom(segment: RemoteSegment, offset: number): boolean {
+    return offset >= (this.#tails.get(segment)?.dataEndOffset ?? Infinity);
+  }
+
+  /** Whether the segments from `fromOffset` on may have a batch below `endOffset`. */
+  hasMoreData(log: PartitionLog, fromOffset: number, endOffset: number): boolean {
+    for (let offset = fromOffset; offset < endOffset; ) {
+      const match = this.find(log, offset);
+      if (match === null || match.segment.sizeBytes > 0) return true;
+      offset = match.endOffset;
+    }
+    return false;
   }
 
   /** The request may have completed by the time that the layout arrives. */

@@ -161,6 +161,8 @@ export class TimestampSearch implements RemoteWaiter {
     if (goal.wantsMax) candidates.sort((a, b) => table.maxTimestampAt(b) - table.maxTimestampAt(a));
     const range = segments.lease(chunk, 0, table.count, this);
     if (typeof range === 'string') throw new SearchError(ErrorCode.OFFSET_NOT_AVAILABLE);
+    // A fetch of the offset usually follows.
+    chunk.isPartlyRead = candidates.length > 0;
     let best: Found = null;
     try {
       for (const i of candidates) {

@@ -175,6 +175,16 @@ async function testReads(t: TestContext, { proxy, store }: Fixture): Promise<voi
     });
   }
 
+  await t.test('a body that trickles is abandoned', async () => {
+    const trickle: Fault = ({ response }) => {
+      response.writeHead(200, { 'content-length': 200 });
+      const timer = setInterval(() => response.write('x'), 50);
+      response.on('close', () => clearInterval(timer));
+    };
+    inject(proxy, /./, [trickle]);
+    assert.ok(SMALL.equals(await store.get('small')));
+  });
+
   await t.test('an interrupted body is not taken for the entire object', async () => {
     inject(proxy, /./, [
       ({ response }) =>

@@ -27,6 +27,8 @@ const MAX_READS = 32;
 const MAX_OTHER_OPERATIONS = 16;
 /** Bounds a listing from a server that never reports its end. */
 const MAX_PAGES = 1000;
+/** A body that delivers less within the stall timeout has stalled. */
+const MIN_PROGRESS_BYTES = 16 << 10;
 
 /** Receives the bytes at a position of the object. */
 type Sink = (bytes: Buffer, position: number) => void;
@@ -211,9 +213,14 @@ function extentOf(response: GetObjectCommandOutput): { start: number; objectByte
 }
 
 async function* bodyOf(response: GetObjectCommandOutput, attempt: Attempt): AsyncGenerator<Buffer> {
+  let newBytes = 0;
   for await (const chunk of response.Body as Readable) {
     attempt.abortSignal.throwIfAborted();
-    attempt.onProgress();
+    newBytes += (chunk as Buffer).length;
+    if (newBytes >= MIN_PROGRESS_BYTES) {
+      newBytes = 0;
+      attempt.onProgress();
+    }
     yield chunk as Buffer;
   }
 }
