@@ -37,6 +37,8 @@ import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
 import { TRAFFIC_OPTIONS, trafficRows } from './rows/traffic.ts';
 import { transactionRows } from './rows/transactions.ts';
 import { zeroCopyRows } from './rows/zero-copy.ts';
+import { TIERING_OPTIONS } from './tiering/plan.ts';
+import { tieringRows } from './tiering/tiering.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
 
 /** A benchmark, run with `npm run bench -- <name>`. */
@@ -189,6 +191,13 @@ export const BENCHES: readonly Bench[] = [
     title: `Transactions, compared with ${KAFKA_NAME}`,
     measuresWallClock: true,
     run: transactionRows,
+  },
+  {
+    name: 'tiering',
+    title: 'Tiered storage, compared with Apache Kafka 4.3.2 and Aiven’s plugin',
+    measuresWallClock: true,
+    options: TIERING_OPTIONS,
+    run: tieringRows,
   },
   {
     name: 'outages',

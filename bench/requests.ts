@@ -1,7 +1,7 @@
 /** Builds the request frames that the load generator sends, using the project's own codecs. */
 import type { Uuid } from '../src/base/uuid.ts';
 import { PortableCompute } from '../src/io/node/portable/compute.ts';
-import { FetchRequest } from '../src/protocol/messages/fetch.ts';
+import { FetchRequest, FetchResponse } from '../src/protocol/messages/fetch.ts';
 import { ProduceRequest, ProduceResponse } from '../src/protocol/messages/produce.ts';
 import { codecOf } from '../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../src/protocol/headers.ts';
@@ -103,6 +103,14 @@ export function fetchFrame(options: FetchOptions): Buffer {
     rackId: '',
   });
   return Buffer.concat(parts as Buffer[]);
+}
+
+/** Decodes a size-prefixed Fetch response for a single partition. The records are a view of `response`. */
+export function fetchedPartition(response: Buffer): { errorCode: number; records: Buffer } {
+  const start = responseBodyStart({ response: FetchResponse }, FETCH_VERSION, response, 4, response.length);
+  const body = codecOf(FetchResponse, FETCH_VERSION).decode(response, start, response.length);
+  const partition = body.responses[0]?.partitions[0];
+  return { errorCode: partition?.errorCode ?? -1, records: partition?.records ?? Buffer.alloc(0) };
 }
 
 /** Returns a size-prefixed request for the bare sendfile server. */

@@ -13,10 +13,10 @@ import { Producer } from '../../src/client/producer/producer.ts';
 import { realPorts } from '../../test/harness/clients/real-ports.ts';
 import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
 import { NodeCluster } from '../../test/harness/cluster/node-cluster.ts';
-import { type NodeProgram, odradekProgram } from '../../test/harness/cluster/node-program.ts';
 import { eventually } from '../../test/harness/wait.ts';
 import { buildCommit } from '../../tools/build-commit.ts';
 import { logFiles, ROOT, type Row } from '../harness.ts';
+import { heapBytes, probedProgram } from '../heap.ts';
 import { LOG_SUFFIX, offsetFileName } from '../../src/log/directory/file-names.ts';
 
 export const FOOTPRINT_OPTIONS = { '--count=10000': /^--count=[1-9]\d*000$/ };
@@ -209,23 +209,4 @@ class NodePair {
       admin.close();
     }
   }
-}
-
-function probedProgram(checkout: string): NodeProgram {
-  const program = odradekProgram(join(checkout, 'dist/odradek.mjs'));
-  return {
-    ...program,
-    command(propertiesFile) {
-      const { command, args } = program.command(propertiesFile);
-      return { command, args: ['--expose-gc', '--import', join(ROOT, 'bench/heap-probe.mjs'), ...args] };
-    },
-  };
-}
-
-async function heapBytes({ process }: ClusterNode): Promise<number> {
-  const lastReport = (): string | undefined => process.lines.findLast((line) => line.startsWith('heap '));
-  const previous = lastReport();
-  process.signal('SIGUSR2');
-  await eventually('the node reports its heap size', () => lastReport() !== previous, WAIT);
-  return Number(lastReport()?.split(' ')[1]);
 }
