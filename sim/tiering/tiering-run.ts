@@ -153,7 +153,10 @@ export class TieringRun {
       this.#operator.isUploading(partition.plan) ? findBacklog(partition, leader, clock.wallMs()) : null;
     const orphanOf = (partition: TieredPartitionChecker): string | null =>
       findOrphan(partition, monitor.isEnabled(partition.plan.name, 'remote.storage.enable'));
-    await this.#expect(() => this.#findInPartitions(backlogOf), CATCH_UP);
+    await this.#expect(() => {
+      for (const topic of this.#scenario.topics) this.#operator.resumeLocalDeletion(topic);
+      return this.#findInPartitions(backlogOf);
+    }, CATCH_UP);
     await this.#expect(() => this.#findInPartitions(orphanOf), NO_ORPHANS);
     for (const partition of monitor.livePartitions) {
       const { replicas, history, ledger } = partition;

@@ -8,7 +8,8 @@ import type { TieringMonitor } from './tiering-monitor.ts';
 import { type TieredTopicPlan, tieringConfigs, type TopicOperation } from './tiering-scenario.ts';
 
 const TIMEOUT_MS = 3_000;
-const DISABLED = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' };
+const DELETE_ON_DISABLE = 'remote.log.delete.on.disable';
+const DISABLED = { 'remote.storage.enable': 'false', [DELETE_ON_DISABLE]: 'true' };
 /** Without uploads, local retention must equal total retention. */
 const COPY_DISABLED = {
   'remote.log.copy.disable': 'true',
@@ -41,6 +42,8 @@ export class TopicOperator {
     if (!this.exists(topic)) this.create(topic);
     else if (!this.isUploading(topic))
       this.#send('enable', name, this.#alter(name, tieringConfigs(topic.local)));
+    else if (this.#delaysLocalDeletion(topic) && this.#host.random.chance(0.5))
+      this.resumeLocalDeletion(topic);
     else if (operations.length > 0) this.#perform(this.#host.random.pick(operations), topic);
   }
 
@@ -53,6 +56,17 @@ export class TopicOperator {
     return (
       monitor.isEnabled(name, 'remote.storage.enable') && !monitor.isEnabled(name, 'remote.log.copy.disable')
     );
+  }
+
+  /** Resets `remote.log.delete.on.disable` of an uploading topic, unless another operation is in flight. */
+  resumeLocalDeletion(topic: TieredTopicPlan): void {
+    if (this.isIdle && this.#delaysLocalDeletion(topic))
+      this.#send('keep-on-disable', topic.name, this.#alter(topic.name, { [DELETE_ON_DISABLE]: 'false' }));
+  }
+
+  /** With this config, local retention pauses for longer than a run after each config change. */
+  #delaysLocalDeletion(topic: TieredTopicPlan): boolean {
+    return this.isUploading(topic) && this.#monitor.isEnabled(topic.name, DELETE_ON_DISABLE);
   }
 
   create(topic: TieredTopicPlan): void {
