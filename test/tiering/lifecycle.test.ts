@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { LATE_WRITE_MS } from '../../src/tiering/tasks/remote-deleter.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
@@ -219,4 +220,33 @@ test('an upload does not finish if its segment becomes corrupt meanwhile', async
   await f.produce(5);
   await f.cluster.runFor(10_000);
   assert.deepEqual([f.store.requestCounts.put, f.store.keys(), f.log().localStartOffset], [3, [], 0]);
+});
+
+test('a changed prefix gets no uploads, and a broker without a store reports its offline replicas', async () => {
+  expectErrors('replica.tiered_unsupported');
+  const f = await startTiered([1]);
+  const { settings } = f.cluster.node(1);
+  await f.produce(5);
+  await f.awaitLocalStart(4);
+  settings['odradek.remote.storage'] = 's3://bucket/other';
+  await f.restart(1, 'clean');
+  await f.produce(4);
+  await f.cluster.runFor(3000);
+  assert.deepEqual(f.store.keys('other'), []);
+  assert.match(f.failures(1)[0] ?? '', /must not change/);
+  delete settings['odradek.remote.storage'];
+  await f.restart(1, 'clean');
+  const findings = await f.cluster.wait(findHealthProblems(uncachedSource(f.cluster.admin)));
+  assert.ok(findings.some(({ code }) => code === 'remote_storage_disabled'));
+});
+
+test('a broker that cannot reach its advertised address still uploads', async () => {
+  const f = await startTiered([1]);
+  f.store.faults.isDown = true;
+  await f.produce(5);
+  const listeners = { listeners: 'PLAINTEXT://n1:9092', 'advertised.listeners': 'PLAINTEXT://n1:29092' };
+  Object.assign(f.cluster.node(1).settings, listeners);
+  await f.restart(1, 'clean', () => f.store.faults.clear());
+  await f.awaitLocalStart(4);
+  assert.deepEqual(f.remoteOffsets, [0]);
 });

@@ -170,7 +170,7 @@ export class ReplicaDeltaApplier {
 
   /** Keeps the replica offline and its files untouched, because it could not serve its remote segments. */
   #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
-    const remedy = 'restart this broker with the remote storage settings of the other brokers';
+    const remedy = 'restart this broker with --remote-storage set to the store of the topic';
     if (!this.#loggedTieredTopics.has(topic))
       this.#options.logger.error(
         "Tiered storage is not enabled; taking the topic's replicas on this broker offline",

@@ -4,7 +4,7 @@ import { UUID_BYTES, writeUuid } from '../../base/uuid.ts';
 import { LIST_OFFSETS } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { PeerConnections } from '../../client/connection/peer-connections.ts';
+import type { PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
 import { partitionForKey } from '../../client/producer/partitioner.ts';
 import type { Clock } from '../../io/clock.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
@@ -37,27 +37,31 @@ export function metadataError(reason: string | ErrorCode): TieringError {
   return new TieringError('metadata', `${REMOTE_LOG_METADATA_TOPIC}: ${text}`);
 }
 
+export interface MetadataPartitionsOptions {
+  readonly clock: Clock;
+  readonly metadataCache: MetadataCache;
+  readonly listener: string;
+  readonly connections: PeerConnections;
+  /** Returns null for every broker but this one. */
+  readonly boundAddressOf: (brokerId: number) => PeerAddress | null;
+}
+
 /** Sends requests to the leaders of `__remote_log_metadata`. A failure throws a `TieringError`. */
 export class MetadataPartitions {
   isClosed = false;
-  readonly #clock: Clock;
-  readonly #metadataCache: MetadataCache;
-  readonly #listener: string;
-  readonly #connections: PeerConnections;
+  readonly #options: MetadataPartitionsOptions;
+  #usesBoundAddress = false;
 
-  constructor(clock: Clock, metadataCache: MetadataCache, listener: string, connections: PeerConnections) {
-    this.#clock = clock;
-    this.#metadataCache = metadataCache;
-    this.#listener = listener;
-    this.#connections = connections;
+  constructor(options: MetadataPartitionsOptions) {
+    this.#options = options;
   }
 
   get topic(): TopicImage | undefined {
-    return this.#metadataCache.image.topics.byName(REMOTE_LOG_METADATA_TOPIC);
+    return this.#options.metadataCache.image.topics.byName(REMOTE_LOG_METADATA_TOPIC);
   }
 
   leader(partition: number): LeaderHint {
-    return this.#metadataCache.leader(REMOTE_LOG_METADATA_TOPIC, partition);
+    return this.#options.metadataCache.leader(REMOTE_LOG_METADATA_TOPIC, partition);
   }
 
   *send<Request, Response>(
@@ -65,13 +69,17 @@ export class MetadataPartitions {
     call: Call<Request, Response>,
     request: Request,
   ): Steps<Response> {
-    const address = this.#metadataCache.node(brokerId, this.#listener);
+    const { metadataCache, listener, boundAddressOf } = this.#options;
+    const bound = boundAddressOf(brokerId);
+    const address = this.#usesBoundAddress && bound !== null ? bound : metadataCache.node(brokerId, listener);
     if (address === null) throw metadataError(ErrorCode.LEADER_NOT_AVAILABLE);
     const outcome = yield* awaitResult<Response | ClientError>((done) =>
-      this.#connections.send(address, call, request, { timeoutMs: REQUEST_TIMEOUT_MS }, done),
+      this.#options.connections.send(address, call, request, { timeoutMs: REQUEST_TIMEOUT_MS }, done),
     );
-    if (outcome instanceof ClientError) throw metadataError(outcome.message);
-    return outcome;
+    if (!(outcome instanceof ClientError)) return outcome;
+    // Behind a port mapping, a broker cannot reach its own advertised address.
+    if (bound !== null && outcome.reason === 'CONNECT_FAILED') this.#usesBoundAddress = address !== bound;
+    throw metadataError(outcome.message);
   }
 
   /** A new leader rejects the lookup of the latest offset until its high watermark is current (KIP-207). */
@@ -89,12 +97,12 @@ export class MetadataPartitions {
   }
 
   *backOff(): Steps<void> {
-    const clock = this.#clock;
+    const { clock } = this.#options;
     if (!this.isClosed) yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, resume);
   }
 
   close(): void {
     this.isClosed = true;
-    this.#connections.close();
+    this.#options.connections.close();
   }
 }

@@ -66,7 +66,8 @@ function remedy(store: ObjectStoreConfig, code: ObjectStoreErrorCode): string {
       ? 'Mount or create the directory'
       : "Check the directory's permissions and volume";
   if (code === 'no-bucket') return 'Create the bucket, or correct its name';
-  if (code !== 'denied') return 'Check the endpoint and the region';
+  if (code !== 'denied')
+    return 'Check the endpoint and the region. For a private CA, set NODE_EXTRA_CA_CERTS';
   const source =
     store.credentials === null ? 'from the AWS_* variables, profile or role' : 'in storage.aws.*';
   return `Check the credentials ${source}, and their permissions on the bucket`;

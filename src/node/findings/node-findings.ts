@@ -6,7 +6,7 @@ import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
-import { tieringFindings } from './tiering-findings.ts';
+import { missingStoreFindings, tieringFindings } from './tiering-findings.ts';
 import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
@@ -16,6 +16,7 @@ const CHECKS: readonly Check[] = [
   corruptReplicaFindings,
   diskFindings,
   memoryFindings,
+  missingStoreFindings,
   quarantinedTaskFindings,
   ({ tiering }, { config, ports }) =>
     tieringFindings([...(tiering?.replicas() ?? [])], config.nodeId, ports.clock.wallMs()),

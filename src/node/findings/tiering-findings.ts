@@ -3,6 +3,8 @@ import { isUploadOverdue } from '../../broker/api/cluster/tiering-report.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../../tiering/tiering-status.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 /** A more recent problem is only a warning, because a retry usually resolves it. */
 const PERSISTENT_PROBLEM_MS = 60_000;
@@ -35,7 +37,8 @@ const PROBLEMS: Readonly<Record<TieringProblem['kind'], Omit<Finding, 'severity'
   read: {
     code: 'remote_read_failing',
     message: 'cannot read remote segments of',
-    action: 'Check the store, and restore any missing or corrupt object. Consumers of these records wait.',
+    action:
+      'Check the store, that its bucket and prefix are unchanged, and the object. Consumers of these records wait.',
   },
 };
 
@@ -71,4 +74,24 @@ function overdueFinding(replicas: readonly TieredReplicaStatus[], nodeId: number
     action:
       'Check the speed of the store and remote.log.manager.copy.max.bytes.per.second, and run "odradek transactions find-hanging". Local logs grow meanwhile.',
   };
+}
+
+/** The controller does not learn that such a replica is offline if it is the only one. */
+export function missingStoreFindings({ partitions }: NodeParts, context: NodeContext): Finding[] {
+  const { topicSettings, metadataCache, config } = context;
+  const offline = [...(partitions?.topics() ?? [])].flatMap((topic) => {
+    const [first] = topic.partitions.values();
+    const isAffected =
+      first?.isOffline && topicSettings.settingsFor(topic.name, metadataCache.image).lacksRemoteStorage;
+    return isAffected ? [...topic.partitions.values()] : [];
+  });
+  if (offline.length === 0) return [];
+  return [
+    {
+      severity: 'error',
+      code: 'remote_storage_disabled',
+      message: `Broker ${config.nodeId} has no remote storage, so its replicas of ${formatSomePartitions(offline)} are offline.`,
+      action: 'Restart it with --remote-storage.',
+    },
+  ];
 }

@@ -103,6 +103,7 @@ export class BrokerStartup {
       quorum,
       brokerEpoch: this.#brokerEpoch,
       hasRecentHeartbeat: this.#hasRecentHeartbeat,
+      listeners: () => this.#parts.listeners,
     });
     this.#parts.replication = replicas.replication;
     this.#parts.partitions = replicas.partitions;

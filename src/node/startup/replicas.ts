@@ -6,14 +6,13 @@ import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../../metadata/channel/quorum-channel.ts';
 import type { NodeContext } from '../node-context.ts';
-import { createTieredStorage } from './tiering.ts';
+import { createTieredStorage, type TieringOptions } from './tiering.ts';
 
-export interface ReplicasOptions {
+export interface ReplicasOptions extends Omit<TieringOptions, 'partitions'> {
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
   readonly brokerEpoch: () => number;
-  readonly hasRecentHeartbeat: () => boolean;
 }
 
 /** The components that manage this broker's replicas. */

@@ -3,11 +3,13 @@ import { createInternalTopic } from '../../broker/cluster/topic-creation.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import { MetadataPartitions } from '../../broker/tiering/metadata-partitions.ts';
 import { TieredStorage } from '../../broker/tiering/tiered-storage.ts';
+import type { PeerAddress } from '../../client/connection/peer-connections.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import { remoteStorageConfig } from '../../config/remote-storage.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import { createPeerSecurity } from '../../security/create-peer-security.ts';
+import type { BoundListener } from '../../server/request-server.ts';
 import type { NodeContext } from '../node-context.ts';
 import { createPeerConnections } from './coordinators.ts';
 
@@ -16,6 +18,7 @@ export interface TieringOptions {
   /** Not called before `TieredStorage.start`. */
   readonly partitions: () => Partitions;
   readonly hasRecentHeartbeat: () => boolean;
+  readonly listeners: () => readonly BoundListener[];
 }
 
 /** Returns null if tiered storage is disabled. */
@@ -32,6 +35,14 @@ export function createTieredStorage(context: NodeContext, options: TieringOption
     listener === config.listeners.interBrokerName
       ? context
       : { ...context, interBrokerSecurity: createPeerSecurity(ports, config, listener) };
+  const boundAddressOf = (brokerId: number): PeerAddress | null => {
+    const bound = options.listeners().find(({ listenerName }) => listenerName === listener);
+    if (brokerId !== config.nodeId || bound === undefined) return null;
+    return { host: ['', '0.0.0.0', '::'].includes(bound.host) ? 'localhost' : bound.host, port: bound.port };
+  };
+  const { store, keyPrefix, cacheDir } = settings;
+  const location = `${store.kind === 's3' ? `s3://${store.bucket}` : store.root}/${keyPrefix}`;
+  logger.info('Tiered storage is enabled', { event: 'tiering.enabled', location, cacheDir });
   return new TieredStorage({
     settings,
     clock,
@@ -45,7 +56,13 @@ export function createTieredStorage(context: NodeContext, options: TieringOption
     store: openObjectStore(settings.store),
     config: () => effectiveBrokerConfig(dynamicConfigs, metadataCache.image.configs),
     connect: (purpose) =>
-      new MetadataPartitions(clock, metadataCache, listener, createPeerConnections(peerContext, purpose)),
+      new MetadataPartitions({
+        clock,
+        metadataCache,
+        listener,
+        boundAddressOf,
+        connections: createPeerConnections(peerContext, purpose),
+      }),
     replicasOf: (topic) => partitions().ofTopic(topic),
     createTopic: (topic, limitedLogger, done) =>
       createInternalTopic({ channel, logger: limitedLogger, partitions: partitions() }, topic, done),

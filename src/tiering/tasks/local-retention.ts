@@ -1,9 +1,8 @@
-import { awaitResult, type Steps } from '../../base/steps.ts';
+import type { Steps } from '../../base/steps.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { ObjectStoreError } from '../../io/object-store.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { segmentKeys } from '../layout/object-keys.ts';
 import { segmentsFrom, uploadedEndOffset } from '../metadata/lineage.ts';
+import { checkManifest } from './reconciliation.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { TieringError } from './tiering-error.ts';
 
@@ -41,25 +40,11 @@ export function* deleteLocalSegments(
 }
 
 /** The metadata alone would not reveal that the store has lost an upload, or that the leader uses another. */
-function* confirmObjects(
-  { catalog, store, keyPrefix }: TieringContext,
-  log: PartitionLog,
-  endOffset: number,
-): Steps<void> {
-  const remote = catalog.getOrAdd(log);
+function* confirmObjects(context: TieringContext, log: PartitionLog, endOffset: number): Steps<void> {
+  const remote = context.catalog.getOrAdd(log);
   for (const segment of segmentsFrom(remote, log, log.localStartOffset)) {
-    const keys = segmentKeys(keyPrefix, log, segment);
-    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
-      store.get(keys.manifest, null, done),
-    );
-    if (outcome instanceof ObjectStoreError) {
-      if (!remote.isFinished(segment)) break;
-      if (outcome.code !== 'not-found') throw outcome;
-      throw new TieringError(
-        'store',
-        `${keys.manifest} is missing; check that all brokers use the same store`,
-      );
-    }
+    const failure = yield* checkManifest(context, remote, segment);
+    if (failure !== null) throw failure;
     if (segment.endOffset >= endOffset) return;
   }
   throw new TieringError('canceled', 'the remote segments have changed');

@@ -1,9 +1,9 @@
 /** Brings a replica's view of its remote records in line with the remote metadata. */
-import type { Steps } from '../../base/steps.ts';
-import { MAX_LISTED_KEYS } from '../../io/object-store.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import { MAX_LISTED_KEYS, ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { parseManifestKey, partitionPrefix } from '../layout/object-keys.ts';
+import { parseManifestKey, partitionPrefix, segmentKeys } from '../layout/object-keys.ts';
 import { findSegment } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
@@ -82,6 +82,41 @@ export function* checkContiguous(remote: RemotePartition, log: PartitionLog): St
     yield;
     offset = Math.max(match.endOffset, log.logStartOffset);
   }
+}
+
+/**
+ * Keeps a changed bucket or prefix from splitting a log between two stores.
+ * @throws TieringError if the store has neither the last nor the first of the remote-only segments
+ */
+export function* checkSameStore(
+  context: TieringContext,
+  remote: RemotePartition,
+  log: PartitionLog,
+): Steps<void> {
+  const { logStartOffset, localStartOffset } = log;
+  let failure: TieringError | null = null;
+  for (const offset of logStartOffset < localStartOffset ? [localStartOffset - 1, logStartOffset] : []) {
+    const match = findSegment(remote, log, offset);
+    failure = match && (yield* checkManifest(context, remote, match.segment));
+    if (failure === null) return;
+  }
+  if (failure !== null) throw failure;
+}
+
+/** Returns an error if the store works but lacks the segment. */
+export function* checkManifest(
+  { store, keyPrefix }: TieringContext,
+  remote: RemotePartition,
+  segment: RemoteSegment,
+): Steps<TieringError | null> {
+  const { manifest } = segmentKeys(keyPrefix, remote, segment);
+  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(manifest, null, done));
+  if (!(outcome instanceof ObjectStoreError)) return null;
+  if (outcome.code !== 'not-found') throw outcome;
+  return new TieringError(
+    remote.isFinished(segment) ? 'store' : 'canceled',
+    `${manifest} is missing; the store and prefix must be the same on all brokers, and must not change`,
+  );
 }
 
 function missingRecords(offset: number): TieringError {

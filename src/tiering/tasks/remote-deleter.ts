@@ -60,6 +60,9 @@ export class RemoteDeleter {
     const failure = yield* attempt(context.pools.expiration.run(this.#sweep(remote, due, deleted)));
     if (failure instanceof TieringError) context.countersOf(remote.topic).deleteErrors++;
     yield* commitState(context, remote, deleted, SegmentState.DELETE_FINISHED);
+    const fields = { topic: remote.topic, partition: remote.partition, count: deleted.length };
+    if (deleted.length > 0)
+      context.logger.info('Deleted remote segments', { event: 'tiering.segments_deleted', ...fields });
     if (failure instanceof TieringError) throw failure;
     return obsolete.length > MAX_SEGMENTS_PER_ROUND || this.backlog(remote).length > 0;
   }

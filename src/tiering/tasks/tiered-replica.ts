@@ -7,7 +7,7 @@ import { findSegment, nextUploadOffset, uploadedEndOffset } from '../metadata/li
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { deleteLocalSegments } from './local-retention.ts';
-import { checkContiguous, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
+import { checkContiguous, checkSameStore, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
 import type { TieringContext } from './tiering-context.ts';
@@ -53,6 +53,7 @@ export class TieredReplica {
   readonly #deletion = newTask('deletion');
   #isLoaded = false;
   #isContiguous = false;
+  #isSameStore = false;
   #isClosed = false;
   #upload: SegmentUpload | null = null;
   #lastUploadMs = -Infinity;
@@ -194,6 +195,9 @@ export class TieredReplica {
     if (failed.length > 0) expedite(this.#deletion);
     const isFailing = this.#copy.failures > 0 && failed.length >= MAX_FAILED_UPLOADS;
     if (isFailing && nowMs - this.#lastUploadMs < RARE_RETRY_MS) return 'soon';
+    if (!this.#isSameStore)
+      yield* this.#context.pools.copier.run(checkSameStore(this.#context, this.#remote, log));
+    this.#isSameStore = true;
     this.#lastUploadMs = nowMs;
     if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
     const isWanted = (): boolean => this.isCurrent && log.config.tiering?.isCopyDisabled === false;
