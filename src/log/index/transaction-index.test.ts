@@ -244,3 +244,13 @@ suite('transaction index', () => {
     assert.ok(harness.disk.exists(checksums));
   });
 });
+
+test("a Kafka follower's stable offset does not hide the same producer's next abort", () => {
+  const index = TransactionIndex.empty(new LogHarness().disk, FIRST_INDEX);
+  const aborted = [
+    { producerId: 1, firstOffset: 0, lastOffset: 1, lastStableOffset: 4 },
+    { producerId: 1, firstOffset: 2, lastOffset: 5, lastStableOffset: 4 },
+  ];
+  for (const transaction of aborted) index.append(transaction);
+  assert.deepEqual(collect(index, 0, 4), aborted);
+});

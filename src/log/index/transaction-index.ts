@@ -204,7 +204,8 @@ export class TransactionIndex {
     for (let i = this.#firstEndingAtOrAbove(fetchOffset); i < this.count; i++) {
       const aborted = this.at(i);
       if (aborted.firstOffset < upperBoundOffset) into.push(aborted);
-      if (aborted.lastStableOffset >= upperBoundOffset) return true;
+      // A Kafka follower may record a stable offset beyond the same producer's next transaction.
+      if (Math.min(aborted.lastStableOffset, aborted.lastOffset + 1) >= upperBoundOffset) return true;
     }
     return false;
   }
