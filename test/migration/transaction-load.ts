@@ -80,6 +80,11 @@ export class TransactionLoad {
     return producer;
   }
 
+  /** While aborts are not allowed, the current producers commit every transaction. */
+  allowAborts(isAllowed: boolean): void {
+    for (const producer of this.#producers) producer.mayAbort = isAllowed;
+  }
+
   get committedCount(): number {
     return this.#producers.reduce((sum, producer) => sum + producer.committedCount, 0);
   }

@@ -43,6 +43,7 @@ export class TransactionWorker {
   #nextRecord = 0;
   #offset = 0;
   #isStopped = false;
+  mayAbort = true;
   committedCount = 0;
   abortedCount = 0;
   /** The total size of the committed record values. */
@@ -110,7 +111,7 @@ export class TransactionWorker {
     await this.#withRetries(() =>
       this.#producer.sendOffsets([{ topic, partition: 0, offset: from + 1 }], { groupId: this.group }),
     );
-    if (this.#random.chance(ABORT_RATIO)) {
+    if (this.mayAbort && this.#random.chance(ABORT_RATIO)) {
       await this.#withRetries(() => this.#producer.abort());
       this.abortedCount++;
       return;

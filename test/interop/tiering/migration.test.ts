@@ -7,7 +7,12 @@ import { test } from 'node:test';
 import { alterReassignments } from '../../../src/client/admin/reassignments.ts';
 import { OffsetSpec } from '../../../src/client/list-offsets.ts';
 import { rollingRestartWith } from '../../chaos/upgrade.ts';
-import { kafkaProgram, ODRADEK_NODE, smallJvmFlags } from '../../harness/cluster/node-program.ts';
+import {
+  kafkaProgram,
+  type NodeProgram,
+  ODRADEK_NODE,
+  smallJvmFlags,
+} from '../../harness/cluster/node-program.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { startS3Server } from '../../harness/tiering/s3-servers.ts';
@@ -59,10 +64,12 @@ test('a tiered cluster migrates from Apache Kafka to Odradek and back', async (t
     for (const node of testbed.cluster.nodes)
       node.configure({ ...settings, [SKIP_UPLOADED]: String(node.id === 3) });
     let replacedCount = 0;
+    expectNewFollower(cluster, program);
     await rollingRestartWith(testbed, program, cluster.load.history, async () => {
       if (++replacedCount === 1) {
         for (const handover of HANDOVERS) {
           const { partition } = handover;
+          expectNewFollower(cluster, testbed.cluster.node(handover.to).program);
           const localStart = await handOverToEmptyReplica(cluster, handover);
           await waitForUpload(cluster, partition);
           const records = await cluster.readWithKcat(kcat, partition);
@@ -70,8 +77,10 @@ test('a tiered cluster migrates from Apache Kafka to Odradek and back', async (t
           reads.push({ partition, records });
         }
       }
+      cluster.load.allowAborts(true);
       await testbed.electPreferredLeaders();
       await waitForUploads();
+      expectNewFollower(cluster, program);
       cluster.logProgress(`${replacedCount} nodes switched to ${program.name}`);
     });
   }
@@ -82,7 +91,16 @@ test('a tiered cluster migrates from Apache Kafka to Odradek and back', async (t
   cluster.logProgress('all records verified');
 });
 
-/** Waits until the leader has uploaded and deleted everything that it has now, and returns that end offset. */
+/**
+ * A Kafka follower that skips to a remote segment's end deletes the producer snapshot that it has just
+ * downloaded (`truncateFullyAndReloadSnapshots`). If a transaction across that offset aborts, the follower's
+ * transaction index omits its earlier records. So no transaction aborts while a Kafka follower catches up.
+ */
+function expectNewFollower({ load }: TieredCluster, program: NodeProgram): void {
+  load.allowAborts(program === ODRADEK_NODE);
+}
+
+/** Waits until the leader's current records are only in remote storage, and returns their end offset. */
 async function waitForUpload(cluster: TieredCluster, partition: number): Promise<number> {
   const { end } = await cluster.offsets(partition);
   await cluster.waitUntil(

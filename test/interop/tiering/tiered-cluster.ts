@@ -84,7 +84,7 @@ export class TieredCluster {
     await eventually(description, probe, WAIT);
   }
 
-  /** Stops the load, checks its history against a read from offset 0, and returns each partition's records. */
+  /** Stops the load, checks its history against a read from offset 0, and returns the records read. */
   async finish(): Promise<readonly (readonly ConsumedRecord[])[]> {
     await this.load.finish();
     this.#assertNoViolations();
