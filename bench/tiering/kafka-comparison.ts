@@ -1,4 +1,4 @@
-/** Compares uploads and remote reads with those of Apache Kafka. Both brokers use a directory as the store. */
+/** Compares uploads and remote reads with Apache Kafka’s. Both brokers use a directory as the store. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
