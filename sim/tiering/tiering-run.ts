@@ -36,8 +36,8 @@ const COVERED_EVENTS =
   /"event":"(tiering\.\w+|replica\.(?:corrupt|repaired|move_completed)|controller\.unclean\w+)"/;
 
 /**
- * Simulates tiered storage. Clients write, and read from anywhere in the logs, while the cluster and the store
- * fail. After healing, every retained record must be readable, and deleting the topics must empty the store.
+ * Simulates tiered storage. Clients write, and read from anywhere in the logs, while the cluster and the
+ * store fail. After healing, every retained record must be readable, and topic deletion must empty the store.
  */
 export class TieringRun {
   readonly #world: World;

@@ -221,7 +221,7 @@ function drawWriter(id: number, { name, partitions }: TieredTopicPlan, random: R
   };
 }
 
-/** A transaction never ends in a log that has lost its marker, so they avoid the topics where that can happen. */
+/** Avoids the topics that can lose a marker, which would leave its transaction open forever. */
 function drawTransactors(topics: readonly TieredTopicPlan[], random: Random): TransactorPlan[] {
   const outputs = topics
     .filter(({ hasUncleanElections, operations }) => !hasUncleanElections && !operations.includes('recreate'))
