@@ -3,14 +3,14 @@ import type { World } from '../core/world.ts';
 import type { StoreFaults, StoreRequest } from '../virtual/object-store-bucket.ts';
 
 export const MAX_LATE_WRITE_MS = 2_000;
-const TIMEOUT_MS = 1_000;
-const DURATIONS_MS = [100, 500, 3_000];
+const TIMEOUTS_MS = [50, 200, 1_000];
+const DURATIONS_MS = [200, 1_000, 3_000];
 const RATES = [0.05, 0.3, 1];
 
 const FAULTS = {
   slow: (random) => ({ latencyMs: [1, random.pick([50, 500])] }),
   down: () => ({ isDown: true }),
-  frozen: () => ({ isFrozen: true, timeoutMs: TIMEOUT_MS }),
+  frozen: (random) => ({ isFrozen: true, timeoutMs: random.pick(TIMEOUTS_MS) }),
   errors: (random) => ({ errorRate: random.pick(RATES) }),
   'lost-responses': (random) => ({ lostResponseRate: random.pick(RATES) }),
   'late-writes': (random) => ({ lateWriteRate: random.pick(RATES), lateWriteMs: [1, MAX_LATE_WRITE_MS] }),

@@ -29,6 +29,8 @@ const PROBE_PAUSE_MS = 40;
 const REREAD_EVERY_MS = 2_000;
 /** The conditions of the healing phase walk entire logs, which is too slow to do after every event. */
 const POLL_MS = 50;
+/** Local retention pauses for this long after tiering is enabled again. */
+const REENABLE_PAUSE_MS = 45_000;
 /** How long tiering may make no progress once the cluster has recovered. */
 const MAX_STALL_MS = 15_000;
 const READABLE = 'every retained record is readable after healing';
@@ -104,6 +106,7 @@ export class TieringRun {
     const scenario = this.#scenario;
     const injector = new CorruptionInjector(this.#world, machines.nodes, monitor);
     machines.scheduleFaults();
+    if (scenario.storeFaultEveryMs > 0) this.#storeFaults.inject(scenario.storeFaults);
     machines.repeatUntilHealed(scenario.storeFaultEveryMs, () =>
       this.#storeFaults.inject(scenario.storeFaults),
     );
@@ -153,10 +156,10 @@ export class TieringRun {
       this.#operator.isUploading(partition.plan) ? findBacklog(partition, leader, clock.wallMs()) : null;
     const orphanOf = (partition: TieredPartitionChecker): string | null =>
       findOrphan(partition, monitor.isEnabled(partition.plan.name, 'remote.storage.enable'));
-    await this.#expect(() => {
-      for (const topic of this.#scenario.topics) this.#operator.resumeLocalDeletion(topic);
-      return this.#findInPartitions(backlogOf);
-    }, CATCH_UP);
+    const { topics } = this.#scenario;
+    if (topics.some((topic) => this.#operator.mayBeReenabled(topic)))
+      await this.#cluster.machines.runFor(REENABLE_PAUSE_MS);
+    await this.#expect(() => this.#findInPartitions(backlogOf), CATCH_UP);
     await this.#expect(() => this.#findInPartitions(orphanOf), NO_ORPHANS);
     for (const partition of monitor.livePartitions) {
       const { replicas, history, ledger } = partition;

@@ -112,7 +112,7 @@ export function drawTieringScenario(brokers: number | undefined, random: Random)
       readCommitted: true,
     })),
     storeFaults: Array.from({ length: random.between(1, 4) }, () => random.pick(STORE_FAULTS)),
-    storeFaultEveryMs: random.pick([0, 500, 500, 1_500]),
+    storeFaultEveryMs: random.pick([0, 200, 500, 500, 1_500]),
     operationEveryMs: random.pick([300, 1_000]),
     reassignEveryMs,
     directoryMovesEveryMs: hasTwoDirectories ? random.pick([200, 1_000]) : 0,

@@ -24,6 +24,7 @@ export class TopicOperator {
   readonly #host: ClientHost;
   readonly #monitor: TieringMonitor;
   readonly #admin: Admin;
+  readonly #disabled = new Set<string>();
   #inFlight = 0;
 
   constructor(host: ClientHost, monitor: TieringMonitor) {
@@ -42,8 +43,8 @@ export class TopicOperator {
     if (!this.exists(topic)) this.create(topic);
     else if (!this.isUploading(topic))
       this.#send('enable', name, this.#alter(name, tieringConfigs(topic.local)));
-    else if (this.#delaysLocalDeletion(topic) && this.#host.random.chance(0.5))
-      this.resumeLocalDeletion(topic);
+    else if (this.#stillDeletesOnDisable(topic) && this.#host.random.chance(0.5))
+      this.#send('keep-on-disable', topic.name, this.#alter(topic.name, { [DELETE_ON_DISABLE]: 'false' }));
     else if (operations.length > 0) this.#perform(this.#host.random.pick(operations), topic);
   }
 
@@ -58,14 +59,11 @@ export class TopicOperator {
     );
   }
 
-  /** Resets `remote.log.delete.on.disable` of an uploading topic, unless another operation is in flight. */
-  resumeLocalDeletion(topic: TieredTopicPlan): void {
-    if (this.isIdle && this.#delaysLocalDeletion(topic))
-      this.#send('keep-on-disable', topic.name, this.#alter(topic.name, { [DELETE_ON_DISABLE]: 'false' }));
+  mayBeReenabled(topic: TieredTopicPlan): boolean {
+    return this.isUploading(topic) && this.#disabled.has(topic.name);
   }
 
-  /** With this config, local retention pauses for longer than a run after each config change. */
-  #delaysLocalDeletion(topic: TieredTopicPlan): boolean {
+  #stillDeletesOnDisable(topic: TieredTopicPlan): boolean {
     return this.isUploading(topic) && this.#monitor.isEnabled(topic.name, DELETE_ON_DISABLE);
   }
 
@@ -86,6 +84,7 @@ export class TopicOperator {
 
   #perform(operation: TopicOperation, topic: TieredTopicPlan): void {
     const { name } = topic;
+    if (operation === 'disable') this.#disabled.add(name);
     if (operation === 'recreate') this.delete(topic);
     else if (operation === 'delete-records') this.#deleteRecords(topic);
     else this.#send(operation, name, this.#alter(name, operation === 'disable' ? DISABLED : COPY_DISABLED));

@@ -139,7 +139,9 @@ test('disabling deletes the remote records, and enabling again uploads the rest'
   await f.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
   await f.cluster.waitUntil('the store is empty', () => f.store.objects.size === 0);
   await f.produce(4);
-  await f.alter({ 'remote.storage.enable': 'true' });
+  await f.alter({ 'remote.storage.enable': 'true', 'remote.log.delete.on.disable': 'false' });
+  await f.cluster.runFor(40_000);
+  assert.equal(f.log(2).localStartOffset, 8, 'a deletion from before may still be in flight');
   await f.awaitLocalStart(12);
   assert.deepEqual(await f.consume(), range(8, 13));
 });
@@ -249,4 +251,29 @@ test('a broker that cannot reach its advertised address still uploads', async ()
   await f.restart(1, 'clean', () => f.store.faults.clear());
   await f.awaitLocalStart(4);
   assert.deepEqual(f.remoteOffsets, [0]);
+});
+
+test('an interrupted upload is deleted if copying is disabled before another covers it', async () => {
+  const f = await startTiered([1]);
+  Object.assign(f.store.faults, { isFrozen: true, affects: ({ key = '' }) => key.endsWith('manifest') });
+  await f.produce(5);
+  await f.cluster.waitUntil('only the manifest is missing', () => f.store.objects.size === 2);
+  await f.restart(1, 'process');
+  await f.alter({ 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
+  await f.cluster.runFor(2000);
+  f.store.faults.clear();
+  await f.cluster.waitUntil('the store is empty', () => f.store.objects.size === 0, 90_000);
+});
+
+test('retention checkpoints the log start offset before it deletes an object', async () => {
+  const f = await startTiered([1]);
+  await f.produce(9);
+  await f.awaitLocalStart(8);
+  await f.cluster.runFor(1000);
+  let checkpoint = '';
+  f.store.onDelete = () =>
+    (checkpoint ||= String(f.cluster.disk(1).readFile('/data/log-start-offset-checkpoint')));
+  await f.alter({ 'retention.bytes': String(SEGMENT_BYTES) });
+  await f.cluster.runFor(3000);
+  assert.match(checkpoint, /^t 0 4$/m);
 });

@@ -10,7 +10,6 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
-import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { ConfigResourceType, parseConfigResourceKey } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -83,9 +82,8 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
   readonly #deleter: RemoteDeleter;
   readonly #deletedTopics: DeletedTopics;
   /** The topics that have a config that may call for remote segments or their deletion. */
-  readonly #topics = new Set<string>();
+  readonly #topics = new Map<string, { readonly changedMs: number; readonly hadDeleteOnDisable: boolean }>();
   readonly #replicas = new Map<Partition, TieredReplica>();
-  readonly #firstSeenMs = new WeakMap<LogConfig, number>();
   #isCreatingTopic = false;
   #creationError: ErrorCode = ErrorCode.NONE;
   #state: 'new' | 'running' | 'closed' = 'new';
@@ -130,7 +128,8 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
         expiration: new TaskPool(clock, () => config().get('remote.log.manager.expiration.thread.pool.size')),
         follower: new TaskPool(clock, () => config().get('remote.log.manager.follower.thread.pool.size')),
       },
-      isSettled: (logConfig) => this.#isSettled(logConfig),
+      isSettled: (topic) => clock.monotonicMs() - (this.#topics.get(topic)?.changedMs ?? 0) > SETTLE_MS,
+      mayHaveBeenDisabled: (topic) => this.#topics.get(topic)?.hadDeleteOnDisable === true,
       copyQuota: new CopyQuota(clock, config),
       countersOf: (topic) => this.#countersOf(topic),
     };
@@ -166,14 +165,19 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    for (const topicId of delta.topics?.deletedTopics.keys() ?? [])
+    for (const [topicId, { name }] of delta.topics?.deletedTopics ?? []) {
       this.#context.catalog.onTopicDeleted(topicId);
+      if (image.topics.byName(name) === undefined) this.#topics.delete(name);
+    }
     for (const key of delta.configs?.changedResources ?? []) {
       const { type, name } = parseConfigResourceKey(key);
       if (type !== ConfigResourceType.TOPIC) continue;
       const entries = image.configs.of(type, name);
-      if (entries.has('remote.storage.enable') || entries.has('remote.log.delete.on.disable'))
-        this.#topics.add(name);
+      const hadDeleteOnDisable =
+        /true/i.test(entries.get('remote.log.delete.on.disable') ?? '') ||
+        this.#context.mayHaveBeenDisabled(name);
+      if (entries.has('remote.storage.enable') || hadDeleteOnDisable)
+        this.#topics.set(name, { changedMs: this.#options.clock.monotonicMs(), hadDeleteOnDisable });
       else this.#topics.delete(name);
     }
     if (this.#state === 'running' && delta.topics !== null) this.#consumer.poll();
@@ -198,7 +202,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
       replica.close();
       this.#replicas.delete(partition);
     }
-    for (const topic of this.#topics) {
+    for (const topic of this.#topics.keys()) {
       for (const partition of this.#options.replicasOf(topic)?.values() ?? []) {
         if (this.#state === 'closed') return;
         if (!this.#replicas.has(partition) && this.#hasWork(partition))
@@ -213,12 +217,6 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
     if (log === null || log.offline) return false;
     const { tiering, deletesRemoteOnDisable } = log.config;
     return tiering !== null || (deletesRemoteOnDisable && this.#context.catalog.get(log)?.isEmpty === false);
-  }
-
-  #isSettled(config: LogConfig): boolean {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (!this.#firstSeenMs.has(config)) this.#firstSeenMs.set(config, nowMs);
-    return nowMs - (this.#firstSeenMs.get(config) as number) > SETTLE_MS;
   }
 
   #createMetadataTopic(): ErrorCode {

@@ -234,15 +234,11 @@ function* createLoadContext(
   const headers = HeaderEvidence.load(disk, path, files.keys());
   const isCheckpointCorrupt = headers.contradictsCheckpoint(epochText ?? '', request.trusted, compute);
   if (!isCheckpointCorrupt) headers.expectCheckpoint(epochText ?? '', compute);
-  const epochs = isCheckpointCorrupt
-    ? null
-    : usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
+  const listed = { resources, request, baseOffsets, files };
+  const epochs = isCheckpointCorrupt ? null : usableEpochs(checkpointedEpochs, listed);
   const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
   const evidence = GapEvidence.parse(textOf(GAP_EVIDENCE_FILE) ?? '', compute);
-  const retainedOffset = firstRetainedOffset(
-    { resources, request, baseOffsets, files },
-    evidence?.baseOffsets,
-  );
+  const retainedOffset = firstRetainedOffset(listed, evidence?.baseOffsets);
   const localStartOffset = Math.max(logStartOffset, retainedOffset);
   // Finish deleting the earlier segments. Some may already be gone, so the rest need not be contiguous.
   while (baseOffsets[1] !== undefined && baseOffsets[1] <= localStartOffset) {

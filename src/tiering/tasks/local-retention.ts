@@ -19,7 +19,7 @@ export function* deleteLocalSegments(
   const deletableEnd = (): number => {
     if (log.offline || log.isTruncating || log.config.tiering === null) return 0;
     // If tiering has just been enabled again, a deletion of these uploads may be in flight.
-    if (log.config.deletesRemoteOnDisable && !context.isSettled(log.config)) return 0;
+    if (context.mayHaveBeenDisabled(log.topic) && !context.isSettled(log.topic)) return 0;
     const uploadedEnd = uploadedEndOffset(context.catalog.getOrAdd(log), log);
     return Math.min(maxOffset, uploadedEnd, log.highWatermark, log.refetchOffset ?? Infinity);
   };
@@ -31,7 +31,7 @@ export function* deleteLocalSegments(
   // Recovery could no longer rebuild the leader epochs or the producer state from these segments.
   if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
   yield* context.pools.follower.run(confirmObjects(context, log, endOffset));
-  if (log.config.deletesRemoteOnDisable) yield* context.metadataLog.commit(log, []);
+  if (context.mayHaveBeenDisabled(log.topic)) yield* context.metadataLog.commit(log, []);
   yield* tier.secureProducerState(endOffset);
   const isUnchanged = log.localStartOffset === localStartOffset && tier.segmentStart(endOffset) === endOffset;
   if (!isUnchanged || deletableEnd() < endOffset) return false;

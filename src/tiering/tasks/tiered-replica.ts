@@ -254,7 +254,7 @@ export class TieredReplica {
     const log = this.#log;
     const { config } = log;
     const { clock } = this.#context;
-    const hasCopyingStopped = config.tiering?.isCopyDisabled === true && this.#context.isSettled(config);
+    const hasCopyingStopped = config.tiering?.isCopyDisabled === true && this.#context.isSettled(log.topic);
     const state = { leaderEpoch: this.#leaderEpoch, nowMs: clock.wallMs(), hasCopyingStopped };
     const obsolete = obsoleteSegments(this.#remote, log, state);
     // After a crash, the log must not start at records that are gone.

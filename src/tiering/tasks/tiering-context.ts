@@ -5,7 +5,6 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
-import type { LogConfig } from '../../log/log-config.ts';
 import { segmentRecord } from '../metadata/metadata-records.ts';
 import type { RemoteCatalog } from '../metadata/remote-catalog.ts';
 import type { RemoteSegment, SegmentState, TopicIdPartition } from '../metadata/remote-segment.ts';
@@ -44,7 +43,9 @@ export interface TieringContext {
   readonly copyQuota: CopyQuota;
   readonly countersOf: (topic: string) => TieringCounters;
   /** False while a leader may still be writing records that an earlier config called for. */
-  readonly isSettled: (config: LogConfig) => boolean;
+  readonly isSettled: (topic: string) => boolean;
+  /** Whether the topic has had `remote.log.delete.on.disable` since this broker started. */
+  readonly mayHaveBeenDisabled: (topic: string) => boolean;
   /** False while the broker may be acting on stale cluster metadata. It then deletes nothing remote. */
   readonly hasRecentHeartbeat: () => boolean;
 }
