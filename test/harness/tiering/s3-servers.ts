@@ -200,7 +200,7 @@ export class S3Server {
       this.directory,
       `--addr=127.0.0.1:${this.#ports[0]}`,
       `--auth-key=${accessKeyId},${secretAccessKey}`,
-      '--dir-cache-time=0s',
+      '--dir-cache-time=20ms',
       // Otherwise, every ranged read hashes the entire file.
       '--etag-hash=',
     ];
