@@ -168,7 +168,8 @@ export class PartitionLog extends ReadableLog {
 
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */
   flush(done: DiskCallback): void {
-    this.#lifecycle.flusher.flush(done);
+    if (this.#core.closed) done(new DiskError('ECANCELED', this.path, 'flush'));
+    else this.#lifecycle.flusher.flush(done);
   }
 
   setListener(listener: LogListener | null): void {

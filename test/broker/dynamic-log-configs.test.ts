@@ -65,13 +65,13 @@ testInEnvs('a dynamic producer.id.expiration.ms takes effect immediately', async
 testInEnvs('setting an ignored config dynamically logs one warning that omits the value', async (env) => {
   const harness = await BrokerHarness.open(env);
   for (const value of ['1234567', '7654321'])
-    assert.equal(await setClusterDefault(harness, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
+    assert.equal(await setClusterDefault(harness, 'remote.log.index.file.cache.total.size.bytes', value), ErrorCode.NONE);
   await env.advance(20);
   const warnings = env.lines.filter(isEvent('config.dynamic_ignored'));
   assert.deepEqual(
     warnings.map(({ fields }) => fields['config']),
-    ['remote.fetch.max.wait.ms'],
+    ['remote.log.index.file.cache.total.size.bytes'],
   );
-  assert.match(String(warnings[0]?.fields['reason']), /tiered storage/);
+  assert.match(String(warnings[0]?.fields['reason']), /limits the cache/);
   assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
 });

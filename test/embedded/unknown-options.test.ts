@@ -18,7 +18,7 @@ test('an unknown option causes a warning that suggests a similar option or lists
   const from = { from: 0, partiton: 0 };
   await broker.records('orders', from);
   assert.deepEqual(warnings, [
-    'Broker.start ignores the unknown option secure; valid options are port, dataDirectory, settings, topics, schemaRegistry, console, logger, keepAlive, requestTimeoutMs',
+    'Broker.start ignores the unknown option secure; valid options are port, dataDirectory, remoteStorage, settings, topics, schemaRegistry, console, logger, keepAlive, requestTimeoutMs',
     'Broker.start ignores the unknown option dataDir; did you mean dataDirectory?',
     'Topic orders ignores the unknown option partitons; did you mean partitions?',
     'records ignores the unknown option partiton; did you mean partition?',
