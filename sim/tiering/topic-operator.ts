@@ -10,6 +10,8 @@ import { type TieredTopicPlan, tieringConfigs, type TopicOperation } from './tie
 const TIMEOUT_MS = 3_000;
 const DELETE_ON_DISABLE = 'remote.log.delete.on.disable';
 const DISABLED = { 'remote.storage.enable': 'false', [DELETE_ON_DISABLE]: 'true' };
+/** It may arrive after `DISABLED`, and resetting only the second config would interrupt the deletion. */
+const KEPT_ON_DISABLE = { 'remote.storage.enable': 'true', [DELETE_ON_DISABLE]: 'false' };
 /** Without uploads, local retention must equal total retention. */
 const COPY_DISABLED = {
   'remote.log.copy.disable': 'true',
@@ -44,7 +46,7 @@ export class TopicOperator {
     else if (!this.isUploading(topic))
       this.#send('enable', name, this.#alter(name, tieringConfigs(topic.local)));
     else if (this.#stillDeletesOnDisable(topic) && this.#host.random.chance(0.5))
-      this.#send('keep-on-disable', topic.name, this.#alter(topic.name, { [DELETE_ON_DISABLE]: 'false' }));
+      this.#send('keep-on-disable', name, this.#alter(name, KEPT_ON_DISABLE));
     else if (operations.length > 0) this.#perform(this.#host.random.pick(operations), topic);
   }
 

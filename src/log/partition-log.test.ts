@@ -71,3 +71,14 @@ test('a corrupt batch is rejected and leaves the log unchanged', () => {
   assert.equal(log.sizeBytes, 0);
   harness.produce(log, harness.batch(1));
 });
+
+test('flushing a log that was deleted meanwhile fails', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  harness.produce(log, harness.batch(1));
+  log.abandon(() => {});
+  harness.waitUntilIdle(log);
+  let code: string | undefined;
+  log.flush((error) => (code = error?.code));
+  assert.equal(code, 'ECANCELED');
+});

@@ -215,8 +215,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
 
   #hasWork({ log }: Partition): boolean {
     if (log === null || log.offline) return false;
-    const { tiering, deletesRemoteOnDisable } = log.config;
-    return tiering !== null || (deletesRemoteOnDisable && this.#context.catalog.get(log)?.isEmpty === false);
+    return log.config.tiering !== null || this.#context.catalog.get(log)?.isEmpty === false;
   }
 
   #createMetadataTopic(): ErrorCode {

@@ -85,7 +85,7 @@ export function obsoleteSegments(
   const { logStartOffset, config } = log;
   const uploadedEnd = nextUploadOffset(remote, log);
   const isObsolete = (segment: RemoteSegment, i: number): boolean => {
-    if (config.tiering === null) return config.deletesRemoteOnDisable;
+    if (config.tiering === null) return config.deletesRemoteOnDisable || segment.endOffset <= logStartOffset;
     const { startOffset, endOffset } = segment;
     if (endOffset <= logStartOffset) return true;
     const offset = Math.max(startOffset, logStartOffset);
