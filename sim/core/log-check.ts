@@ -76,6 +76,7 @@ export class LogCheck {
   readonly #world: World;
   readonly #host: string;
   readonly #causes = new Set<ErrorCause>();
+  readonly #strayPaths = new Set<string>();
 
   constructor(world: World, host: string) {
     this.#world = world;
@@ -106,8 +107,9 @@ export class LogCheck {
     // Skip summaries of repeated lines; the original has already been checked.
     if (line.includes('"suppressed":')) return;
     this.onLine?.(line);
+    if (hasEvent(line, 'log.stray_renamed')) this.#strayPaths.add(pathOf(line));
     if (PROGRAMMING_ERROR.test(line)) this.#fail(NO_ASSERTION_FAILS, line);
-    else if (line.includes('"level":"error"') && !this.#isExplained(line))
+    else if (line.includes('"level":"error"') && !this.#isExplained(line) && !this.#replacesStray(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);
   }
 
@@ -129,6 +131,13 @@ export class LogCheck {
     return createLogger({ sink, wallMs: () => this.#world.clock.wallMs(), format: 'json', level: 'warn' });
   }
 
+  /** An eligible replica that missed its topic's re-creation cannot rule out a corrupt topic ID. */
+  #replacesStray(line: string): boolean {
+    const isEmpty =
+      hasEvent(line, 'replica.corrupt') && line.includes('"offset":0,"what":"records are missing');
+    return isEmpty && this.#strayPaths.delete(pathOf(line));
+  }
+
   #isExplained(text: string): boolean {
     const details = text.replaceAll(IGNORED_FIELD, '');
     return [...this.#causes].some(
@@ -146,4 +155,8 @@ export class LogCheck {
 /** Whether a JSON log line has one of the given event codes. */
 export function hasEvent(line: string, ...events: readonly LogEvent[]): boolean {
   return events.some((event) => line.includes(`"event":"${event}"`));
+}
+
+function pathOf(line: string): string {
+  return /"path":"([^"]*)"/.exec(line)?.[1] ?? '';
 }
