@@ -133,9 +133,9 @@ export class LogCheck {
 
   /** An eligible replica that missed its topic's re-creation cannot rule out a corrupt topic ID. */
   #replacesStray(line: string): boolean {
-    const isEmpty =
-      hasEvent(line, 'replica.corrupt') && line.includes('"offset":0,"what":"records are missing');
-    return isEmpty && this.#strayPaths.delete(pathOf(line));
+    const isAtStart =
+      hasEvent(line, 'replica.corrupt', 'replica.unrepairable') && line.includes('"offset":0,');
+    return isAtStart && this.#strayPaths.has(pathOf(line));
   }
 
   #isExplained(text: string): boolean {

@@ -306,7 +306,9 @@ export class PartitionLog extends ReadableLog {
   advanceLocalStart(offset: number): void {
     const { offsets, segments } = this.#core;
     assert(offset <= offsets.end, 'the local start offset must not exceed the log end offset');
-    if (offset <= offsets.localStart || this.offline) return;
+    const hasChange =
+      offset > offsets.localStart || (offset === offsets.localStart && segments.floor(offset) > 0);
+    if (!hasChange || this.offline) return;
     offsets.localStart = offset;
     if (offsets.start < offset) this.#core.gaps.dropUndecided((lostOffset) => lostOffset < offset);
     this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>

@@ -277,3 +277,12 @@ test('retention checkpoints the log start offset before it deletes an object', a
   await f.cluster.runFor(3000);
   assert.match(checkpoint, /^t 0 4$/m);
 });
+
+test('a segment that DeleteRecords emptied before it rolled is deleted without an upload', async () => {
+  const f = await startTiered([1]);
+  await f.produce(4);
+  await f.cluster.wait(f.cluster.admin.deleteRecords([{ ...T0, offset: 4 }]));
+  await f.produce(1);
+  await f.cluster.runFor(5000);
+  assert.deepEqual([f.log().segmentCount, f.store.keys()], [1, []]);
+});

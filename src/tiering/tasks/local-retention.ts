@@ -23,6 +23,8 @@ export function* deleteLocalSegments(
     const uploadedEnd = uploadedEndOffset(context.catalog.getOrAdd(log), log);
     return Math.min(maxOffset, uploadedEnd, log.highWatermark, log.refetchOffset ?? Infinity);
   };
+  // DeleteRecords may have emptied the active segment before it rolled.
+  if (!log.isTruncating) log.advanceLocalStart(localStartOffset);
   const limit = deletableEnd();
   let endOffset = localStartOffset;
   for (let i = 0; i < MAX_SEGMENTS_PER_ROUND && tier.segmentEnd(endOffset) <= limit; i++)
