@@ -50,6 +50,11 @@ export interface MetadataPartitionsOptions {
 export class MetadataPartitions {
   isClosed = false;
   readonly #options: MetadataPartitionsOptions;
+  /** The registration that each broker had when it was last contacted. */
+  readonly #contacted = new Map<
+    number,
+    { readonly address: PeerAddress; readonly epoch: number | undefined }
+  >();
   #usesBoundAddress = false;
 
   constructor(options: MetadataPartitionsOptions) {
@@ -73,6 +78,7 @@ export class MetadataPartitions {
     const bound = boundAddressOf(brokerId);
     const address = this.#usesBoundAddress && bound !== null ? bound : metadataCache.node(brokerId, listener);
     if (address === null) throw metadataError(ErrorCode.LEADER_NOT_AVAILABLE);
+    this.#contacted.set(brokerId, { address, epoch: metadataCache.image.cluster.broker(brokerId)?.epoch });
     const outcome = yield* awaitResult<Response | ClientError>((done) =>
       this.#options.connections.send(address, call, request, { timeoutMs: REQUEST_TIMEOUT_MS }, done),
     );
@@ -94,6 +100,16 @@ export class MetadataPartitions {
     const result = topics[0]?.partitions[0];
     if (result?.errorCode !== ErrorCode.NONE) throw metadataError(result?.errorCode ?? 'empty response');
     return result.offset;
+  }
+
+  /** After a broker's power loss, a request on its old connection would fail only by timing out. */
+  disconnectStale(): void {
+    for (const [brokerId, { address, epoch }] of this.#contacted) {
+      const broker = this.#options.metadataCache.image.cluster.broker(brokerId);
+      if (broker?.fenced === false && broker.epoch === epoch) continue;
+      this.#contacted.delete(brokerId);
+      this.#options.connections.disconnect(address);
+    }
   }
 
   *backOff(): Steps<void> {

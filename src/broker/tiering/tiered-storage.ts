@@ -180,6 +180,8 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
         this.#topics.set(name, { changedMs: this.#options.clock.monotonicMs(), hadDeleteOnDisable });
       else this.#topics.delete(name);
     }
+    if (delta.cluster !== null)
+      for (const client of [this.#fetchClient, this.#produceClient]) client.disconnectStale();
     if (this.#state === 'running' && delta.topics !== null) this.#consumer.poll();
   }
 
