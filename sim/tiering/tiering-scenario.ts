@@ -152,6 +152,8 @@ function drawTieringSettings(minIsr: number, random: Random): Record<string, str
     'rlmm.config.remote.log.metadata.topic.min.isr': String(minIsr),
     'follower.fetch.last.tiered.offset.enable': random.pick(['true', 'false']),
     'replica.fetch.wait.max.ms': '400',
+    // The checkers compare `__transaction_state` batch by batch.
+    'log.cleaner.enable': 'false',
     'log.initial.task.delay.ms': '100',
     'log.retention.check.interval.ms': '300',
     'log.segment.delete.delay.ms': random.pick(['0', '1000']),

@@ -183,3 +183,19 @@ test('a replica that copied a compacted log applies local retention and serves t
   await f.cluster.stopNode(2);
   assert.deepEqual(await f.consume(), range(7, 21));
 });
+
+test('a remote record stays aborted although recovery has lost its local copy', async () => {
+  expectErrors('log.records_missing_between_segments', 'replica.corrupt', 'replica.unrepairable');
+  const f = await startTiered([1], { 'local.retention.bytes': '-2' });
+  await f.produce(3);
+  const producer = f.cluster.producer({ transactionalId: 'tx' });
+  await f.cluster.wait(producer.begin());
+  await f.produce(2, producer);
+  await f.cluster.wait(producer.abort());
+  await f.cluster.runFor(3000);
+  f.log().segments[0]?.file.write(SEGMENT_BYTES - 10, Buffer.from('x'));
+  await f.restart(1, 'process');
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.awaitLocalStart(4);
+  assert.deepEqual(await f.consume(), [0, 1, 2]);
+});

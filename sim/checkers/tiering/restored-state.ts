@@ -20,6 +20,8 @@ export function checkRestoredState(name: string, { log, last }: ReplicaState, fr
       throw new Violation(EPOCHS, `${name} has epoch ${epoch} at offset ${offset}, not ${batch.leaderEpoch}`);
     if (batch.header.hasProducerId) lastBatches.set(batch.header.producerId, batch);
   }
+  // Recovery cannot apply a corrupt batch, so the state is incomplete until the repair.
+  if (log.hasFoundLoss && log.corruption.repairCount === 0) return;
   for (const [producerId, { header }] of lastBatches) {
     const entry = log.producer(producerId);
     const expect = (field: string, actual: number | undefined, expected: number): void => {

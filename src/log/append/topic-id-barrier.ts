@@ -92,9 +92,12 @@ export class TopicIdBarrier {
   #writeMetadata(): void {
     this.#needsMetadataWrite = false;
     this.#lifecycle.pipeline.pause();
+    // A move must not rename the directory during the write. A closed log starts none.
+    const ticket = this.#core.closed ? null : this.#core.background.beginWrite();
     this.#lifecycle.flusher.whenMetadataSaved((error) => {
       if (error !== null) this.#onWriteFailed(error);
       this.#lifecycle.pipeline.resume();
+      if (ticket !== null) this.#core.background.endWrite(ticket);
     });
   }
 

@@ -18,6 +18,7 @@ import { openTransactionIndexForRecovery } from './transaction-index-recovery.ts
 import { mayBeTorn, mayBeUnflushed } from './gap-loading.ts';
 import { salvageTail } from './salvage.ts';
 import { checkSealedEnd } from './trusted-segments.ts';
+import { skipLostBatches } from './tiered-loading.ts';
 
 /** Recovers segment `i`, which follows `logEndOffset`, and applies its batches to the producer state. */
 function* recoverSegmentAt(
@@ -118,6 +119,7 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
       break;
     }
     if (i > first) checkSealedEnd(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
+    if (i > first) yield* skipLostBatches(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
       yield* dropExpiredProducers(source, baseOffset);
     const recovered = yield* recoverSegmentAt(context, i, logEndOffset);

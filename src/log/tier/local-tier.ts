@@ -96,6 +96,8 @@ export class LocalTier {
       const segment = core.segments.at(core.segments.floor(next)) as Segment;
       const endOffset = this.segmentEnd(next);
       const isUnchanged = this.#watch(segment);
+      // The transaction index may have been rebuilt without the batches that are already remote.
+      if (core.hasFoundLoss && offset > segment.baseOffset) yield* this.#verify(segment, 0);
       const built = yield* this.#verify(segment, offset);
       if (built.position < 0) continue;
       const producerSnapshot = yield* this.#producerSnapshot(endOffset);

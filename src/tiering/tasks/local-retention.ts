@@ -30,6 +30,9 @@ export function* deleteLocalSegments(
   for (let i = 0; i < MAX_SEGMENTS_PER_ROUND && tier.segmentEnd(endOffset) <= limit; i++)
     endOffset = tier.segmentEnd(endOffset);
   if (endOffset === localStartOffset) return false;
+  // The transaction indexes of the later segments may be wrong, and a repair needs these to rebuild them.
+  if (tier.hasUndecidedTransactions(log.logStartOffset, endOffset))
+    throw new TieringError('local', `a transaction below offset ${endOffset} is corrupt`);
   // Recovery could no longer rebuild the leader epochs or the producer state from these segments.
   if (log.flushedEndOffset < endOffset) yield* completeDisk((done) => log.flush(done));
   yield* context.pools.follower.run(confirmObjects(context, log, endOffset));
