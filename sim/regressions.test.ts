@@ -39,6 +39,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 170026,
     scenario: 'everything',
   },
+  {
+    title: 'a directory move waits for partition.metadata, and keeps a config that changes meanwhile',
+    seed: 530201664,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

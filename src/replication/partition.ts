@@ -238,6 +238,8 @@ export class Partition {
     assert(futureLog.logEndOffset === previous.logEndOffset, 'the future log must be caught up');
     previous.setListener(null);
     futureLog.highWatermark = previous.highWatermark;
+    // The config may have changed during the promotion.
+    if (futureLog.config !== previous.config) futureLog.updateConfig(previous.config);
     this.#log = futureLog;
     futureLog.setListener(this.#leader);
     // The future log is flushed, which the previous one may have failed to do.
