@@ -44,6 +44,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 530201664,
     scenario: 'tiering',
   },
+  {
+    title: "uploads that follow a deleted topic's cleanup are deleted too",
+    seed: 1767058362,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

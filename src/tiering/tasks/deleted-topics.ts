@@ -81,6 +81,8 @@ export class DeletedTopics {
       if (remote.isEmpty) catalog.remove(remote);
       return;
     }
+    // The claim must be kept, because a leader with stale metadata may still add segments.
+    if (remote.isEmpty && this.#hasRecentClaim(remote)) return;
     yield* metadataLog.commit(remote, []);
     if (!remote.isEmpty && this.#isUnclaimed(remote))
       yield* metadataLog.commit(remote, [
@@ -94,15 +96,18 @@ export class DeletedTopics {
         yield* pools.expiration.run(this.#deletePrefix(remote));
       hasMore = yield* this.#deleter.delete(remote, liveSegments(remote));
     }
-    if (remote.isEmpty && catalog.get(remote) === remote) catalog.remove(remote);
+    if (remote.isEmpty && !this.#hasRecentClaim(remote) && catalog.get(remote) === remote)
+      catalog.remove(remote);
   }
 
-  #isUnclaimed({ deletion }: RemotePartition): boolean {
-    const { brokerId, clock } = this.#context;
-    if (deletion === null) return true;
-    if (deletion.brokerId === brokerId) return false;
+  #hasRecentClaim({ deletion }: RemotePartition): boolean {
+    return deletion !== null && this.#context.clock.wallMs() - deletion.timestampMs <= CLAIM_TIMEOUT_MS;
+  }
+
+  #isUnclaimed(remote: RemotePartition): boolean {
+    const ownerId = remote.deletion?.brokerId ?? -1;
     return (
-      !this.#isBrokerActive(deletion.brokerId) || clock.wallMs() - deletion.timestampMs > CLAIM_TIMEOUT_MS
+      ownerId !== this.#context.brokerId && !(this.#isBrokerActive(ownerId) && this.#hasRecentClaim(remote))
     );
   }
 
