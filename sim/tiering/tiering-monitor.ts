@@ -131,7 +131,9 @@ export class TieringMonitor {
       const state = STATE_NAMES[segment.state] ?? 'unknown state';
       this.#world.note(`${segment.name}: ${state}`);
       this.#world.cover(state);
-      if (segment.state === SegmentState.DELETE_STARTED) partition?.onSegmentDeleted(segment);
+      if (partition === undefined || segment.state !== SegmentState.DELETE_STARTED) continue;
+      if (this.#mayBeDisabled(partition.history.topicId)) partition.forfeitRemoteRecords();
+      partition.onSegmentDeleted(segment);
     }
   }
 

@@ -75,7 +75,9 @@ export function drawTieringScenario(brokers: number | undefined, random: Random)
   const hasTwoDirectories = !hasCorruption && random.chance(0.25);
   const reassignEveryMs = hasCorruption ? 0 : random.pick([0, 0, 300, 1_000]);
   const faults = drawClusterFaults(losses, { hasCorruption, hasTwoDirectories }, random);
-  const topics = Array.from({ length: random.pick([1, 1, 2]) }, (_, i) => drawTopic(i, minIsr, random));
+  const topics = Array.from({ length: random.pick([1, 1, 2]) }, (_, i) =>
+    drawTopic(i, minIsr, hasCorruption, random),
+  );
   const clean = topics.filter(({ hasUncleanElections }) => !hasUncleanElections).map(({ name }) => name);
   return {
     replicationFactor,
@@ -164,8 +166,9 @@ function drawTieringSettings(minIsr: number, random: Random): Record<string, str
   };
 }
 
-function drawTopic(index: number, minIsr: number, random: Random): TieredTopicPlan {
-  const hasUncleanElections = random.chance(0.2);
+function drawTopic(index: number, minIsr: number, hasCorruption: boolean, random: Random): TieredTopicPlan {
+  // Corruption is injected only while a valid copy exists, and an unclean election may truncate that copy.
+  const hasUncleanElections = random.chance(0.2) && !hasCorruption;
   const total = random.chance(0.6)
     ? UNLIMITED
     : { retentionMs: random.pick([-1, 1_500, 5_000]), retentionBytes: random.pick([-1, 3_000, 10_000]) };

@@ -65,7 +65,10 @@ testInEnvs('a dynamic producer.id.expiration.ms takes effect immediately', async
 testInEnvs('setting an ignored config dynamically logs one warning that omits the value', async (env) => {
   const harness = await BrokerHarness.open(env);
   for (const value of ['1234567', '7654321'])
-    assert.equal(await setClusterDefault(harness, 'remote.log.index.file.cache.total.size.bytes', value), ErrorCode.NONE);
+    assert.equal(
+      await setClusterDefault(harness, 'remote.log.index.file.cache.total.size.bytes', value),
+      ErrorCode.NONE,
+    );
   await env.advance(20);
   const warnings = env.lines.filter(isEvent('config.dynamic_ignored'));
   assert.deepEqual(
