@@ -37,7 +37,10 @@ export class S3Proxy {
 
   #accept(serverEndpoint: string, request: IncomingMessage, response: ServerResponse): void {
     const relay = (upstream: IncomingMessage): void => {
-      pipeline(upstream, response.writeHead(upstream.statusCode ?? 502, upstream.headers), () => undefined);
+      // `pipeline` throws if the client has already disconnected.
+      if (response.destroyed) upstream.destroy();
+      else
+        pipeline(upstream, response.writeHead(upstream.statusCode ?? 502, upstream.headers), () => undefined);
     };
     const forward: Exchange['forward'] = (onResponse = relay) => {
       // The Host header is signed, so it stays as it is.
