@@ -49,6 +49,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 1767058362,
     scenario: 'tiering',
   },
+  {
+    title: 'a repair stops reading a log that is deleted while it writes',
+    seed: 1353431366,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

@@ -331,7 +331,7 @@ export class LogRepair {
 
   /** Copies valid batches up to the next corrupt range. Returns true at the end of the segment. */
   *#copyValidBatches(rewrite: Rewrite): Steps<boolean> {
-    const { source, output, endOffset } = rewrite;
+    const { source, endOffset } = rewrite;
     let endsWithLegacyEntry = false;
     const copyBatch = (sizeBytes: number): void => {
       const { buffer, start, magic } = this.#view;
@@ -339,12 +339,10 @@ export class LogRepair {
       addBatch(rewrite, buffer, start, sizeBytes);
       rewrite.position += sizeBytes;
     };
-    const write = function* (): Steps<void> {
-      yield* output.write();
-    };
+    const write = (): Steps<void> => this.#write(rewrite);
     const bounds = { nextOffset: rewrite.nextOffset, endOffset };
     const isEnd = yield* this.#readValidBatches(source, rewrite.position, bounds, copyBatch, write);
-    yield* output.write();
+    yield* write();
     if (isEnd) return true;
     const { position, nextOffset } = rewrite;
     // The corrupt offset may be that of a copied batch, which a fetch from here would then duplicate.
@@ -378,6 +376,7 @@ export class LogRepair {
       this.unrecoverableRanges.set(baseOffset, Math.max(baseOffset, this.#core.offsets.localStart) + 1);
       this.#endRewrite();
     } else if (rewrite !== null && rewrite.resumePoint !== null) {
+      this.#checkNotAborted();
       const { nextOffset, corruptOffset, resumePoint } = rewrite;
       const localBatch = this.#findLocalBatch(rewrite);
       // Without a readable header, it is unknown which corrupt bytes the leader's batches have already
@@ -405,7 +404,7 @@ export class LogRepair {
     const bytes = Buffer.allocUnsafe(end.position - start);
     source.file.read(start, bytes, 0, bytes.length);
     output.addCorruptBytes(bytes, end.offset - 1);
-    yield* output.write();
+    yield* this.#write(rewrite);
     rewrite.resumePoint = end;
     this.#resumeCopying(rewrite, end.offset);
   }
@@ -475,7 +474,7 @@ export class LogRepair {
       position += sizeBytes;
     }
     // Write before throwing, because the caller regains ownership of `records` when the step ends.
-    yield* rewrite.output.write();
+    yield* this.#write(rewrite);
     if (isCorrupt && rewrite.nextOffset === startOffset) throw new CorruptLeaderBatchError(startOffset);
     // The leader has confirmed any gap that is left at the end of the range.
     if (isRangeReplaced && resumeOffset === rewrite.endOffset)
@@ -512,6 +511,12 @@ export class LogRepair {
     this.verifiedOffset = rewrite.endOffset;
     this.#core.repairCount++;
     this.#endRewrite();
+  }
+
+  *#write({ output }: Rewrite): Steps<void> {
+    yield* output.write();
+    // The source segment may have been closed during the write.
+    this.#checkNotAborted();
   }
 
   /** @throws CleaningAbortedError if the repair was stopped or the log has changed */
