@@ -54,6 +54,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 1353431366,
     scenario: 'tiering',
   },
+  {
+    title: 'an unfinished upload that an unclean election left outside the log is deleted',
+    seed: 921605244,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

@@ -27,7 +27,7 @@ import { restoreFollower } from '../../tiering/tasks/follower-prefix.ts';
 import { RemoteDeleter } from '../../tiering/tasks/remote-deleter.ts';
 import { TaskPool } from '../../tiering/tasks/task-pool.ts';
 import { TieredReplica } from '../../tiering/tasks/tiered-replica.ts';
-import type { TieringContext } from '../../tiering/tasks/tiering-context.ts';
+import { SETTLE_MS, type TieringContext } from '../../tiering/tasks/tiering-context.ts';
 import {
   type RemoteCacheStatus,
   type TieredReplicaStatus,
@@ -42,8 +42,6 @@ import { MetadataWriter } from './metadata-writer.ts';
 
 /** How soon a roll, a leader change or another broker's upload is noticed. */
 const MAX_POLL_MS = 1000;
-/** Exceeds the time for which a broker retries a record, or acts on stale cluster metadata. */
-const SETTLE_MS = 45_000;
 
 export interface TieredStorageOptions {
   readonly settings: RemoteStorageConfig;

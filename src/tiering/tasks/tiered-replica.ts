@@ -5,12 +5,13 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { findSegment, nextUploadOffset, uploadedEndOffset } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { checkContiguous, checkSameStore, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
-import type { TieringContext } from './tiering-context.ts';
+import { SETTLE_MS, type TieringContext } from './tiering-context.ts';
 import { attempt, TieringError } from './tiering-error.ts';
 import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } from './total-retention.ts';
 
@@ -51,6 +52,7 @@ export class TieredReplica {
   readonly #localRetention = newTask('local-retention');
   readonly #retention = newTask('retention');
   readonly #deletion = newTask('deletion');
+  readonly #firstSeenMs = new WeakMap<RemoteSegment, number>();
   #isLoaded = false;
   #isContiguous = false;
   #isSameStore = false;
@@ -253,16 +255,31 @@ export class TieredReplica {
   *#deleteObsolete(): Steps<NextRun> {
     const log = this.#log;
     const { config } = log;
-    const { clock } = this.#context;
-    const hasCopyingStopped = config.tiering?.isCopyDisabled === true && this.#context.isSettled(log.topic);
-    const state = { leaderEpoch: this.#leaderEpoch, nowMs: clock.wallMs(), hasCopyingStopped };
-    const obsolete = obsoleteSegments(this.#remote, log, state);
+    const obsolete = yield* this.#findObsolete();
     // After a crash, the log must not start at records that are gone.
     if (obsolete.length > 0) yield* completeDisk((done) => log.saveLogStart(done));
     const isWanted = (): boolean =>
       this.isCurrent && log.config === config && this.#context.hasRecentHeartbeat();
     if (!isWanted()) return 'soon';
     return (yield* this.#deleter.delete(this.#remote, obsolete, isWanted)) ? 'now' : 'later';
+  }
+
+  *#findObsolete(): Steps<RemoteSegment[]> {
+    const { clock, isSettled, metadataLog } = this.#context;
+    const log = this.#log;
+    const startMs = clock.monotonicMs();
+    const isOld = (upload: RemoteSegment): boolean => {
+      const sinceMs = this.#firstSeenMs.get(upload) ?? clock.monotonicMs();
+      this.#firstSeenMs.set(upload, sinceMs);
+      return startMs - sinceMs > SETTLE_MS;
+    };
+    const hasCopyingStopped = log.config.tiering?.isCopyDisabled === true && isSettled(log.topic);
+    const view = { leaderEpoch: this.#leaderEpoch, nowMs: clock.wallMs(), hasCopyingStopped, isOld };
+    const obsolete = obsoleteSegments(this.#remote, log, view);
+    if (!obsolete.some(({ id }) => this.#remote.pending.has(id))) return obsolete;
+    // An upload may look unfinished only because the catalog is behind.
+    yield* metadataLog.commit(log, []);
+    return this.isCurrent ? obsoleteSegments(this.#remote, log, view) : [];
   }
 
   /** @param readProblem reported unless a task has a problem too */

@@ -12,6 +12,9 @@ import type { TieringCounters } from '../tiering-status.ts';
 import type { CopyQuota } from './copy-quota.ts';
 import type { TaskPool } from './task-pool.ts';
 
+/** Exceeds the time for which a broker retries a record, or acts on stale cluster metadata. */
+export const SETTLE_MS = 45_000;
+
 /** Access to `__remote_log_metadata`. */
 export interface RemoteMetadataLog {
   /**

@@ -11,6 +11,8 @@ interface LeaderView {
   readonly nowMs: number;
   /** Whether copying has been disabled for so long that no upload will finish. */
   readonly hasCopyingStopped: boolean;
+  /** Whether this leader has known an upload for so long that it cannot be a successor's. */
+  readonly isOld: (upload: RemoteSegment) => boolean;
 }
 
 interface Extent {
@@ -74,13 +76,13 @@ function isExpired({ maxTimestampMs }: RemoteSegment, { config }: PartitionLog, 
 }
 
 /**
- * Returns the segments that no replica needs, oldest first. An unfinished upload qualifies only once finished
- * ones cover it, because its leader may be about to finish it.
+ * Returns the segments that no replica needs, oldest first. An unfinished upload of the log's records
+ * qualifies only once finished ones cover it, because its leader may be about to finish it.
  */
 export function obsoleteSegments(
   remote: RemotePartition,
   log: PartitionLog,
-  { leaderEpoch, nowMs, hasCopyingStopped }: LeaderView,
+  { leaderEpoch, nowMs, hasCopyingStopped, isOld }: LeaderView,
 ): RemoteSegment[] {
   const { logStartOffset, config } = log;
   const uploadedEnd = nextUploadOffset(remote, log);
@@ -91,6 +93,7 @@ export function obsoleteSegments(
     const offset = Math.max(startOffset, logStartOffset);
     const isUnfinished = i >= remote.finished.length;
     if (isUnfinished && hasCopyingStopped) return true;
+    if (isUnfinished && matchingEnd(segment, log, offset) < endOffset && isOld(segment)) return true;
     if (isUnfinished && matchingEnd(segment, log, offset) <= uploadedEnd && findSegment(remote, log, offset))
       return true;
     if (!isExpired(segment, log, nowMs) || matchingEnd(segment, log, offset) > offset) return false;
