@@ -52,7 +52,6 @@ function run(program: Program): void {
   const path = `${import.meta.dirname}/${program.file}`;
   // Importing `node:fs` would load all of Node's stream modules.
   const fs = process.getBuiltinModule('node:fs');
-  const vm = process.getBuiltinModule('node:vm');
   const { createRequire, enableCompileCache, getCompileCacheDir } = process.getBuiltinModule('node:module');
   enableCompileCache();
   // Node's compile cache directory, which is specific to the version, flags and user. Undefined if caching is
@@ -62,9 +61,7 @@ function run(program: Program): void {
   const id = [program.id, ...(program.file === 'gateway-program.js' ? process.argv.slice(2) : [])].join('-');
   const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${id}`;
   const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-cli`;
-  const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
-  const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
-  const loadedPath = script.cachedDataRejected === false ? code?.path : null;
+  const { script, loadedPath } = compile(fs, path, brokerCachePath, cliCachePath);
   // A run that starts no broker, such as `--help`, compiles less code. It uses a separate cache file until a
   // broker saves the full one for this program.
   let target = loadedPath === null ? cliCachePath : null;
@@ -97,6 +94,23 @@ function run(program: Program): void {
     import.meta.dirname,
     scheduleSave,
   );
+}
+
+/**
+ * Returns before the program runs, so that the first minor GC frees the megabytes of cached code. An idle
+ * process may not have a major GC for a long time.
+ */
+function compile(
+  fs: typeof Fs,
+  path: string,
+  cachePath: string | null,
+  fallbackPath: string | null,
+): { readonly script: Vm.Script; readonly loadedPath: string | null } {
+  const vm = process.getBuiltinModule('node:vm');
+  const source = fs.readFileSync(path, 'latin1');
+  const code = readCodeCache(fs, cachePath) ?? readCodeCache(fs, fallbackPath);
+  const script = new vm.Script(source, { filename: path, cachedData: code?.bytes });
+  return { script, loadedPath: code !== null && script.cachedDataRejected === false ? code.path : null };
 }
 
 /**
