@@ -1,7 +1,7 @@
 // Copies between a local file and an object of the directory store. It blocks a thread of libuv's pool, so
 // only the remote storage worker, which is a separate process, uses it.
 //
-// Objects bypass the page cache if possible. Caching them would evict log data and take most of the CPU time.
+// Uploads bypass the page cache if possible. Caching them would evict log data and take most of the CPU time.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
@@ -9,7 +9,6 @@
 #include <sys/syscall.h>
 
 #include "../base/napi.h"
-#include "page-cache.h"
 
 enum { BLOCK_BYTES = 4096 };
 
@@ -20,7 +19,6 @@ struct copy_job {
   off_t from, to;
   int64_t length, result;
   bool is_upload;
-  struct bytes scratch;  // JS keeps it alive
 };
 
 // copy_file_range(2) can share blocks instead of copying them, but only within one file system.
@@ -48,33 +46,20 @@ static int64_t upload_direct(const struct copy_job *job, size_t length) {
   return written;
 }
 
-static int64_t download_direct(const struct copy_job *job, size_t length) {
-  uint8_t *buffer = job->scratch.data + (BLOCK_BYTES - (uintptr_t)job->scratch.data % BLOCK_BYTES);
-  size_t capacity = job->scratch.length - BLOCK_BYTES, copied = 0;
-  while (copied < length) {
-    size_t wanted = length - copied < capacity ? length - copied : capacity;
-    if (pread(job->source, buffer, wanted, job->from + (off_t)copied) != (ssize_t)wanted) break;
-    if (pwrite(job->target, buffer, wanted, job->to + (off_t)copied) != (ssize_t)wanted) break;
-    copied += wanted;
-  }
-  return (int64_t)copied;
-}
-
 // Copies as many leading blocks as possible with O_DIRECT. Returns the bytes copied or a negative errno.
 static int64_t copy_direct(const struct copy_job *job) {
   size_t length = (size_t)(job->length - job->length % BLOCK_BYTES);
   if (length == 0 || job->from % BLOCK_BYTES != 0 || job->to % BLOCK_BYTES != 0) return 0;
-  if (!job->is_upload && file_is_cached(job->source, job->from, job->length, false, false)) return 0;
-  int object = job->is_upload ? job->target : job->source, flags = fcntl(object, F_GETFL);
+  int object = job->target, flags = fcntl(object, F_GETFL);
   if (flags < 0 || fcntl(object, F_SETFL, flags | O_DIRECT) < 0) return 0;
-  int64_t copied = job->is_upload ? upload_direct(job, length) : download_direct(job, length);
+  int64_t copied = upload_direct(job, length);
   return fcntl(object, F_SETFL, flags) < 0 ? -errno : copied;
 }
 
 static void copy_run(napi_env env, void *data) {
   (void)env;
   struct copy_job *job = data;
-  job->result = copy_direct(job);
+  job->result = job->is_upload ? copy_direct(job) : 0;
   while (job->result >= 0 && job->result < job->length) {
     ssize_t copied = copy_some(job, job->result);
     if (copied == 0) break;
@@ -91,10 +76,10 @@ static void copy_complete(napi_env env, napi_status status, void *data) {
   free(job);
 }
 
-// fileCopy(source, from, target, to, length, isUpload, scratch) -> a promise of the bytes copied
+// fileCopy(source, from, target, to, length, isUpload) -> a promise of the bytes copied
 static napi_value file_copy(napi_env env, napi_callback_info info) {
-  napi_value arguments[7], name, promise = NULL;
-  if (!addon_arguments(env, info, arguments, 7)) return NULL;
+  napi_value arguments[6], name, promise = NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return NULL;
   struct copy_job *job = calloc(1, sizeof *job);
   if (!job) return addon_make_number(env, -ENOMEM);
   job->source = (int)addon_integer(env, arguments[0]);
@@ -103,8 +88,6 @@ static napi_value file_copy(napi_env env, napi_callback_info info) {
   job->to = addon_integer(env, arguments[3]);
   job->length = addon_integer(env, arguments[4]);
   napi_get_value_bool(env, arguments[5], &job->is_upload);
-  job->scratch = addon_bytes(env, arguments[6]);
-  if (job->scratch.length < 2 * BLOCK_BYTES) addon_throw(env, "the scratch buffer is too small");
   if (addon_exception_pending(env) || napi_create_promise(env, &job->deferred, &promise) != napi_ok ||
       napi_create_string_utf8(env, "odradek", NAPI_AUTO_LENGTH, &name) != napi_ok ||
       napi_create_async_work(env, NULL, name, copy_run, copy_complete, job, &job->work) != napi_ok ||

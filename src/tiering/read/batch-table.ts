@@ -48,7 +48,7 @@ export class BatchTable {
 
   add(scanner: BatchScanner): void {
     const row = this.#count++ * ROW_BYTES;
-    if (row === this.#rows.byteLength) this.#rows = new DataView(this.#rows.buffer.transfer(2 * row));
+    if (row === this.#rows.byteLength) this.#resize(2 * row);
     const rows = this.#rows;
     const { view, baseOffset, lastOffset, maxTimestampHigh, maxTimestampLow } = scanner;
     const isLegacy = scanner.magic !== CURRENT_MAGIC;
@@ -67,7 +67,14 @@ export class BatchTable {
   /** Keeps the first `count` batches and frees the spare capacity. No batch may be added afterwards. */
   seal(count: number): void {
     this.#count = count;
-    this.#rows = new DataView(this.#rows.buffer.transfer(count * ROW_BYTES));
+    this.#resize(count * ROW_BYTES);
+  }
+
+  /** Avoids `ArrayBuffer.transfer`: after the first detach, V8 checks every buffer access in the process. */
+  #resize(sizeBytes: number): void {
+    const rows = new Uint8Array(sizeBytes);
+    rows.set(new Uint8Array(this.#rows.buffer).subarray(0, sizeBytes));
+    this.#rows = new DataView(rows.buffer);
   }
 
   /** The number of batches that end at or before `offset`. */

@@ -220,7 +220,6 @@ export interface FilesBinding {
     to: number,
     lengthBytes: number,
     isUpload: boolean,
-    scratch: Buffer,
   ): Promise<number>;
   /** Lists a directory in the format parsed by `directory-listing.ts`. */
   fileList(path: string): string | number;

@@ -5,13 +5,9 @@ import { loadAddon } from '../addon/loader.ts';
 import { errorName, systemError } from '../addon/system-error.ts';
 import { systemCode } from '../system-code.ts';
 
-/** The addon needs an extra block to align the buffer. */
-const COPY_BUFFER_BYTES = (1 << 20) + 4096;
+const COPY_BUFFER_BYTES = 1 << 20;
 /** With these errors, the kernel cannot copy between two files that are otherwise usable. */
 const UNSUPPORTED = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
-
-/** At most one for each concurrent copy. */
-const idleBuffers: Buffer[] = [];
 
 export interface HangWatch {
   readonly hungMs: number;
@@ -95,27 +91,16 @@ export async function writeFully(file: OpenFile, bytes: Buffer, position: number
 export async function copyRange(source: OpenFile, target: OpenFile, range: CopyRange): Promise<void> {
   const { from, to, lengthBytes, isUpload } = range;
   const { binding } = loadAddon();
-  const buffer = idleBuffers.pop() ?? Buffer.allocUnsafe(COPY_BUFFER_BYTES);
-  try {
-    const result =
-      (await binding?.fileCopy(
-        source.handle.fd,
-        from,
-        target.handle.fd,
-        to,
-        lengthBytes,
-        isUpload,
-        buffer,
-      )) ?? 0;
-    // After an error, separate reads and writes also show which of the files is at fault.
-    for (let offset = Math.max(result, 0); offset < lengthBytes; offset += buffer.length) {
-      const chunk = buffer.subarray(0, lengthBytes - offset);
-      await readFully(source, chunk, from + offset);
-      await writeFully(target, chunk, to + offset);
-    }
-    // A writeback error is reported only once, and may concern earlier bytes.
-    if (result < 0 && !UNSUPPORTED.has(errorName(result))) target.fail(systemError(result, 'copy'));
-  } finally {
-    idleBuffers.push(buffer);
+  const result =
+    (await binding?.fileCopy(source.handle.fd, from, target.handle.fd, to, lengthBytes, isUpload)) ?? 0;
+  let buffer: Buffer | undefined;
+  // After an error, separate reads and writes also show which of the files is at fault.
+  for (let offset = Math.max(result, 0); offset < lengthBytes; offset += COPY_BUFFER_BYTES) {
+    buffer ??= Buffer.allocUnsafe(COPY_BUFFER_BYTES);
+    const chunk = buffer.subarray(0, lengthBytes - offset);
+    await readFully(source, chunk, from + offset);
+    await writeFully(target, chunk, to + offset);
   }
+  // A writeback error is reported only once, and may concern earlier bytes.
+  if (result < 0 && !UNSUPPORTED.has(errorName(result))) target.fail(systemError(result, 'copy'));
 }
