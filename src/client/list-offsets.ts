@@ -15,6 +15,10 @@ export const OffsetSpec = {
   MAX_TIMESTAMP: -3,
   /** The first offset on the leader's disk. */
   EARLIEST_LOCAL: -4,
+  /** The last offset in remote storage. */
+  LATEST_TIERED: -5,
+  /** The first offset that has not been uploaded. */
+  EARLIEST_PENDING_UPLOAD: -6,
 } as const;
 
 /** Controls which transactional records a consumer sees (KIP-98). */

@@ -8,6 +8,7 @@ import type { AcknowledgementWaiter } from './acknowledgement.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { Follower } from './follower.ts';
 import type { RepairTask } from './follower-repair.ts';
+import { LeaderResumption } from './leader-resumption.ts';
 import type { Assignment, FollowerFetch, FollowerSessionClock } from './leader-state.ts';
 import { PartitionLeader } from './partition-leader.ts';
 import {
@@ -51,6 +52,8 @@ export class Partition {
   #reader: FetchReader | null = null;
   /** The most recent follower role. It may have ended but still have an operation in progress. */
   #follower: Follower | null = null;
+  /** Non-null while it delays the leader role. */
+  #resumption: LeaderResumption | null = null;
   /**
    * The repair to run when another broker is the leader. Null until corruption is found, and ignored once
    * complete.
@@ -109,6 +112,11 @@ export class Partition {
   /** While true, the replica declines leadership, which would make the others truncate their copies. */
   get hasLostRecords(): boolean {
     return this.#log?.corruption.hasLostRecords === true;
+  }
+
+  /** Non-null while the replica waits for tiered storage before it leads. */
+  get pendingResumption(): LeaderResumption | null {
+    return this.#resumption?.isWaiting === true ? this.#resumption : null;
   }
 
   /** Lets a replica that lost records lead again. */
@@ -291,15 +299,25 @@ export class Partition {
       this.#isChangingRole = false;
       if (log.offline) return;
       if (this.hasLostRecords && this.leaderId === this.localId) return;
-      if (this.#assignment?.leaderId === this.localId) this.#leader.beginEpoch(log, this.#assignment);
+      const isResumed =
+        this.#resumption?.isComplete === true && this.#resumption.leaderEpoch === this.leaderEpoch;
+      this.#resumption = null;
+      if (this.#assignment?.leaderId === this.localId) this.#becomeLeader(log, this.#assignment, isResumed);
       else this.#becomeFollower(log);
     };
     this.#endFollower(() => log.whenAppendsDrained(startRole));
   }
 
-  /** Stops replication and calls `done` when the follower has no operation in progress. */
+  #becomeLeader(log: PartitionLog, assignment: Assignment, isResumed: boolean): void {
+    if (!isResumed && LeaderResumption.isNeeded(log, assignment) && this.#host.hasRemoteMetadata?.() === true)
+      this.#resumption = new LeaderResumption(assignment.leaderEpoch, () => this.retryRoleChange());
+    else this.#leader.beginEpoch(log, assignment);
+  }
+
+  /** Stops replication or a resumption, and calls `done` when it has no operation in progress. */
   #endFollower(done: () => void): void {
-    if (this.#follower === null) done();
+    if (this.#resumption !== null) this.#resumption.end(done);
+    else if (this.#follower === null) done();
     else this.#follower.end(done);
   }
 
@@ -386,7 +404,7 @@ export class Partition {
 
   /** Whether consumers may fetch from this replica while it is a follower. */
   get #canServeFollowerReads(): boolean {
-    return this.#assignment !== null && this.#reader?.isWithholding !== true;
+    return this.#assignment !== null && this.#resumption === null && this.#reader?.isWithholding !== true;
   }
 
   #checkRole(currentLeaderEpoch: number, hasRole: boolean): ErrorCode {

@@ -38,4 +38,6 @@ export interface ReplicaHost extends ReplicaRules {
   readonly startFetching: (follower: Follower) => void;
   /** Absent if tiered storage is disabled. */
   readonly remoteReads?: RemoteReads | undefined;
+  /** Whether `__remote_log_metadata` exists. If not, nothing has been uploaded. */
+  readonly hasRemoteMetadata?: (() => boolean) | undefined;
 }

@@ -47,15 +47,15 @@ test('an outage deletes no local data, even past the total retention, and adds l
   await f.cluster.waitUntil('all has expired', () => f.log().logStartOffset === 14, 200_000);
 });
 
-test('a replica keeps the segments that it cannot find in the store', async () => {
-  const f = await startTiered([1], { 'local.retention.bytes': '-2' });
+test('a follower keeps the segments that it cannot find in its store', async () => {
+  const f = await startTiered([1, 2]);
+  f.cluster.node(2).settings['odradek.remote.storage'] = 's3://bucket/other';
+  await f.restart(2, 'clean');
   await f.produce(5);
+  await f.awaitLocalStart(4, 1);
   await f.cluster.runFor(5000);
-  f.store.objects.clear();
-  await f.alter({ 'local.retention.bytes': '1' });
-  await f.cluster.runFor(5000);
-  assert.equal(f.log().localStartOffset, 0);
-  assert.match(f.failures(1)[0] ?? '', /manifest is missing/);
+  assert.equal(f.log(2).localStartOffset, 0);
+  assert.match(f.failures(2)[0] ?? '', /manifest is missing/);
 });
 
 test('retention.bytes counts a segment that is both local and remote once', async () => {

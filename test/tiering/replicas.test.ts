@@ -116,7 +116,7 @@ test('lost remote metadata is reported and deletes nothing, until DeleteRecords 
   }
   await f.restart(1, 'clean');
   await f.cluster.runFor(35_000);
-  assert.match(f.failures(1)[0] ?? '', /no segment for offset 0/);
+  assert.match(f.failures(1)[0] ?? '', /no segment is known for offsets 0 to 7/);
   assert.deepEqual([f.log().logStartOffset, f.remoteOffsets], [0, [0, 4]]);
   await f.cluster.wait(f.cluster.admin.deleteRecords([{ ...T0, offset: 8 }]));
   assert.deepEqual(await f.consume(), [8]);

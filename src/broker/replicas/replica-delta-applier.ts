@@ -160,6 +160,7 @@ export class ReplicaDeltaApplier {
     for (const partition of topic.partitions.values()) {
       if (++count % PARTITIONS_PER_STEP === 0) yield;
       partition.log?.updateConfig(settings.log);
+      if (partition.pendingResumption !== null) partition.retryRoleChange();
       partition.updateMinInsyncReplicas(settings.minInsyncReplicas);
       const registration = settings.lacksRemoteStorage
         ? image.topics.partition(topic.id, partition.partition)

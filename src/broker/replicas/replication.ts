@@ -43,6 +43,7 @@ export interface ReplicationOptions {
   /** Both are absent if tiered storage is disabled. */
   readonly restoreFollower?: RestoreFollower | undefined;
   readonly remoteReads?: ReplicaHost['remoteReads'];
+  readonly hasRemoteMetadata?: ReplicaHost['hasRemoteMetadata'];
 }
 
 /**
@@ -103,6 +104,7 @@ export class Replication implements MetadataPublisher {
       proposeIsr: (proposal) => this.#alterPartitionSender.propose(this.#withMetrics(proposal)),
       scheduleIsrCheck: (check) => this.#isrChecks.add(check),
       remoteReads: options.remoteReads,
+      hasRemoteMetadata: options.hasRemoteMetadata,
       startFetching: (follower) => this.#fetchers.follow(follower),
     };
   }

@@ -72,6 +72,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
   readonly remoteReads: RemoteReader;
   readonly restoreFollower: RestoreFollower = (follower, leader) =>
     restoreFollower(this.#context, follower, leader);
+  readonly hasRemoteMetadata = (): boolean => this.#fetchClient.topic !== undefined;
   readonly #options: TieredStorageOptions;
   readonly #context: TieringContext;
   readonly #fetchClient: MetadataPartitions;

@@ -12,6 +12,7 @@ import {
   pollAndPrint,
   startingAssignments,
 } from './poll.ts';
+import { RemoteTimeoutError } from './remote-wait.ts';
 
 const COMMIT_INTERVAL_MS = 1000;
 
@@ -86,7 +87,7 @@ export async function consumeInGroup(
     await member.leave();
   } catch (error) {
     // The cluster is fine. Without leaving, the next run would wait for this member's session to expire.
-    if (printer.hasFailed) {
+    if (printer.hasFailed || error instanceof RemoteTimeoutError) {
       await commitPrinted();
       await member.leave();
     }

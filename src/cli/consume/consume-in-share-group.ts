@@ -14,7 +14,7 @@ import { ShutdownSignal } from '../shutdown-signal.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
 import { formatRecords, type RecordFormatter } from './printer.ts';
-import { remotePositions, remoteTimeoutError } from './remote-wait.ts';
+import { remotePositions, RemoteTimeoutError } from './remote-wait.ts';
 
 export interface ShareGroupFlags {
   readonly shareGroup?: string;
@@ -174,13 +174,14 @@ class IdleTimer {
     if (this.#drainedSinceMs !== null) {
       if (nowMs - this.#drainedSinceMs < idleTimeoutMs) return false;
       const remote = await this.#remoteStartOffsets();
-      if (remote.length > 0 && hasTimedOut) throw remoteTimeoutError(remote);
+      if (remote.length > 0 && hasTimedOut)
+        throw new RemoteTimeoutError(remote, ', or for another member to release those records');
       this.#drainedSinceMs = null;
       return remote.length === 0;
     }
     if (!hasTimedOut) return false;
     const remote = await this.#remoteStartOffsets();
-    if (remote.length > 0) throw remoteTimeoutError(remote);
+    if (remote.length > 0) throw new RemoteTimeoutError(remote);
     const problem =
       this.#consumer.assignment.length === 0
         ? 'no partitions were assigned'

@@ -38,7 +38,7 @@ export class RemoteWait {
     const stalled = remote.filter((each) => unchanged.has(each));
     if (stalled.length === 0) return;
     // While other remote partitions advance, they may be using all of the broker's downloads.
-    if (!follow && stalled.length === remote.length) throw remoteTimeoutError(stalled);
+    if (!follow && stalled.length === remote.length) throw new RemoteTimeoutError(stalled);
     this.#session.note(
       `odradek: still waiting for remote storage to return ${formatSomePartitions(stalled)}`,
     );
@@ -47,7 +47,7 @@ export class RemoteWait {
   /** @throws ClientError if the consumer is idle only because of remote storage */
   async onIdleTimeout(): Promise<void> {
     const stalled = await remotePositions(this.#session, this.#consumer.unreadPositions());
-    if (stalled.length > 0) throw remoteTimeoutError(stalled);
+    if (stalled.length > 0) throw new RemoteTimeoutError(stalled);
   }
 }
 
@@ -66,9 +66,11 @@ export async function remotePositions(session: Session, positions: readonly Posi
   }
 }
 
-export function remoteTimeoutError(positions: readonly Position[]): ClientError {
-  return new ClientError(
-    'REQUEST_TIMEOUT',
-    `timed out waiting for remote storage to return ${formatSomePartitions(positions)}; run "odradek cluster health"`,
-  );
+export class RemoteTimeoutError extends ClientError {
+  constructor(positions: readonly Position[], otherCause = '') {
+    super(
+      'REQUEST_TIMEOUT',
+      `timed out waiting for remote storage to return ${formatSomePartitions(positions)}${otherCause}; run "odradek cluster health"`,
+    );
+  }
 }

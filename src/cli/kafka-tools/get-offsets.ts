@@ -23,6 +23,9 @@ const NAMED_TIMES: ReadonlyMap<string, number> = new Map([
   ['earliest', OffsetSpec.EARLIEST],
   ['latest', OffsetSpec.LATEST],
   ['max-timestamp', OffsetSpec.MAX_TIMESTAMP],
+  ['earliest-local', OffsetSpec.EARLIEST_LOCAL],
+  ['latest-tiered', OffsetSpec.LATEST_TIERED],
+  ['earliest-pending-upload', OffsetSpec.EARLIEST_PENDING_UPLOAD],
 ]);
 
 export function getOffsetsTool(): Command {
@@ -40,7 +43,8 @@ export function getOffsetsTool(): Command {
 function printOffsets(flags: GetOffsetsFlags): Promise<void> {
   const { time = 'latest' } = flags;
   const timestampMs =
-    NAMED_TIMES.get(time) ?? parseInteger('--time', time, OffsetSpec.MAX_TIMESTAMP, Number.MAX_SAFE_INTEGER);
+    NAMED_TIMES.get(time) ??
+    parseInteger('--time', time, OffsetSpec.EARLIEST_PENDING_UPLOAD, Number.MAX_SAFE_INTEGER);
   const filters = parseFilters(flags);
   return withSession(toolConnection(flags), async (session) => {
     const topics = visibleTopics(

@@ -44,12 +44,36 @@ function topicChangeProblem(context: ControllerContext, topic: string, next: Top
     // A conflict that a change of the broker defaults has caused must not block unrelated updates.
     return isTiered(current) && problem === tieredTopicProblem(context, topic, current) ? null : problem;
   }
+  if (isRemoteMetadataInUse(context, topic) && context.state.image.topics.byName(topic) !== undefined)
+    return metadataTopicProblem(context, current, next);
   if (!isTiered(current) || isTrue(next.get('remote.log.delete.on.disable'))) return null;
   return (
     "Disabling remote.storage.enable deletes the topic's remote data, and requires " +
     'remote.log.delete.on.disable=true. To stop uploads and keep the data, set remote.log.copy.disable=true ' +
     'instead'
   );
+}
+
+function metadataTopicProblem(
+  { configRules, state }: ControllerContext,
+  current: TopicOverrides,
+  next: TopicOverrides,
+): string | null {
+  const { configs } = state.image;
+  const limit = (overrides: TopicOverrides, name: 'retention.ms' | 'retention.bytes'): number => {
+    const value = Number(configRules.valueWith(configs, overrides, name));
+    return value < 0 ? Infinity : value;
+  };
+  const retainsLonger = (other: TopicOverrides): boolean =>
+    limit(other, 'retention.ms') > limit(next, 'retention.ms');
+  const losesRecords =
+    configRules.valueWith(configs, next, 'cleanup.policy').includes('compact') ||
+    limit(next, 'retention.bytes') < limit(current, 'retention.bytes') ||
+    (retainsLonger(current) && hasTopic(configs, (other) => isTiered(other) && retainsLonger(other)));
+  return losesRecords
+    ? `${REMOTE_LOG_METADATA_TOPIC} locates the remote segments, so it must not be compacted, limited in ` +
+        'size, or retained for less time than a tiered topic'
+    : null;
 }
 
 function tieredTopicProblem(

@@ -92,6 +92,7 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
   const segments = [...loaded.segments];
   const first = segments.length;
   let { logEndOffset } = loaded;
+  let hasLoss = false;
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
   if (corruptOffset !== null) reportCorruptReplay(context, loaded, corruptOffset);
   // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
@@ -119,13 +120,16 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
       break;
     }
     if (i > first) checkSealedEnd(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
-    if (i > first) yield* skipLostBatches(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
+    // A salvaged segment has no snapshot from before the loss, so this also applies to the later ones.
+    hasLoss ||= i > first && logEndOffset < baseOffset;
+    if (hasLoss) yield* skipLostBatches(context, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
       yield* dropExpiredProducers(source, baseOffset);
     const recovered = yield* recoverSegmentAt(context, i, logEndOffset);
     const { segment, endOffset, tornBytes } = recovered;
     segments.push(segment);
     logEndOffset = endOffset;
+    hasLoss ||= recovered.corruptOffset >= 0;
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);
     const next = baseOffsets[i + 1];

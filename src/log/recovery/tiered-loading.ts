@@ -2,7 +2,6 @@
 import type { Steps } from '../../base/steps.ts';
 import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
 import type { LogOffsets } from '../log-offsets.ts';
-import type { Segment } from '../segment/segment.ts';
 import { isFirstSnapshotNeeded } from '../tier/log-prefix.ts';
 import type { LoadContext } from './load-context.ts';
 
@@ -63,19 +62,13 @@ export function checkFirstSnapshot(
 }
 
 /**
- * Continues a recovery from the snapshot at `offset` if `previous` has lost batches. Remote storage
- * may still serve those, so the later abort markers must cover them.
+ * Continues a recovery from the snapshot at `offset` after batches were lost. Remote storage may still serve
+ * those, so the later abort markers must cover them.
  * @throws DiskError
  */
-export function* skipLostBatches(
-  context: LoadContext,
-  previous: Segment,
-  previousEndOffset: number,
-  offset: number,
-): Steps<void> {
+export function* skipLostBatches(context: LoadContext, offset: number): Steps<void> {
   const { request, snapshots, producers, resources } = context;
-  const hasLoss = previousEndOffset < offset || context.incompleteReplays.has(previous.baseOffset);
-  if (request.config.tiering === null || !hasLoss) return;
+  if (request.config.tiering === null) return;
   const snapshot = yield* snapshots.newest(offset);
   if (snapshot?.offset === offset)
     yield* producers.load(snapshot.entries, resources.environment.clock.wallMs());

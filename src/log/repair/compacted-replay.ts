@@ -30,10 +30,23 @@ export function* startingState(
     const { producerId, hasOpenTransaction, currentTxnFirstOffset } = entry;
     if (!hasOpenTransaction) continue;
     if (!isFirst) return null;
-    if (core.producers.get(producerId)?.currentTxnFirstOffset !== currentTxnFirstOffset)
+    if (
+      core.producers.get(producerId)?.currentTxnFirstOffset !== currentTxnFirstOffset &&
+      !abortsRemoteRecords(core, currentTxnFirstOffset)
+    )
       entry.currentTxnFirstOffset = NONE;
   }
   return snapshot.entries;
+}
+
+/** Whether a local marker aborts the transaction at `firstOffset`, whose earlier batches are still readable. */
+function abortsRemoteRecords({ offsets, segments }: LogCore, firstOffset: number): boolean {
+  if (offsets.start === offsets.localStart) return false;
+  return segments.all().some(({ txnIndex }) => {
+    const aborted: AbortedTransaction[] = [];
+    txnIndex.collectAbortedTransactions(firstOffset, firstOffset + 1, aborted);
+    return aborted.some((entry) => entry.firstOffset === firstOffset);
+  });
 }
 
 /**

@@ -217,8 +217,9 @@ export class LogRepair {
    */
   *#findCorruptSegment(): Steps<Segment | null> {
     const { segments, offsets } = this.#core;
-    const from = Math.max(this.verifiedOffset, offsets.localStart);
-    for (let i = Math.max(segments.floor(from), 0); i < segments.count; i++) {
+    for (let isLast = false; !isLast; ) {
+      // Retention may have deleted earlier segments, which changes the indexes.
+      const i = Math.max(segments.floor(Math.max(this.verifiedOffset, offsets.localStart)), 0);
       const segment = segments.at(i) as Segment;
       const endOffset = this.#segmentEndOffset(segment);
       const bounds = { nextOffset: segment.baseOffset, endOffset };
@@ -232,6 +233,7 @@ export class LogRepair {
       if (segment.hasFailedScrub) return segment;
       if (this.#core.gaps.contradicts(gapDigestOf(segment, endOffset, digest))) return segment;
       this.verifiedOffset = endOffset;
+      isLast = segment === segments.active;
     }
     return null;
   }

@@ -5,8 +5,8 @@ import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-
 import { TransactionIndex, TXN_ENTRY_BYTES } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
-import { replayProducers } from '../producer/producer-replay.ts';
-import { encodeInSteps } from '../producer/producer-snapshot.ts';
+import { onlyOpenTransactions, replayProducers } from '../producer/producer-replay.ts';
+import { decodeInSteps, encodeInSteps } from '../producer/producer-snapshot.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { SegmentScrub } from '../scrub/segment-scrub.ts';
 import { breachedEndOffset, type RetentionLimits } from '../segment/retention.ts';
@@ -85,6 +85,20 @@ export class LocalTier {
   /** Whether a lost marker leaves the outcome of a transaction below `endOffset` unknown. */
   hasUndecidedTransactions(startOffset: number, endOffset: number): boolean {
     return this.#core.gaps.firstUndecidedOffset(startOffset) < endOffset;
+  }
+
+  /** Whether the same transactions are open at the end of `prefix` in this log. */
+  *hasSameTransactions({ endOffset, producerSnapshot }: LogPrefix): Steps<boolean> {
+    const { compute, snapshots, offsets } = this.#core;
+    // Recovery continues from the next snapshot after lost batches, but not after a lost snapshot.
+    if (offsets.start < offsets.localStart && !snapshots.offsets.includes(offsets.localStart)) return false;
+    function* firstOffsets(snapshot: Buffer): Steps<Set<number>> {
+      const entries = yield* decodeInSteps(snapshot, compute, onlyOpenTransactions);
+      return new Set(entries.map(({ currentTxnFirstOffset }) => currentTxnFirstOffset));
+    }
+    const local = yield* firstOffsets(yield* this.#producerSnapshot(endOffset));
+    const remote = yield* firstOffsets(producerSnapshot);
+    return local.size === remote.size && [...local].every((offset) => remote.has(offset));
   }
 
   /** Returns null if no sealed segment has a batch in `[offset, maxEndOffset)`. Those must be flushed. */

@@ -32,7 +32,7 @@ const PROBLEMS: Readonly<Record<TieringProblem['kind'], Omit<Finding, 'severity'
     code: 'remote_segments_missing',
     message: 'has neither local nor remote segments for some offsets of',
     action:
-      'Check whether __remote_log_metadata has lost records. To give the offsets up, run "odradek topics trim".',
+      'A segment was lost before its upload, or __remote_log_metadata has lost records. Move consumers past the offsets, or run "odradek topics trim".',
   },
   read: {
     code: 'remote_read_failing',

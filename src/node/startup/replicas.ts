@@ -31,6 +31,7 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
   const tiering = createTieredStorage(context, { ...options, partitions: () => partitions });
   const replication = new Replication({
     remoteReads: tiering?.remoteReads,
+    hasRemoteMetadata: tiering?.hasRemoteMetadata,
     restoreFollower: tiering?.restoreFollower,
     brokerEpoch,
     channel,

@@ -79,6 +79,19 @@ export function* segmentsFrom(
     yield match.segment;
 }
 
+/** Returns where the log continues after `offset`, which is neither local nor remote. */
+export function gapEnd(
+  remote: RemotePartition,
+  log: Lineage & { localStartOffset: number },
+  offset: number,
+): number {
+  let endOffset = log.localStartOffset;
+  for (const { startOffset } of remote.finished)
+    if (startOffset > offset && startOffset < endOffset && findSegment(remote, log, startOffset))
+      endOffset = startOffset;
+  return endOffset;
+}
+
 /** Returns the first local offset that is not in remote storage. */
 export function uploadedEndOffset(
   remote: RemotePartition,

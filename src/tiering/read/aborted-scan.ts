@@ -70,12 +70,11 @@ export class AbortedScan {
 
   #scanRemote({ segment, endOffset }: SegmentMatch, waiter: RemoteWaiter): RemoteMiss | null {
     const source = { log: this.#log, segment };
-    if (segment.mayHaveAbortedTransactions) this.#prefetch();
-    const index = segment.mayHaveAbortedTransactions
-      ? this.#segments.indexes.get(source, 'transaction', waiter)
-      : null;
+    if (!segment.mayHaveAbortedTransactions) return this.#skipTo(endOffset);
+    this.#prefetch();
+    const index = this.#segments.indexes.get(source, 'transaction', waiter);
     if (typeof index === 'string') return index;
-    for (const aborted of index?.between(this.#nextOffset, endOffset) ?? []) {
+    for (const aborted of index.between(this.#nextOffset, endOffset)) {
       if (aborted.firstOffset < this.#endOffset) this.#found.push(aborted);
       // A Kafka follower can record a stable offset beyond the marker, past the producer's next transaction.
       const isLast = Math.min(aborted.lastStableOffset, aborted.lastOffset + 1) >= this.#endOffset;
@@ -83,6 +82,20 @@ export class AbortedScan {
       if (isLast || --this.#remainingItems <= 0) return null;
     }
     this.#nextOffset = endOffset;
+    return null;
+  }
+
+  /** Remembers the range without abort markers, or every chunk's scan would visit all of its segments. */
+  #skipTo(endOffset: number): null {
+    const { abortFreeRanges } = this.#segments;
+    const offset = this.#nextOffset;
+    const known = abortFreeRanges.get(this.#log);
+    const range =
+      known?.epoch === this.#epoch && offset >= known.startOffset && offset <= known.endOffset
+        ? { ...known, endOffset: Math.max(known.endOffset, endOffset) }
+        : { epoch: this.#epoch, startOffset: offset, endOffset };
+    abortFreeRanges.set(this.#log, range);
+    this.#nextOffset = range.endOffset;
     return null;
   }
 

@@ -14,7 +14,13 @@ import { CachedChunk } from './cached-chunk.ts';
 import type { Boundary } from './chunk-map.ts';
 import { ChunkVerifier, LOOKAHEAD_BYTES, type Verification } from './chunk-verifier.ts';
 import { type Download, DownloadCache } from './download-cache.ts';
-import type { IndexCache, IndexCacheOptions, SegmentLayout } from './index-cache.ts';
+import {
+  type IndexCache,
+  type IndexCacheOptions,
+  MAX_CHUNK_BYTES,
+  minChunkBytes,
+  type SegmentLayout,
+} from './index-cache.ts';
 import {
   isCacheFailure,
   type ReadMonitor,
@@ -33,7 +39,6 @@ interface ChunkRequest extends ChunkAddress {
   readonly lengthBytes: number;
 }
 
-const MAX_CHUNK_BYTES = 8 << 20;
 const MIN_CHUNK_BYTES = 4 << 10;
 /** A small cache uses smaller chunks, so that it can still serve many partitions concurrently. */
 const MIN_CHUNK_COUNT = 64;
@@ -92,12 +97,12 @@ export class ChunkCache {
   }
 
   /** Chunks shrink if many partitions are being read, or they would evict each other's unread batches. */
-  lengthAt({ map, compressed }: SegmentLayout, boundary: Boundary): number {
+  lengthAt({ map, compressed, manifest }: SegmentLayout, boundary: Boundary): number {
     const { chunkBytes } = this;
     const totalBytes = Math.max(this.maxBytes, MIN_CHUNK_COUNT * MIN_CHUNK_BYTES);
     const shareBytes = totalBytes / (CHUNKS_PER_PARTITION * this.activePartitions.count);
-    // Compressed frames can only be downloaded whole.
-    if (shareBytes >= chunkBytes || compressed !== null) return map.lengthAt(boundary, chunkBytes);
+    if (shareBytes >= chunkBytes || compressed !== null)
+      return map.lengthAt(boundary, Math.max(chunkBytes, minChunkBytes(manifest)));
     // A partial batch is downloaded in vain, and neighboring batches tend to have similar sizes.
     const batchBytes = Math.max(boundary.batchBytes ?? 0, 1);
     const batchCount = Math.ceil(Math.max(shareBytes, chunkBytes / MAX_SHRINK_FACTOR) / batchBytes);

@@ -273,7 +273,6 @@ export class DownloadCache<T extends Cacheable> {
     }
     if (result === 'obsolete') {
       entry.state = 'idle';
-      entry.failures = 0;
       this.#setWeight(entry, 0);
     } else {
       entry.state = 'ready';

@@ -39,6 +39,7 @@ interface Indexes {
 }
 type Kind = keyof Indexes;
 
+export const MAX_CHUNK_BYTES = 8 << 20;
 const KINDS: readonly Kind[] = ['layout', 'timestamp', 'transaction'];
 const LAYOUT_BYTES = 2048;
 /** Two copies of an index with an entry for every 4 KiB. */
@@ -131,7 +132,7 @@ export class IndexCache {
         ? new RemoteTimeIndex(segment, entries)
         : yield* RemoteTransactionIndex.open(segment, entries);
     }
-    const chunkBytes = this.#chunkBytes();
+    const chunkBytes = Math.max(this.#chunkBytes(), minChunkBytes(manifest));
     const offsetIndex =
       segment.sizeBytes <= 2 * chunkBytes
         ? Buffer.alloc(0)
@@ -141,6 +142,11 @@ export class IndexCache {
     const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
     return { keys, manifest, compressed, map, weightBytes };
   }
+}
+
+/** Compressed frames can only be downloaded whole, and neighboring chunks share one. */
+export function minChunkBytes({ compressedSizes, chunkBytes }: Manifest): number {
+  return compressedSizes === null ? 0 : Math.min(2 * chunkBytes, MAX_CHUNK_BYTES);
 }
 
 function keyOf({ id }: RemoteSegment, kind: Kind): string {

@@ -55,7 +55,7 @@ export class ReadMonitor {
     this.#options.countersOf(log.topic).fetchRequests++;
     try {
       const result = yield* download;
-      this.onSuccess(log, key);
+      if (result !== 'obsolete') this.onSuccess(log, key);
       return result;
     } catch (error) {
       if (

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { zstdCompressSync } from 'node:zlib';
 import { ErrorCode } from '../../base/errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
@@ -381,4 +382,58 @@ test('the chunk that a timestamp lookup has found stays cached for the fetch', (
   harness.consume(16);
   harness.store.faults.isDown = true;
   assert.notEqual(harness.read(2), null);
+});
+
+test('a corrupt batch length in the store is retried with a backoff, and stays reported', () => {
+  const harness = new ReaderHarness();
+  const batches = Array.from({ length: 400 }, (_, i) => harness.batch(2 * i, { valueBytes: 200 }));
+  const stored = harness.object(harness.upload(batches).log);
+  flip(stored, Buffer.concat(batches.slice(0, 12)).length + BatchField.batchLength + 1, 2);
+  harness.startConsumer(0);
+  harness.clock.runFor(60_000);
+  const { sinceMs } = harness.reader.problemOf(harness.log) ?? assert.fail();
+  assert.ok(harness.clock.wallMs() - sinceMs > 59_000);
+  assert.ok(harness.store.requestCounts.download < 100);
+});
+
+test('a small cache downloads compressed frames less than twice on average', () => {
+  const harness = new ReaderHarness({ cacheBytes: 1 << 20 });
+  const keys = harness.upload(
+    Array.from({ length: 250 }, (_, i) => harness.batch(2 * i, { valueBytes: 1500 })),
+  );
+  const plain = harness.object(keys.log);
+  const frameBytes = 64 << 10;
+  const frames = Array.from({ length: Math.ceil(plain.length / frameBytes) }, (_, i) =>
+    zstdCompressSync(plain.subarray(i * frameBytes, (i + 1) * frameBytes)),
+  );
+  const sizes = Buffer.alloc(9 + 4 * frames.length);
+  sizes.writeInt32BE(frames.length);
+  sizes.writeUInt8(4, 8);
+  for (const [i, { length }] of frames.entries()) sizes.writeInt32BE(length, 9 + 4 * i);
+  const chunkIndex = {
+    type: 'variable',
+    originalChunkSize: frameBytes,
+    originalFileSize: plain.length,
+    transformedChunks: zstdCompressSync(sizes).toString('base64'),
+  };
+  const manifest = JSON.parse(harness.object(keys.manifest).toString()) as object;
+  harness.store.objects
+    .set(keys.manifest, Buffer.from(JSON.stringify({ ...manifest, compression: true, chunkIndex })))
+    .set(keys.log, Buffer.concat(frames));
+  assertBytes(harness.consume(), plain);
+  assert.ok(harness.counters.fetchBytes < 2 * harness.object(keys.log).length);
+});
+
+test('read_committed visits the later segments without aborts only once', () => {
+  const harness = new ReaderHarness();
+  for (let i = 0; i < 10; i++) harness.upload([harness.batch(2 * i, { transactional: true, producerId: 1 })]);
+  for (let i = 10; i < 10_000; i++)
+    harness.register({ endOffset: 2 * i + 2, sizeBytes: 1000, mayHaveAbortedTransactions: false });
+  let visits = 0;
+  harness.state.epochOfOffset = () => {
+    visits++;
+    return 0;
+  };
+  for (let i = 0; i < 10; i++) drain(harness.read(2 * i, { isReadCommitted: true })?.range ?? assert.fail());
+  assert.ok(visits < 20_000, `${visits} visits`);
 });

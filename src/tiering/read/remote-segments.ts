@@ -24,6 +24,13 @@ interface Tail {
   readonly dataEndOffset: number;
 }
 
+/** Offsets without an abort marker, as long as `epoch` is the log's latest. */
+interface AbortFreeRange {
+  readonly epoch: number;
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
+
 export const NO_WAITER: RemoteWaiter = { onRemoteProgress() {} };
 const RETRY_MS = 200;
 
@@ -33,6 +40,8 @@ export class RemoteSegments {
   readonly monitor: ReadMonitor;
   readonly chunks: ChunkCache;
   readonly indexes: IndexCache;
+  /** Maintained by `AbortedScan`. */
+  readonly abortFreeRanges = new WeakMap<PartitionLog, AbortFreeRange>();
   readonly #options: RemoteSegmentsOptions;
   readonly #awaitingLayout = new WeakSet<RemoteWaiter>();
   /** Outlives the chunks, so that a read that skips a tail does not need two segments cached at once. */

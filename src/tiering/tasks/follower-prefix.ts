@@ -1,14 +1,11 @@
 /** Finds where a follower can continue without the records that are only remote (`TierStateMachine`). */
 import type { Steps } from '../../base/steps.ts';
-import { parseEpochCheckpoint } from '../../log/directory/checkpoint-file.ts';
-import { decodeInSteps } from '../../log/producer/producer-snapshot.ts';
 import type { LogPrefix } from '../../log/tier/log-prefix.ts';
 import type { Follower } from '../../replication/follower.ts';
 import type { TieredLeader } from '../../replication/follower-restore.ts';
-import { segmentKeys } from '../layout/object-keys.ts';
-import { fetchIndexes } from '../layout/segment-objects.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
+import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { attempt, TieringError } from './tiering-error.ts';
 
@@ -29,11 +26,10 @@ function* findPrefix(
   follower: Follower,
   leader: TieredLeader,
 ): Steps<LogPrefix | null> {
-  const { store, keyPrefix, compute, metadataLog, pools } = context;
   const { log, fetchOffset } = follower;
   if (log.config.tiering === null)
     throw new TieringError('canceled', 'the topic is not tiered on this broker');
-  yield* metadataLog.commit(log, []);
+  yield* context.metadataLog.commit(log, []);
   if (follower.ended) throw new TieringError('canceled', 'the leader has changed');
   if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
     // Keeps the later segments, which may be the only valid copies.
@@ -42,13 +38,7 @@ function* findPrefix(
     if (outcome !== false && outcome.kind !== 'local') throw outcome;
   }
   const segment = yield* chooseSegment(context, follower, leader);
-  const { leaderEpoch, producerSnapshot } = yield* pools.follower.run(
-    fetchIndexes(store, segmentKeys(keyPrefix, log, segment), ['leaderEpoch', 'producerSnapshot']),
-  );
-  yield* decodeInSteps(producerSnapshot, compute, () => null);
-  const epochs = parseEpochCheckpoint(leaderEpoch.toString());
-  const { endOffset } = segment;
-  return { startOffset: Math.min(leader.logStartOffset, endOffset), endOffset, epochs, producerSnapshot };
+  return yield* fetchPrefix(context, log, segment, leader.logStartOffset);
 }
 
 /** Returns a segment that ends within the leader's local log. Its last record proves its lineage. */

@@ -4,11 +4,13 @@ import { MAX_LISTED_KEYS, ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { parseManifestKey, partitionPrefix, segmentKeys } from '../layout/object-keys.ts';
-import { findSegment } from '../metadata/lineage.ts';
+import { findSegment, gapEnd } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import type { TieringContext } from './tiering-context.ts';
-import { TieringError } from './tiering-error.ts';
+import { MissingObjectError, TieringError } from './tiering-error.ts';
+
+const FIRST_BYTE = { position: 0, lengthBytes: 1 };
 
 /** Restores the leader epochs of the remote records after the epoch checkpoint was lost, newest first. */
 export function* restoreEpochs(remote: RemotePartition, log: PartitionLog): Steps<void> {
@@ -46,13 +48,10 @@ export function* firstExistingOffset(
     log.logStartOffset < log.localStartOffset && findSegment(remote, log, log.logStartOffset) === null;
   if (hasGap()) yield* context.metadataLog.commit(log, []);
   if (!hasGap()) return log.logStartOffset;
-  const { logStartOffset, localStartOffset } = log;
-  let endOffset = localStartOffset;
-  for (const { startOffset } of remote.finished)
-    if (startOffset > logStartOffset && startOffset < endOffset && findSegment(remote, log, startOffset))
-      endOffset = startOffset;
+  const { logStartOffset } = log;
+  const endOffset = gapEnd(remote, log, logStartOffset);
   if (remote.deletedEndOffset > logStartOffset) return Math.min(remote.deletedEndOffset, endOffset);
-  if (yield* hasManifestBelow(context, remote, endOffset)) throw missingRecords(logStartOffset);
+  if (yield* hasManifestBelow(context, remote, endOffset)) throw missingRecords(logStartOffset, endOffset);
   return endOffset;
 }
 
@@ -78,7 +77,7 @@ function* hasManifestBelow(
 export function* checkContiguous(remote: RemotePartition, log: PartitionLog): Steps<void> {
   for (let offset = log.logStartOffset; offset < log.localStartOffset; ) {
     const match = findSegment(remote, log, offset);
-    if (match === null) throw missingRecords(offset);
+    if (match === null) throw missingRecords(offset, gapEnd(remote, log, offset));
     yield;
     offset = Math.max(match.endOffset, log.logStartOffset);
   }
@@ -97,28 +96,30 @@ export function* checkSameStore(
   let failure: TieringError | null = null;
   for (const offset of logStartOffset < localStartOffset ? [localStartOffset - 1, logStartOffset] : []) {
     const match = findSegment(remote, log, offset);
-    failure = match && (yield* checkManifest(context, remote, match.segment));
+    failure = match && (yield* checkObjects(context, remote, match.segment));
     if (failure === null) return;
   }
   if (failure !== null) throw failure;
 }
 
 /** Returns an error if the store works but lacks the segment. */
-export function* checkManifest(
+export function* checkObjects(
   { store, keyPrefix }: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
 ): Steps<TieringError | null> {
-  const { manifest } = segmentKeys(keyPrefix, remote, segment);
-  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(manifest, null, done));
-  if (!(outcome instanceof ObjectStoreError)) return null;
-  if (outcome.code !== 'not-found') throw outcome;
-  return new TieringError(
-    remote.isFinished(segment) ? 'store' : 'canceled',
-    `${manifest} is missing; the store and prefix must be the same on all brokers, and must not change`,
-  );
+  const { manifest, indexes, log } = segmentKeys(keyPrefix, remote, segment);
+  for (const key of segment.sizeBytes > 0 ? [manifest, indexes, log] : [manifest]) {
+    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(key, FIRST_BYTE, done));
+    if (!(outcome instanceof ObjectStoreError)) continue;
+    if (outcome.code !== 'not-found') throw outcome;
+    return remote.isFinished(segment)
+      ? new MissingObjectError(segment, key)
+      : new TieringError('canceled', `${key} has been deleted`);
+  }
+  return null;
 }
 
-function missingRecords(offset: number): TieringError {
-  return new TieringError('missing', `__remote_log_metadata has no segment for offset ${offset}`);
+function missingRecords(offset: number, endOffset: number): TieringError {
+  return new TieringError('missing', `no segment is known for offsets ${offset} to ${endOffset - 1}`);
 }

@@ -7,12 +7,13 @@ import { findSegment, nextUploadOffset, uploadedEndOffset } from '../metadata/li
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
+import { resumeLeader } from './leader-prefix.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { checkContiguous, checkSameStore, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
 import { SETTLE_MS, type TieringContext } from './tiering-context.ts';
-import { attempt, TieringError } from './tiering-error.ts';
+import { attempt, MissingObjectError, TieringError } from './tiering-error.ts';
 import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } from './total-retention.ts';
 
 /** While this many failed uploads await their cleanup, retries are rare, since each adds metadata. */
@@ -58,6 +59,7 @@ export class TieredReplica {
   #isSameStore = false;
   #isClosed = false;
   #upload: SegmentUpload | null = null;
+  #recopied: RemoteSegment | null = null;
   #lastUploadMs = -Infinity;
   #lastRollMs = -Infinity;
   /** The segments below `offset` have been due since `sinceMs`. */
@@ -93,7 +95,8 @@ export class TieredReplica {
   poll(): void {
     this.#upload?.cancelIfUnwanted();
     if (!this.isCurrent) return;
-    if (!this.#isLoaded) return this.#runIfDue(this.#load, () => this.#loadMetadata());
+    if (!this.#isLoaded || this.#replica.pendingResumption !== null)
+      return this.#runIfDue(this.#load, () => this.#loadMetadata());
     this.#noticeChanges();
     this.#runIfDue(this.#localRetention, () => this.#applyLocalRetention());
     if (!this.#isLeader) return;
@@ -149,6 +152,8 @@ export class TieredReplica {
 
   *#loadMetadata(): Steps<NextRun> {
     yield* this.#context.metadataLog.commit(this.#remote, []);
+    const resumption = this.#replica.pendingResumption;
+    if (this.isCurrent && resumption !== null) yield* resumeLeader(this.#context, this.#log, resumption);
     if (this.isCurrent) yield* restoreEpochs(this.#remote, this.#log);
     if (this.isCurrent) yield* attempt(this.#log.tier.secureFirstSnapshot());
     this.#isLoaded = true;
@@ -162,10 +167,26 @@ export class TieredReplica {
     const endOffset = log.tier.breachedEndOffset(tiering, this.#context.clock.wallMs());
     const mayUpload = this.#isLeader && !tiering.isCopyDisabled;
     const maxOffset = Math.min(endOffset, mayUpload ? nextUploadOffset(this.#remote, log) : Infinity);
-    if (yield* deleteLocalSegments(this.#context, log, maxOffset)) return 'now';
+    const canRepair = !this.#isLeader || this.#replica.isr.length > 1;
+    const outcome = yield* attempt(deleteLocalSegments(this.#context, log, maxOffset, canRepair));
+    if (outcome instanceof MissingObjectError && mayUpload)
+      yield* this.#context.pools.copier.run(this.#copyAgain(outcome));
+    else if (outcome instanceof TieringError) throw outcome;
+    if (outcome !== false) return 'now';
     const isActiveExpired = endOffset === log.logEndOffset && endOffset > log.tier.segmentStart(Infinity);
     if (isActiveExpired && !tiering.isCopyDisabled) yield* this.#rollExpired();
     return 'later';
+  }
+
+  /** Replaces an upload that the store has lost, or that went to another store. */
+  *#copyAgain(error: MissingObjectError): Steps<void> {
+    const { segment } = error;
+    // A store that keeps losing an upload must not cause a loop.
+    if (this.#recopied === segment) throw error;
+    yield* checkSameStore(this.#context, this.#remote, this.#log);
+    const isWanted = (): boolean => this.isCurrent && this.#remote.isFinished(segment);
+    if (!(yield* new SegmentUpload(this.#context, this.#log, isWanted).repeat(segment))) throw error;
+    this.#recopied = segment;
   }
 
   /** An idle active segment would stay forever. Backlogs and old timestamps must not cause tiny ones. */

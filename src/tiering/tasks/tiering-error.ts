@@ -3,6 +3,7 @@ import { DiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
 import { CheckpointFormatError } from '../../log/directory/checkpoint-file.ts';
 import { RemoteFormatError } from '../layout/segment-objects.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import type { TieringProblem } from '../tiering-status.ts';
 
 /** A failure of a background task, which is retried. `canceled` means that its replica or log has changed. */
@@ -13,6 +14,19 @@ export class TieringError extends Error {
   constructor(kind: TieringError['kind'], message: string) {
     super(message);
     this.kind = kind;
+  }
+}
+
+/** The store works, but lacks an object of a finished upload. */
+export class MissingObjectError extends TieringError {
+  readonly segment: RemoteSegment;
+
+  constructor(segment: RemoteSegment, key: string) {
+    super(
+      'store',
+      `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
+    );
+    this.segment = segment;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Decides what `retention.ms`, `retention.bytes` and DeleteRecords remove from remote storage. */
 import type { Steps } from '../../base/steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { findSegment, matchingEnd, nextUploadOffset } from '../metadata/lineage.ts';
+import { findSegment, gapEnd, matchingEnd, nextUploadOffset } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { liveSegments } from './remote-deleter.ts';
@@ -32,16 +32,8 @@ export function* retainedStartOffset(
   let startOffset = log.logStartOffset;
   let excessBytes = -1;
   if (!cleanupPolicy.includes('delete')) return startOffset;
-  if (retentionBytes >= 0 && remote.finishedBytes + log.sizeBytes >= retentionBytes) {
-    let endOffset = startOffset;
-    excessBytes = -retentionBytes;
-    for (const extent of extentsFrom(remote, log, startOffset)) {
-      excessBytes += extent.sizeBytes;
-      endOffset = extent.endOffset;
-      yield;
-    }
-    excessBytes += log.tier.measure(endOffset).sizeBytes;
-  }
+  if (retentionBytes >= 0 && remote.finishedBytes + log.sizeBytes >= retentionBytes)
+    excessBytes = (yield* totalBytes(remote, log)) - retentionBytes;
   for (const { segment, endOffset, sizeBytes } of extentsFrom(remote, log, startOffset)) {
     excessBytes -= sizeBytes;
     if (endOffset > log.highWatermark || (excessBytes < 0 && !isExpired(segment, log, nowMs))) break;
@@ -49,6 +41,18 @@ export function* retainedStartOffset(
     yield;
   }
   return startOffset;
+}
+
+function* totalBytes(remote: RemotePartition, log: PartitionLog): Steps<number> {
+  let sizeBytes = 0;
+  for (let offset = log.logStartOffset; ; offset = gapEnd(remote, log, offset)) {
+    for (const extent of extentsFrom(remote, log, offset)) {
+      sizeBytes += extent.sizeBytes;
+      offset = extent.endOffset;
+      yield;
+    }
+    if (offset >= log.localStartOffset) return sizeBytes + log.tier.measure(offset).sizeBytes;
+  }
 }
 
 /** A corrupt segment is never uploaded, so it expires locally once it is the oldest. */

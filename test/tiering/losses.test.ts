@@ -1,0 +1,194 @@
+/** Each tier makes up for what the other has lost. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+import { range, SEGMENT_BYTES, startTiered } from './tiered-fixture.ts';
+
+type Fixture = Awaited<ReturnType<typeof startTiered>>;
+
+const KEEP_LOCAL = { 'local.retention.bytes': '-2' };
+
+async function transact(f: Fixture, count: number, outcome: 'commit' | 'abort') {
+  const producer = f.cluster.producer({ transactionalId: 'tx' });
+  await f.cluster.wait(producer.begin());
+  await f.produce(count, producer);
+  await f.cluster.wait(producer[outcome]());
+  f.nextOffset++;
+  await f.cluster.runFor(500);
+}
+
+test('the only replica continues after its remote records on a new disk, and aborts open transactions', async () => {
+  const f = await startTiered([2]);
+  const { cluster } = f;
+  await f.produce(6);
+  await transact(f, 7, 'abort');
+  await f.awaitLocalStart(12);
+  await cluster.stopNode(2);
+  cluster.disk(2).removeTree('/data');
+  await cluster.wait(cluster.node(2).format());
+  await cluster.startNode(2);
+  f.nextOffset = 13;
+  await transact(f, 5, 'commit');
+  await f.awaitLocalStart(16);
+  await f.restart(2, 'process');
+  assert.deepEqual(await f.consume(), [...range(0, 6), ...range(13, 18)]);
+});
+
+test('an empty replica waits for the store after an unclean election, and resets no consumer', async () => {
+  const f = await startTiered([1, 2], { 'unclean.leader.election.enable': 'true' });
+  const { cluster } = f;
+  await f.produce(14);
+  await f.awaitLocalStart(12);
+  f.store.faults.isDown = true;
+  await f.restart(2, 'clean', (path) => cluster.disk(2).removeTree(path));
+  cluster.node(1).kill();
+  await cluster.waitUntil('broker 2 is elected', () => cluster.partition('t').leader === 2, 400_000);
+  await cluster.startNode(1);
+  await cluster.runFor(5000);
+  assert.equal(
+    cluster.broker(2).partition('t', 0)?.checkReadable(-1, true),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  );
+  f.store.faults.clear();
+  f.nextOffset = 12;
+  await f.produce(1);
+  await cluster.waitUntil('broker 1 is in sync', () => cluster.partition('t').isr.length === 2);
+  assert.deepEqual([f.log(1).logEndOffset, await f.consume()], [13, range(0, 13)]);
+});
+
+test('an empty replica leads without the store if nothing is remote, or once tiering is disabled', async () => {
+  const f = await startTiered([1]);
+  await f.cluster.runFor(3000);
+  f.store.faults.isDown = true;
+  await f.restart(1, 'clean');
+  await f.produce(5);
+  f.store.faults.clear();
+  await f.awaitLocalStart(4);
+  f.store.faults.isDown = true;
+  await f.restart(1, 'clean', (path) => f.cluster.disk(1).removeTree(path));
+  await f.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
+  await f.produce(1);
+  assert.equal(f.log().logEndOffset, 1);
+});
+
+for (const [damage, index] of [
+  ['corrupt', 0],
+  ['corrupt', 1],
+  ['lost', 1],
+  ['lost', 2],
+] as const)
+  test(`the only replica recovers from a ${damage} local segment ${index} that is also remote`, async () => {
+    expectErrors(/corrupt|missing|lost/i);
+    const f = await startTiered([1], KEEP_LOCAL);
+    await f.produce(2);
+    await transact(f, 8, 'abort');
+    await transact(f, 3, 'commit');
+    await f.produce(4);
+    await f.alter({ 'local.retention.bytes': String(f.log().sizeBytes - SEGMENT_BYTES) });
+    await f.awaitLocalStart(4);
+    await f.cluster.runFor(3000);
+    const { file } = f.log().segments[index] ?? assert.fail();
+    if (damage === 'corrupt') file.write(1500, Buffer.from('x'));
+    await f.restart(1, 'process', () => damage === 'lost' && f.cluster.disk(1).remove(file.path));
+    await f.alter({ 'local.retention.bytes': '1' });
+    await f.produce(8);
+    await f.awaitLocalStart(23);
+    assert.deepEqual(await f.consume(), [0, 1, 11, 12, 13, ...range(15, 27)]);
+  });
+
+test('a remote record stays aborted although recovery has split its local segment there', async () => {
+  expectErrors(/corrupt|missing/i);
+  const f = await startTiered([1], KEEP_LOCAL);
+  await f.produce(1);
+  await transact(f, 4, 'abort');
+  await f.cluster.runFor(3000);
+  f.log().segments[0]?.file.write(1500, Buffer.from('x'));
+  await f.restart(1, 'process');
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.awaitLocalStart(4);
+  assert.deepEqual(await f.consume(), [0]);
+});
+
+test('a repair of a log from Kafka keeps the remote records of a transaction aborted', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2], KEEP_LOCAL);
+  const disk = f.cluster.disk(2);
+  await f.produce(2);
+  await transact(f, 3, 'abort');
+  await f.produce(4);
+  await f.restart(2, 'clean', (path) => {
+    for (const { name } of disk.list(path))
+      if (/gap|odradek|header/.test(name)) disk.remove(`${path}/${name}`);
+  });
+  await f.alter({ 'local.retention.bytes': '4000' });
+  await f.awaitLocalStart(4, 2);
+  f.log(2).segments[0]?.file.write(1500, Buffer.from('x'));
+  f.log(2).corruption.report(6, 'test');
+  await f.cluster.runFor(15_000);
+  await f.cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), [0, 1, ...range(6, 10)]);
+});
+
+test('a repair skips no segment when an earlier one is deleted', async () => {
+  const f = await startTiered([1], KEEP_LOCAL);
+  await f.produce(22);
+  await f.cluster.runFor(3000);
+  const log = f.log();
+  log.segments[3]?.file.write(1500, Buffer.from('x'));
+  f.cluster.disk(1).evict();
+  const repair = log.corruption.repairFrom(8, new Map());
+  const advancing = new Promise((resolve) => repair.advance(resolve));
+  log.advanceLocalStart(4);
+  await f.cluster.wait(advancing);
+  assert.equal(repair.fetchOffset, 13);
+});
+
+test('retention.bytes counts the segments after one that was lost before its upload', async () => {
+  expectErrors(/corrupt|missing|lost/i);
+  const f = await startTiered([1], { 'retention.bytes': String(4 * SEGMENT_BYTES) });
+  await f.produce(9);
+  await f.awaitLocalStart(8);
+  f.store.faults.isDown = true;
+  await f.produce(5);
+  await f.cluster.runFor(3000);
+  const { path } = f.log().segments[0]?.file ?? assert.fail();
+  await f.restart(1, 'clean', () => f.cluster.disk(1).remove(path));
+  f.store.faults.clear();
+  assert.ok(f.failures(1).includes('no segment is known for offsets 8 to 11'));
+  for (let i = 0; i < 5; i++) {
+    await f.produce(4);
+    await f.cluster.runFor(3000);
+  }
+  await f.cluster.runFor(70_000);
+  assert.deepEqual(f.remoteOffsets, [16, 20, 24, 28]);
+});
+
+for (const suffix of ['.log', '.indexes', '.rsm-manifest'])
+  test(`a lost ${suffix} object is uploaded again before the local copy is deleted`, async () => {
+    const f = await startTiered([1], KEEP_LOCAL);
+    await f.produce(9);
+    await f.cluster.runFor(5000);
+    const keys = f.store.keys();
+    for (const key of keys) if (key.endsWith(suffix)) f.store.objects.delete(key);
+    await f.alter({ 'local.retention.bytes': '1' });
+    await f.awaitLocalStart(8);
+    assert.deepEqual([f.store.keys(), await f.consume()], [keys, range(0, 9)]);
+  });
+
+test('the metadata topic rejects configs that would delete records in use', async () => {
+  const { cluster } = await startTiered([1], { 'retention.ms': '100000' });
+  await cluster.runFor(3000);
+  const set = async (name: string, value: string) => {
+    const resource = { type: ConfigResourceType.TOPIC, name: '__remote_log_metadata' };
+    const change = { name, value, operation: ConfigOperation.SET };
+    const [result] = await cluster.wait(alterConfigs(cluster.admin, [resource], [change]));
+    return result?.error?.message ?? 'accepted';
+  };
+  assert.match(await set('cleanup.policy', 'compact'), /locates the remote segments/);
+  assert.match(await set('retention.bytes', '1000000'), /locates the remote segments/);
+  assert.match(await set('retention.ms', '99999'), /locates the remote segments/);
+  assert.equal(await set('retention.ms', '200000'), 'accepted');
+});
