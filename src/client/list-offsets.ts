@@ -21,6 +21,13 @@ export const OffsetSpec = {
   EARLIEST_PENDING_UPLOAD: -6,
 } as const;
 
+/** An older broker would treat these as timestamps. */
+const MIN_VERSIONS: Readonly<Record<number, number>> = {
+  [OffsetSpec.EARLIEST_LOCAL]: 8,
+  [OffsetSpec.LATEST_TIERED]: 9,
+  [OffsetSpec.EARLIEST_PENDING_UPLOAD]: 11,
+};
+
 /** Controls which transactional records a consumer sees (KIP-98). */
 export const IsolationLevel = {
   /** Read up to the high watermark. */
@@ -122,7 +129,11 @@ function sendToLeader(
   }));
   // A replica ID of -1 identifies a consumer.
   const request = { replicaId: -1, isolationLevel, topics, timeoutMs: cluster.requestTimeoutMs };
-  cluster.send(leader, LIST_OFFSETS, () => request, {}, done);
+  const minVersion = queries.reduce(
+    (version, { timestampMs }) => Math.max(version, MIN_VERSIONS[timestampMs] ?? 0),
+    LIST_OFFSETS.minVersion,
+  );
+  cluster.send(leader, { ...LIST_OFFSETS, minVersion }, () => request, {}, done);
 }
 
 function toResult(query: OffsetQuery, response: ListOffsetsResponse | ClientError): OffsetLookupResult {

@@ -75,6 +75,15 @@ test('the sizes equal those in the store, and other topics are shown as without 
   assert.equal(await metric('remotelogsizebytes{topic="tiered"}'), remoteBytes);
 });
 
+test('kafka-get-offsets reports the boundaries of the tiers', async () => {
+  const expected = { 'earliest-local': 2, 'latest-tiered': 1, 'earliest-pending-upload': 2 };
+  for (const [time, offset] of Object.entries(expected))
+    assert.equal(
+      await cli.text(['kafka-get-offsets', '--topic', 'tiered', '--time', time]),
+      `tiered:0:${offset}\n`,
+    );
+});
+
 test('deleting the metadata topic is a risk', async () => {
   const { body } = await fixture.gateway.api('POST', '/topics/__remote_log_metadata/risks', {
     action: 'delete-topic',
@@ -161,6 +170,7 @@ async function assertReadsFail(topic: string, scanError: RegExp): Promise<void> 
   const timeout = /timed out waiting for remote storage/;
   const commands = [
     [`consume ${topic} --timeout 2s`, timeout],
+    [`consume ${topic} --timeout 5s --group slow --from-beginning`, timeout],
     [`consume ${topic} --timeout 2s --grep x`, scanError],
     [`consume ${topic} --timeout 2s --since 2h`, /ListOffsets|list offsets/],
     [`consume ${topic} --timeout 5s --share-group workers --idle-timeout 100ms`, timeout],
@@ -176,6 +186,7 @@ async function assertReadsFail(topic: string, scanError: RegExp): Promise<void> 
     }),
   ]);
   for (const { errors } of [page, status]) assert.match(JSON.stringify(errors), scanError);
+  assert.match(await cli.text(['groups', 'list']), /^slow .*Empty/m);
 }
 
 function describeTiered(topic = 'tiered'): Promise<TopicDetail> {
