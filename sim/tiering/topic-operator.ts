@@ -27,7 +27,7 @@ export class TopicOperator {
   readonly #monitor: TieringMonitor;
   readonly #admin: Admin;
   readonly #disabled = new Set<string>();
-  #inFlight = 0;
+  readonly #inFlight: string[] = [];
 
   constructor(host: ClientHost, monitor: TieringMonitor) {
     this.#host = host;
@@ -36,12 +36,14 @@ export class TopicOperator {
   }
 
   get isIdle(): boolean {
-    return this.#inFlight === 0;
+    return this.#inFlight.length === 0;
   }
 
   /** Makes the topic exist and upload, or else performs one of its operations. */
   operate(topic: TieredTopicPlan): void {
     const { name, operations } = topic;
+    // DeleteRecords has no topic ID, so a retry would apply to the new topic.
+    if (!this.exists(topic) && this.#inFlight.includes('delete-records')) return;
     if (!this.exists(topic)) this.create(topic);
     else if (!this.isUploading(topic))
       this.#send('enable', name, this.#alter(name, tieringConfigs(topic.local)));
@@ -118,12 +120,12 @@ export class TopicOperator {
   #send(operation: string, subject: string, outcomes: Outcomes): void {
     const { world } = this.#host;
     const done = (error: Error | null): void => {
-      this.#inFlight--;
+      this.#inFlight.splice(this.#inFlight.indexOf(operation), 1);
       world.note(`operator: ${operation} ${subject}: ${error?.message ?? 'done'}`);
       if (error === null) world.cover(`operator ${operation}`);
       else if (!(error instanceof ClientError)) world.fail(error);
     };
-    this.#inFlight++;
+    this.#inFlight.push(operation);
     world.note(`operator: ${operation} ${subject}`);
     outcomes.then(([outcome]) => done(outcome?.error ?? null), done);
   }

@@ -7,6 +7,7 @@ import { type CleaningRange, cleaningRange } from './cleaner/cleaning-range.ts';
 import type { LogConfig } from './log-config.ts';
 import { LogCore, type LogListener, type LogParts } from './log-core.ts';
 import { LogFlusher } from './flush/log-flusher.ts';
+import { LeaderEpochCache } from './index/leader-epoch-cache.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
 import type { LogTasks } from './log-tasks.ts';
@@ -230,26 +231,38 @@ export class PartitionLog extends ReadableLog {
     });
   }
 
-  /** No crash may leave the new segment with the old log's epochs, or without the producer snapshot. */
+  /** No crash may leave the new segment without its epochs and its producer snapshot. */
   *#restartAfter(prefix: LogPrefix): Steps<void> {
-    const core = this.#core;
-    const { startOffset, endOffset, producerSnapshot } = prefix;
-    const step = (start: (done: DiskCallback) => void): Steps<void> =>
-      completeDisk((done) =>
-        this.offline ? done(new DiskError('EIO', this.path, 'truncate')) : start(done),
-      );
-    yield* step((done) => this.truncateFullyAndStartAt(startOffset, done));
-    yield* step((done) => this.flush(done));
-    yield* step((done) => this.saveLogStart(done));
-    try {
-      yield* this.tier.secureProducerState(endOffset, producerSnapshot);
-      yield* step((done) => this.#getTruncation().truncateFullyAndStartAt(endOffset, done, prefix));
-    } finally {
-      if (!this.offline) core.snapshots.removeAbove(this.logEndOffset);
-    }
+    const cache = new LeaderEpochCache();
+    cache.replace(prefix.epochs);
+    cache.truncateFromStart(prefix.startOffset);
+    cache.truncateFromEnd(prefix.endOffset);
+    const epochs = cache.entries;
+    yield* this.#whileOnline((done) => this.truncateFullyAndStartAt(prefix.startOffset, done));
+    yield* this.#whileOnline((done) => this.flush(done));
+    yield* this.#whileOnline((done) => this.saveLogStart(done));
+    if (this.offline) throw new DiskError('EIO', this.path, 'truncate');
+    yield* this.#lifecycle.flusher.withSavedEpochs(epochs, this.#startAfter({ ...prefix, epochs }));
     // Tiering may have been disabled meanwhile.
     this.updateConfig(this.config);
-    yield* step((done) => this.flush(done));
+    yield* this.#whileOnline((done) => this.flush(done));
+  }
+
+  *#startAfter(prefix: LogPrefix): Steps<void> {
+    const { endOffset, producerSnapshot } = prefix;
+    try {
+      yield* this.tier.secureProducerState(endOffset, producerSnapshot);
+      yield* this.#whileOnline((done) =>
+        this.#getTruncation().truncateFullyAndStartAt(endOffset, done, prefix),
+      );
+    } finally {
+      if (!this.offline) this.#core.snapshots.removeAbove(this.logEndOffset);
+    }
+  }
+
+  *#whileOnline(start: (done: DiskCallback) => void): Steps<void> {
+    if (this.offline) throw new DiskError('EIO', this.path, 'truncate');
+    yield* completeDisk(start);
   }
 
   get tier(): LocalTier {

@@ -59,6 +59,19 @@ test('an empty replica waits for the store after an unclean election, and resets
   assert.deepEqual([f.log(1).logEndOffset, await f.consume()], [13, range(0, 13)]);
 });
 
+test('a log checkpoints the epochs of remote records before it skips them', async () => {
+  const f = await startTiered([1, 2]);
+  const { cluster } = f;
+  await f.produce(5);
+  await f.awaitLocalStart(4);
+  f.store.faults.isDown = true;
+  await f.restart(2, 'clean', (path) => cluster.disk(2).removeTree(path));
+  const log = f.log(2);
+  f.store.faults.clear();
+  await cluster.waitUntil('the log has restarted', () => log.logEndOffset > 0);
+  assert.equal(String(cluster.disk(2).readFile(`${log.path}/leader-epoch-checkpoint`)), '0\n1\n0 0\n');
+});
+
 test('an empty replica leads without the store if nothing is remote, or once tiering is disabled', async () => {
   const f = await startTiered([1]);
   await f.cluster.runFor(3000);

@@ -1,4 +1,6 @@
+import type { Steps } from '../../base/steps.ts';
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { TXN_CHECKSUM_FILE, formatTxnChecksums } from '../index/txn-checksums.ts';
 import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
 import { LEADER_EPOCH_FILE, METADATA_TOPIC, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
@@ -38,6 +40,8 @@ export class LogFlusher implements FlushHost, Sweepable {
   #epochText: string | null;
   /** Like `#epochText`, for the transaction index checksums. */
   #txnChecksumText: string | null;
+  /** See `withSavedEpochs`. */
+  #upcomingEpochs: readonly EpochEntry[] | null = null;
   #isClosing = false;
 
   /** @param dirty the small files that need to be rewritten */
@@ -273,6 +277,22 @@ export class LogFlusher implements FlushHost, Sweepable {
     writers.files.epoch.save();
   }
 
+  /**
+   * Checkpoints the epochs of remote records before `steps` add them to an empty log, because recovery could
+   * not restore them. Loading drops them if the log is still empty.
+   * @throws DiskError
+   */
+  *withSavedEpochs(epochs: readonly EpochEntry[], steps: Steps<void>): Steps<void> {
+    this.#upcomingEpochs = epochs;
+    try {
+      this.#saveEpochs();
+      yield* completeDisk((done) => whenSaved(this.#getWriters().files.epoch, done));
+      yield* steps;
+    } finally {
+      this.#upcomingEpochs = null;
+    }
+  }
+
   /** Writes the transaction index checksums if they have changed. */
   saveTxnChecksums(): void {
     const text = this.#txnChecksumContent();
@@ -298,7 +318,7 @@ export class LogFlusher implements FlushHost, Sweepable {
 
   #epochsWithRecords(): readonly EpochEntry[] {
     const { epochs, offsets } = this.#core;
-    return epochs.entries.filter(({ startOffset }) => startOffset < offsets.end);
+    return this.#upcomingEpochs ?? epochs.entries.filter(({ startOffset }) => startOffset < offsets.end);
   }
 
   onFlushSucceeded(endOffset: number): void {

@@ -82,7 +82,7 @@ export class LogTruncation {
 
   /**
    * See `PartitionLog.truncateFullyAndStartAt`.
-   * @param prefix ends at `offset`. Its producer snapshot must be the log's only one.
+   * @param prefix ends at `offset`, and has only its own epochs. Its producer snapshot must be the only one.
    */
   truncateFullyAndStartAt(offset: number, done: DiskCallback, prefix?: LogPrefix): void {
     const { offsets, segments, producers, epochs } = this.#core;
@@ -100,8 +100,6 @@ export class LogTruncation {
         epochs.replace(prefix?.epochs ?? []);
         if (prefix === undefined) return;
         offsets.start = prefix.startOffset;
-        epochs.truncateFromStart(prefix.startOffset);
-        epochs.truncateFromEnd(offset);
         this.#isRebuilding = true;
       });
     });
