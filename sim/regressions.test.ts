@@ -59,6 +59,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 921605244,
     scenario: 'tiering',
   },
+  {
+    title: 'a tiered segment that was deleted on a full disk does not look lost after a crash',
+    seed: 780921270,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

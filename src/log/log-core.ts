@@ -205,7 +205,9 @@ export class LogCore implements SegmentOwner {
 
   /** Called after a load, and after the epochs have changed other than by an append. */
   resetHeaderEvidence(): void {
-    this.headers.reset(this.offsets.end, this.epochs, this.irregularities.has('epoch-decrease'));
+    const { start, localStart, end } = this.offsets;
+    const remoteEnd = start < localStart ? localStart : 0;
+    this.headers.reset(end, this.epochs, this.irregularities.has('epoch-decrease'), remoteEnd);
     this.saveHeaderEvidence();
   }
 

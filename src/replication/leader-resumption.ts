@@ -19,10 +19,10 @@ export class LeaderResumption {
     this.#onSettled = onSettled;
   }
 
-  /** A log that retention has emptied keeps its last epoch. Other in-sync replicas confirm an empty log. */
+  /** Other in-sync replicas would confirm the log's end. */
   static isNeeded(log: PartitionLog, { leaderEpoch, isr }: Assignment): boolean {
     if (log.config.tiering === null || leaderEpoch === 0 || isr.length > 1) return false;
-    return log.logStartOffset === log.logEndOffset && log.tier.epochs.length === 0;
+    return log.tier.mayBeLost || log.tier.transactionsWithLostMarkers().length > 0;
   }
 
   get isWaiting(): boolean {

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { expectErrors } from '../harness/error-guard.ts';
-import { range, SEGMENT_BYTES, startTiered } from './tiered-fixture.ts';
+import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
 
 type Fixture = Awaited<ReturnType<typeof startTiered>>;
 
@@ -18,6 +18,10 @@ async function transact(f: Fixture, count: number, outcome: 'commit' | 'abort') 
   await f.cluster.wait(producer[outcome]());
   f.nextOffset++;
   await f.cluster.runFor(500);
+}
+
+function wipe(f: Fixture, id: number) {
+  return f.restart(id, 'clean', (path) => f.cluster.disk(id).removeTree(path));
 }
 
 test('the only replica continues after its remote records on a new disk, and aborts open transactions', async () => {
@@ -42,8 +46,9 @@ test('an empty replica waits for the store after an unclean election, and resets
   const { cluster } = f;
   await f.produce(14);
   await f.awaitLocalStart(12);
+  await cluster.wait(cluster.admin.deleteRecords([{ ...T0, offset: 5 }]));
   f.store.faults.isDown = true;
-  await f.restart(2, 'clean', (path) => cluster.disk(2).removeTree(path));
+  await wipe(f, 2);
   cluster.node(1).kill();
   await cluster.waitUntil('broker 2 is elected', () => cluster.partition('t').leader === 2, 400_000);
   await cluster.startNode(1);
@@ -56,7 +61,53 @@ test('an empty replica waits for the store after an unclean election, and resets
   f.nextOffset = 12;
   await f.produce(1);
   await cluster.waitUntil('broker 1 is in sync', () => cluster.partition('t').isr.length === 2);
-  assert.deepEqual([f.log(1).logEndOffset, await f.consume()], [13, range(0, 13)]);
+  assert.deepEqual([f.log(1).logEndOffset, await f.consume()], [13, range(5, 13)]);
+});
+
+test('a resumption that a crash interrupts still aborts the open transactions', async () => {
+  const f = await startTiered([1]);
+  await f.produce(6);
+  await transact(f, 6, 'abort');
+  await f.awaitLocalStart(12);
+  f.store.faults.isDown = true;
+  await wipe(f, 1);
+  f.store.faults.clear();
+  const log = f.log();
+  f.cluster.clock.runUntilTrue(() => log.logEndOffset === 12);
+  await f.restart(1, 'process');
+  await transact(f, 1, 'commit');
+  assert.deepEqual(await f.consume(), [...range(0, 6), 13]);
+});
+
+test('a resumption skips incomplete and deleted uploads', async () => {
+  const f = await startTiered([1]);
+  const trim = async (offset: number) => {
+    await f.cluster.wait(f.cluster.admin.deleteRecords([{ ...T0, offset }]));
+    await f.cluster.runFor(3000);
+  };
+  await f.produce(13);
+  await f.awaitLocalStart(12);
+  await trim(4);
+  f.store.objects.delete(f.store.keys().at(-1) ?? '');
+  await wipe(f, 1);
+  f.nextOffset = 8;
+  await f.produce(4);
+  assert.deepEqual(await f.consume(), range(4, 12));
+  await trim(12);
+  await wipe(f, 1);
+  assert.deepEqual([f.log().logStartOffset, f.log().logEndOffset], [12, 12]);
+});
+
+test('a log that DeleteRecords has emptied leads without the remote metadata', async () => {
+  const f = await startTiered([2]);
+  const { cluster } = f;
+  await f.produce(5);
+  await f.awaitLocalStart(4);
+  await cluster.wait(cluster.admin.deleteRecords([{ ...T0, offset: 5 }]));
+  for (const id of [2, 1]) await cluster.stopNode(id);
+  await cluster.startNode(2);
+  await f.produce(1);
+  assert.deepEqual(await f.consume(), [5]);
 });
 
 test('a log checkpoints the epochs of remote records before it skips them', async () => {
@@ -65,7 +116,7 @@ test('a log checkpoints the epochs of remote records before it skips them', asyn
   await f.produce(5);
   await f.awaitLocalStart(4);
   f.store.faults.isDown = true;
-  await f.restart(2, 'clean', (path) => cluster.disk(2).removeTree(path));
+  await wipe(f, 2);
   const log = f.log(2);
   f.store.faults.clear();
   await cluster.waitUntil('the log has restarted', () => log.logEndOffset > 0);
@@ -81,7 +132,7 @@ test('an empty replica leads without the store if nothing is remote, or once tie
   f.store.faults.clear();
   await f.awaitLocalStart(4);
   f.store.faults.isDown = true;
-  await f.restart(1, 'clean', (path) => f.cluster.disk(1).removeTree(path));
+  await wipe(f, 1);
   await f.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
   await f.produce(1);
   assert.equal(f.log().logEndOffset, 1);
@@ -188,7 +239,13 @@ for (const suffix of ['.log', '.indexes', '.rsm-manifest'])
     for (const key of keys) if (key.endsWith(suffix)) f.store.objects.delete(key);
     await f.alter({ 'local.retention.bytes': '1' });
     await f.awaitLocalStart(8);
-    assert.deepEqual([f.store.keys(), await f.consume()], [keys, range(0, 9)]);
+    await f.cluster.waitUntil(
+      'the incomplete uploads are deleted',
+      () => f.store.keys().length === 6,
+      40_000,
+    );
+    assert.ok(!f.store.keys().some((key) => keys.includes(key)), 'no object may be overwritten');
+    assert.deepEqual(await f.consume(), range(0, 9));
   });
 
 test('the metadata topic rejects configs that would delete records in use', async () => {

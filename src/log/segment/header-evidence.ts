@@ -150,9 +150,14 @@ export class HeaderEvidence {
   /**
    * Matches the evidence to a log that was loaded or truncated.
    * @param hasEpochDecrease whether `cache` omits the epochs of imported batches
+   * @param remoteEndOffset earlier records are only in remote storage, and must not look lost
    */
-  reset(endOffset: number, cache: LeaderEpochCache, hasEpochDecrease: boolean): void {
-    const entries = hasEpochDecrease ? this.#epochs : cache.entries;
+  reset(endOffset: number, cache: LeaderEpochCache, hasEpochDecrease: boolean, remoteEndOffset = 0): void {
+    const entries = (hasEpochDecrease ? this.#epochs : cache.entries)
+      .filter((_, i, all) => (all[i + 1]?.startOffset ?? Infinity) > remoteEndOffset)
+      .map((entry) =>
+        entry.startOffset < remoteEndOffset ? { ...entry, startOffset: remoteEndOffset } : entry,
+      );
     this.#epochs = entries.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
     if (this.#epochs.length === 0 || this.epochOf(endOffset - 1) !== cache.epochOf(endOffset - 1))
       this.#epochs = NO_EPOCHS;

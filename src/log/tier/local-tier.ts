@@ -5,6 +5,7 @@ import { type EpochEntry, formatEpochCheckpoint } from '../directory/checkpoint-
 import { TransactionIndex, TXN_ENTRY_BYTES } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
+import type { ProducerEntry } from '../producer/producer-entry.ts';
 import { onlyOpenTransactions, replayProducers } from '../producer/producer-replay.ts';
 import { decodeInSteps, encodeInSteps } from '../producer/producer-snapshot.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
@@ -85,6 +86,23 @@ export class LocalTier {
   /** Whether a lost marker leaves the outcome of a transaction below `endOffset` unknown. */
   hasUndecidedTransactions(startOffset: number, endOffset: number): boolean {
     return this.#core.gaps.firstUndecidedOffset(startOffset) < endOffset;
+  }
+
+  /** Whether the log has no local records, for another reason than retention. */
+  get mayBeLost(): boolean {
+    const { offsets, isRecreated } = this.#core;
+    return offsets.end === 0 || (isRecreated && offsets.localStart === offsets.end);
+  }
+
+  /** Only ended transactions are uploaded, so the markers of these were beyond the log end offset. */
+  transactionsWithLostMarkers(): ProducerEntry[] {
+    const { offsets, producersIfAny, hasFoundLoss } = this.#core;
+    const { start, localStart } = offsets;
+    // After corruption, a marker may instead be within the log.
+    if (start === localStart || hasFoundLoss || this.hasUndecidedTransactions(start, Infinity)) return [];
+    return [...(producersIfAny?.entries() ?? [])].filter(
+      ({ currentTxnFirstOffset: offset }) => offset >= start && offset < localStart,
+    );
   }
 
   /** Whether the same transactions are open at the end of `prefix` in this log. */

@@ -21,7 +21,7 @@ export class RemotePartition implements TopicIdPartition {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
-  /** The highest end offset of a finished segment that has since been deleted. */
+  /** The highest end offset of a finished segment that has since been deleted without a replacement. */
   deletedEndOffset = 0;
   /** Whether this broker's cluster metadata has ever contained the topic. */
   wasTopicKnown = false;
@@ -130,7 +130,8 @@ export class RemotePartition implements TopicIdPartition {
     if (index < 0) return;
     const [segment] = this.#finished.splice(index, 1) as [RemoteSegment];
     this.#finishedBytes -= segment.sizeBytes;
-    this.deletedEndOffset = Math.max(this.deletedEndOffset, segment.endOffset);
+    const isReplaced = this.#finished[index]?.endOffset === segment.endOffset;
+    if (!isReplaced) this.deletedEndOffset = Math.max(this.deletedEndOffset, segment.endOffset);
     this.#pending.set(id, { segment, state, wasFinished: true });
   }
 

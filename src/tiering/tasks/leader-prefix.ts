@@ -4,13 +4,16 @@ import { awaitResult, type Steps } from '../../base/steps.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import type { AppendResult } from '../../log/append/append-request.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import type { LogPrefix } from '../../log/tier/log-prefix.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { LeaderResumption } from '../../replication/leader-resumption.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
+import { checkObjects } from './reconciliation.ts';
 import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { TieringError } from './tiering-error.ts';
+
+/** If this many of the newest uploads are missing, the store is probably the wrong one. */
+const MAX_MISSING_SEGMENTS = 8;
 
 /** The catalog must be current. */
 export function* resumeLeader(
@@ -18,46 +21,60 @@ export function* resumeLeader(
   log: PartitionLog,
   resumption: LeaderResumption,
 ): Steps<void> {
-  let newest: RemoteSegment | null = null;
-  let startOffset = Infinity;
-  for (const segment of context.catalog.getOrAdd(log).finished) {
-    if (newest === null || lastEpochOf(segment) >= lastEpochOf(newest)) newest = segment;
-    startOffset = Math.min(startOffset, segment.startOffset);
+  const { leaderEpoch } = resumption;
+  const remote = context.catalog.getOrAdd(log);
+  const { mayBeLost } = log.tier;
+  const segment = mayBeLost ? yield* newestSegment(context, log, leaderEpoch) : null;
+  // The log keeps its start offset for now, so that it still looks lost if this is interrupted.
+  const prefix = segment && (yield* fetchPrefix(context, log, segment, log.logStartOffset));
+  function* restore(): Steps<void> {
+    const { topic, partition, logEndOffset } = log;
+    if (prefix !== null) yield* completeDisk((done) => log.restartAfter(prefix, done));
+    else if (mayBeLost && remote.finished.length === 0 && remote.deletedEndOffset > logEndOffset)
+      yield* completeDisk((done) => log.truncateFullyAndStartAt(remote.deletedEndOffset, done));
+    const offset = log.logEndOffset;
+    const abortedTransactions = yield* abortTransactions(context, log, leaderEpoch);
+    const hasChanged = log.logEndOffset > logEndOffset;
+    if (hasChanged) yield* completeDisk((done) => log.flush(done));
+    if (log.corruption.isRecreated) log.corruption.setRecreated(false);
+    if (!hasChanged) return;
+    context.logger.warn('Continuing a log after its remote records; any later records are lost', {
+      event: 'tiering.log_resumed',
+      topic,
+      partition,
+      offset,
+      abortedTransactions,
+    });
   }
-  let prefix: LogPrefix | null = null;
-  if (newest !== null && newest.endOffset > log.logEndOffset) {
-    if (lastEpochOf(newest) > resumption.leaderEpoch)
-      throw new TieringError('canceled', 'the leader has changed');
-    prefix = yield* fetchPrefix(context, log, newest, Math.max(startOffset, log.logStartOffset));
-  }
-  yield* resumption.run(restore(context, log, prefix, resumption.leaderEpoch));
+  yield* resumption.run(restore());
 }
 
-function* restore(
+/** Returns the last intact upload of the latest leader, unless the log already reaches its end. */
+function* newestSegment(
   context: TieringContext,
   log: PartitionLog,
-  prefix: LogPrefix | null,
   leaderEpoch: number,
-): Steps<void> {
-  if (prefix === null) return;
-  yield* completeDisk((done) => log.restartAfter(prefix, done));
-  const abortedTransactions = yield* abortOpenTransactions(context, log, leaderEpoch);
-  context.logger.warn('Continuing an empty log after its remote records; any later records are lost', {
-    event: 'tiering.log_resumed',
-    topic: log.topic,
-    partition: log.partition,
-    offset: prefix.endOffset,
-    abortedTransactions,
-  });
+): Steps<RemoteSegment | null> {
+  const remote = context.catalog.getOrAdd(log);
+  const candidates = remote.finished.toSorted((a, b) => lastEpochOf(a) - lastEpochOf(b));
+  let failure: TieringError | null = null;
+  for (const segment of candidates.slice(-MAX_MISSING_SEGMENTS).reverse()) {
+    if (lastEpochOf(segment) > leaderEpoch) throw new TieringError('canceled', 'the leader has changed');
+    if (segment.endOffset <= log.logEndOffset) break;
+    failure = yield* context.pools.follower.run(checkObjects(context, remote, segment));
+    if (failure === null) return segment;
+  }
+  if (failure !== null) throw failure;
+  return null;
 }
 
-/** Their markers are lost, so the producers' next ones would decide them. Returns their number. */
-function* abortOpenTransactions(
+/** Aborts those with lost markers, which the producers' next markers would decide. Returns their number. */
+function* abortTransactions(
   { clock, compute }: TieringContext,
   log: PartitionLog,
   leaderEpoch: number,
 ): Steps<number> {
-  const open = [...log.producers()].filter(({ hasOpenTransaction }) => hasOpenTransaction);
+  const open = log.tier.transactionsWithLostMarkers();
   for (const { producerId, epoch: producerEpoch, coordinatorEpoch } of open) {
     const nowMs = clock.wallMs();
     const records = [{ type: 'ABORT', coordinatorEpoch: Math.max(coordinatorEpoch, 0) } as const];
@@ -69,6 +86,5 @@ function* abortOpenTransactions(
     if (errorCode !== ErrorCode.NONE)
       throw new TieringError('local', `cannot append an abort marker: ${errorName(errorCode)}`);
   }
-  yield* completeDisk((done) => log.flush(done));
   return open.length;
 }

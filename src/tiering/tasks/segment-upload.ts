@@ -11,7 +11,7 @@ import { deleteObjects } from './remote-deleter.ts';
 import { commitState, type TieringContext } from './tiering-context.ts';
 import { attempt, TieringError } from './tiering-error.ts';
 
-/** One attempt to upload a segment. Until one finishes, each has its own segment ID and objects. */
+/** One attempt to upload a segment. Every attempt has its own segment ID and objects. */
 export class SegmentUpload {
   readonly #context: TieringContext;
   readonly #log: PartitionLog;
@@ -49,28 +49,6 @@ export class SegmentUpload {
     const { startOffset, endOffset } = source;
     const fields = { topic, partition, startOffset, endOffset, sizeBytes };
     logger.info('Copied segment to remote storage', { event: 'tiering.segment_copied', ...fields });
-    return true;
-  }
-
-  /** Writes the objects of a finished upload again. Returns false if no local segment matches it. */
-  *repeat(segment: RemoteSegment): Steps<boolean> {
-    const { copyQuota, catalog, logger } = this.#context;
-    const { topic, partition, tier, localStartOffset } = this.#log;
-    const { startOffset, endOffset, sizeBytes } = segment;
-    if (startOffset < localStartOffset || !this.#isWanted()) return false;
-    const source = yield* tier.exportSegment(startOffset, endOffset);
-    if (source?.endOffset !== endOffset || source.file.lengthBytes !== sizeBytes) return false;
-    yield* copyQuota.acquire(sizeBytes, this.#isWanted);
-    const failure = yield* attempt(this.#putObjects(segment, source));
-    // Retention may have deleted the objects before these arrived.
-    if (catalog.get(this.#log)?.isFinished(segment) !== true)
-      yield* deleteObjects(this.#context, this.#log, segment, false);
-    if (failure instanceof TieringError) throw failure;
-    const fields = { topic, partition, startOffset, endOffset };
-    logger.warn('Copied a segment again because the store lacked it', {
-      event: 'tiering.segment_recopied',
-      ...fields,
-    });
     return true;
   }
 

@@ -5,14 +5,14 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { findSegment, nextUploadOffset, uploadedEndOffset } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
-import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import { type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { resumeLeader } from './leader-prefix.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { checkContiguous, checkSameStore, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
-import { SETTLE_MS, type TieringContext } from './tiering-context.ts';
+import { commitState, SETTLE_MS, type TieringContext } from './tiering-context.ts';
 import { attempt, MissingObjectError, TieringError } from './tiering-error.ts';
 import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } from './total-retention.ts';
 
@@ -59,7 +59,7 @@ export class TieredReplica {
   #isSameStore = false;
   #isClosed = false;
   #upload: SegmentUpload | null = null;
-  #recopied: RemoteSegment | null = null;
+  #recopiedOffset = -1;
   #lastUploadMs = -Infinity;
   #lastRollMs = -Infinity;
   /** The segments below `offset` have been due since `sinceMs`. */
@@ -180,13 +180,22 @@ export class TieredReplica {
 
   /** Replaces an upload that the store has lost, or that went to another store. */
   *#copyAgain(error: MissingObjectError): Steps<void> {
-    const { segment } = error;
+    const context = this.#context;
+    const log = this.#log;
+    const { startOffset, endOffset } = error.segment;
+    const isLocal = startOffset >= log.localStartOffset && log.tier.segmentEnd(startOffset) === endOffset;
     // A store that keeps losing an upload must not cause a loop.
-    if (this.#recopied === segment) throw error;
-    yield* checkSameStore(this.#context, this.#remote, this.#log);
-    const isWanted = (): boolean => this.isCurrent && this.#remote.isFinished(segment);
-    if (!(yield* new SegmentUpload(this.#context, this.#log, isWanted).repeat(segment))) throw error;
-    this.#recopied = segment;
+    if (!isLocal || this.#recopiedOffset === startOffset) throw error;
+    yield* checkSameStore(context, this.#remote, log);
+    const isWanted = (): boolean => this.isCurrent && log.config.tiering?.isCopyDisabled === false;
+    if (!(yield* new SegmentUpload(context, log, isWanted).run(startOffset, endOffset))) throw error;
+    yield* commitState(context, log, [error.segment], SegmentState.DELETE_STARTED, isWanted);
+    this.#recopiedOffset = startOffset;
+    const fields = { topic: log.topic, partition: log.partition, startOffset, endOffset };
+    context.logger.warn('Copied a segment again because the store lacked it', {
+      event: 'tiering.segment_recopied',
+      ...fields,
+    });
   }
 
   /** An idle active segment would stay forever. Backlogs and old timestamps must not cause tiny ones. */

@@ -78,6 +78,8 @@ export class LogReporter {
   #hasCaughtUp(partition: Partition): boolean {
     const registration = this.#registration(partition);
     if (registration === undefined || partition.hasLostRecords || !this.#hasCurrentMetadata()) return false;
+    // It has yet to catch up with remote storage.
+    if (partition.log?.config.tiering && registration.isr.length === 1 && !partition.isLeader) return false;
     return registration.leader !== NO_LEADER && registration.isr.includes(this.#options.brokerId);
   }
 
