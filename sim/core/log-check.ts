@@ -77,6 +77,8 @@ export class LogCheck {
   readonly #host: string;
   readonly #causes = new Set<ErrorCause>();
   readonly #strayPaths = new Set<string>();
+  /** The logs that an explained read error has marked as corrupt. */
+  readonly #unreadablePaths = new Set<string>();
 
   constructor(world: World, host: string) {
     this.#world = world;
@@ -108,6 +110,8 @@ export class LogCheck {
     if (line.includes('"suppressed":')) return;
     this.onLine?.(line);
     if (hasEvent(line, 'log.stray_renamed')) this.#strayPaths.add(pathOf(line));
+    if (hasEvent(line, 'replica.corrupt') && line.includes('"what":"read error'))
+      this.#unreadablePaths.add(pathOf(line));
     if (PROGRAMMING_ERROR.test(line)) this.#fail(NO_ASSERTION_FAILS, line);
     else if (line.includes('"level":"error"') && !this.#isExplained(line) && !this.#replacesStray(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);
@@ -139,6 +143,7 @@ export class LogCheck {
   }
 
   #isExplained(text: string): boolean {
+    if (hasEvent(text, 'replica.unrepairable') && this.#unreadablePaths.has(pathOf(text))) return true;
     const details = text.replaceAll(IGNORED_FIELD, '');
     return [...this.#causes].some(
       (cause) =>

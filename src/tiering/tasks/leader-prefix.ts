@@ -4,6 +4,7 @@ import { awaitResult, type Steps } from '../../base/steps.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import type { AppendResult } from '../../log/append/append-request.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import type { ProducerEntry } from '../../log/producer/producer-entry.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { LeaderResumption } from '../../replication/leader-resumption.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
@@ -33,7 +34,11 @@ export function* resumeLeader(
     else if (mayBeLost && remote.finished.length === 0 && remote.deletedEndOffset > logEndOffset)
       yield* completeDisk((done) => log.truncateFullyAndStartAt(remote.deletedEndOffset, done));
     const offset = log.logEndOffset;
-    const abortedTransactions = yield* abortTransactions(context, log, leaderEpoch);
+    const open =
+      prefix === null
+        ? log.tier.transactionsWithLostMarkers()
+        : [...log.producers()].filter(({ hasOpenTransaction }) => hasOpenTransaction);
+    yield* abortTransactions(context, log, leaderEpoch, open);
     const hasChanged = log.logEndOffset > logEndOffset;
     if (hasChanged) yield* completeDisk((done) => log.flush(done));
     if (log.corruption.isRecreated) log.corruption.setRecreated(false);
@@ -43,7 +48,7 @@ export function* resumeLeader(
       topic,
       partition,
       offset,
-      abortedTransactions,
+      abortedTransactions: open.length,
     });
   }
   yield* resumption.run(restore());
@@ -68,13 +73,13 @@ function* newestSegment(
   return null;
 }
 
-/** Aborts those with lost markers, which the producers' next markers would decide. Returns their number. */
+/** Their markers are lost, so they would hang, or end with their producers' next transactions. */
 function* abortTransactions(
   { clock, compute }: TieringContext,
   log: PartitionLog,
   leaderEpoch: number,
-): Steps<number> {
-  const open = log.tier.transactionsWithLostMarkers();
+  open: readonly ProducerEntry[],
+): Steps<void> {
   for (const { producerId, epoch: producerEpoch, coordinatorEpoch } of open) {
     const nowMs = clock.wallMs();
     const records = [{ type: 'ABORT', coordinatorEpoch: Math.max(coordinatorEpoch, 0) } as const];
@@ -86,5 +91,4 @@ function* abortTransactions(
     if (errorCode !== ErrorCode.NONE)
       throw new TieringError('local', `cannot append an abort marker: ${errorName(errorCode)}`);
   }
-  return open.length;
 }
