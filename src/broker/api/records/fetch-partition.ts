@@ -119,11 +119,12 @@ export class FetchPartition extends ProgressLink implements PartitionRead {
   }
 
   /**
-   * Records the values sent to the client. After an error, the high watermark is recorded as -1 so that the
-   * partition is included again when the error clears.
+   * Records the values sent to the client. It ignores them next to an error or a diverging epoch, so the high
+   * watermark is then recorded as -1, which includes the partition again.
    */
   markSent(): void {
-    this.sentHighWatermark = this.errorCode === ErrorCode.NONE ? this.highWatermark : -1;
+    this.sentHighWatermark =
+      this.errorCode === ErrorCode.NONE && this.divergingEpoch === null ? this.highWatermark : -1;
     this.sentLogStartOffset = this.logStartOffset;
     this.sentErrorCode = this.errorCode;
   }
