@@ -1,5 +1,5 @@
 import { awaitResult, type Steps } from '../base/steps.ts';
-import { ColdRead, type Disk, type DiskCallback, type DiskError, type FileRange } from './disk.ts';
+import { ColdRead, type Disk, type DiskCallback, DiskError, type FileRange, type FileRange } from './disk.ts';
 
 /** Maximum number of non-blocking attempts before falling back to blocking reads. */
 export const MAX_COLD_READS = 64;
@@ -48,4 +48,18 @@ export function* readLeased(range: FileRange, target: Buffer, offset: number): S
     }
   }
   return range.read(target, 0, offset, target.length);
+}
+
+/** Returns null if the range cannot be read. */
+export function readAndRelease(range: FileRange): Buffer | null {
+  const buffer = Buffer.allocUnsafe(range.lengthBytes);
+  try {
+    range.read(buffer, 0, 0, range.lengthBytes);
+    return buffer;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return null;
+  } finally {
+    range.release();
+  }
 }

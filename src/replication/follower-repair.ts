@@ -68,7 +68,7 @@ export class FollowerRepair {
   }
 
   /** Processes the leader's response to a fetch at `position`. The response must not report divergence. */
-  processResponse({ records }: FetchedRecords, done: FollowerCallback): void {
+  processResponse({ records }: Pick<FetchedRecords, 'records'>, done: FollowerCallback): void {
     if (records.length === 0) return done(ErrorCode.NONE, null);
     const onApplied: FollowerCallback = (errorCode, message) => this.#completeStep(errorCode, message, done);
     return this.#repair.applyLeaderBatches(records, onApplied);

@@ -12,7 +12,10 @@ export interface TieredLeader {
 }
 
 /**
- * Prepares a follower to skip the records that its leader has only in remote storage. Returns the prefix that
- * replaces its log, null if it only had to delete a segment under repair, or the reason for a failure.
+ * The prefix that replaces a follower's log. For a repair, it can also be the remote batches from the fetch
+ * offset on, or null if the corrupt segment has been deleted.
  */
-export type RestoreFollower = (follower: Follower, leader: TieredLeader) => Steps<LogPrefix | null | Error>;
+export type Restoration = LogPrefix | Buffer | null;
+
+/** Lets a follower continue although its leader has the records at its offset only in remote storage. */
+export type RestoreFollower = (follower: Follower, leader: TieredLeader) => Steps<Restoration | Error>;

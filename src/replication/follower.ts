@@ -5,11 +5,11 @@ import { confirmedBatches } from '../log/append/confirmed-batches.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
-import type { LogPrefix } from '../log/tier/log-prefix.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+import type { Restoration } from './follower-restore.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
@@ -248,12 +248,15 @@ export class Follower {
   }
 
   /** Applies the result of `RestoreFollower`. */
-  skipRemoteRecords(prefix: LogPrefix | null, done: FollowerCallback): void {
+  restore(restoration: Restoration, done: FollowerCallback): void {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    const onTruncated = this.#afterTruncation(this.#beginOperation(done));
-    if (prefix === null) return onTruncated(null);
+    const finish = this.#beginOperation(done);
+    if (Buffer.isBuffer(restoration))
+      return (this.#repair as FollowerRepair).processResponse({ records: restoration }, finish);
+    const onTruncated = this.#afterTruncation(finish);
+    if (restoration === null) return onTruncated(null);
     this.#repair?.onLogDiscarded();
-    return this.#log.restartAfter(prefix, onTruncated);
+    return this.#log.restartAfter(restoration, onTruncated);
   }
 
   /**

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { runSteps } from '../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -194,6 +195,22 @@ test('a repair of a log from Kafka keeps the remote records of a transaction abo
   await f.cluster.runFor(15_000);
   await f.cluster.stopNode(1);
   assert.deepEqual(await f.consume(), [0, 1, ...range(6, 10)]);
+});
+
+test('a follower repairs a partly uploaded segment from the store, and keeps its later batches', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2]);
+  await f.produce(2);
+  runSteps(f.cluster.clock, f.log(1).sealActive(), assert.ifError);
+  await f.produce(2);
+  await f.awaitLocalStart(2, 1);
+  const log = f.log(2);
+  log.segments[0]?.file.write(1500, Buffer.from('x'));
+  log.corruption.report(1, 'test');
+  await f.cluster.runFor(15_000);
+  assert.deepEqual([log.corruption.repairCount, log.localStartOffset], [1, 0]);
+  await f.cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), range(0, 4));
 });
 
 test('a repair skips no segment when an earlier one is deleted', async () => {

@@ -3,8 +3,8 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
-import { DiskError, type FileRange } from '../../io/disk.ts';
-import { completeDisk } from '../../io/disk-steps.ts';
+import { DiskError } from '../../io/disk.ts';
+import { completeDisk, readAndRelease } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
@@ -417,19 +417,6 @@ function firstBatchOffset(log: PartitionLog): number | null {
     // The header offset can exceed the log start offset: a legacy wrapper stores the offset of its last
     // message, and compaction may leave a gap.
     return Math.min(Number(head.readBigInt64BE(0)), log.localStartOffset);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return null;
-  } finally {
-    range.release();
-  }
-}
-
-function readAndRelease(range: FileRange): Buffer | null {
-  const buffer = Buffer.allocUnsafe(range.lengthBytes);
-  try {
-    range.read(buffer, 0, 0, range.lengthBytes);
-    return buffer;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return null;

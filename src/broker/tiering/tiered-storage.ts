@@ -129,6 +129,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
       },
       isSettled: (topic) => clock.monotonicMs() - (this.#topics.get(topic)?.changedMs ?? 0) > SETTLE_MS,
       mayHaveBeenDisabled: (topic) => this.#topics.get(topic)?.hadDeleteOnDisable === true,
+      readCopy: (log, offset) => this.remoteReads.readCopy(log, offset),
       copyQuota: new CopyQuota(clock, config),
       countersOf: (topic) => this.#countersOf(topic),
     };

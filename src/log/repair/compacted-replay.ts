@@ -39,7 +39,7 @@ export function* startingState(
   return snapshot.entries;
 }
 
-/** Whether a local marker aborts the transaction at `firstOffset`, whose earlier batches are still readable. */
+/** Whether a local marker aborts the transaction at `firstOffset`, which has remote batches. */
 function abortsRemoteRecords({ offsets, segments }: LogCore, firstOffset: number): boolean {
   if (offsets.start === offsets.localStart) return false;
   return segments.all().some(({ txnIndex }) => {

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { runSteps } from '../../base/steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+import { readAndRelease } from '../../io/disk-steps.ts';
 import type { AbortedTransaction } from '../../log/index/transaction-index.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { LookupCallback } from '../../log/read/timestamp-lookup.ts';
@@ -17,7 +18,7 @@ import type { RemoteCacheStatus, TieringProblem } from '../tiering-status.ts';
 import { AbortedScan } from './aborted-scan.ts';
 import type { CachedChunk } from './cached-chunk.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { RemoteSegments, type RemoteSegmentsOptions } from './remote-segments.ts';
+import { NO_WAITER, RemoteSegments, type RemoteSegmentsOptions } from './remote-segments.ts';
 import { SearchError, TimestampSearch } from './timestamp-search.ts';
 
 export type RemoteReaderOptions = RemoteSegmentsOptions;
@@ -34,6 +35,7 @@ interface Located {
 const WINDOW_CHUNKS_PER_THREAD = 1.5;
 /** Per partition. Their readers may never return. */
 const MAX_UNFINISHED_SCANS = 16;
+const MAX_COPY_BYTES = 1 << 20;
 
 /** Serves the remote part of tiered logs from a disk cache. */
 export class RemoteReader implements RemoteReads {
@@ -165,6 +167,28 @@ export class RemoteReader implements RemoteReads {
     if (typeof found === 'string') remaining.push(scan);
     this.#unfinishedScans.set(log, remaining.slice(-MAX_UNFINISHED_SCANS));
     return found;
+  }
+
+  /** Returns remote batches from `offset` on, even if they are also local, or null if there are none. */
+  *readCopy(log: PartitionLog, offset: number): Steps<Buffer | 'failing' | null> {
+    const waiter = { ...NO_WAITER };
+    for (;;) {
+      const match = this.#segments.find(log, offset);
+      const chunk = match && this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
+      if (match === null || chunk === null) return null;
+      if (chunk === 'failing') return chunk;
+      if (chunk !== 'loading') {
+        const { table } = chunk;
+        const first = table.countBelow(offset);
+        const fitting = Math.max(table.countBefore(table.positionAt(first) + MAX_COPY_BYTES), first + 1);
+        const end = Math.min(fitting, table.countBelow(match.endOffset));
+        if (end <= first) return null;
+        const range = this.#segments.lease(chunk, first, end, NO_WAITER);
+        return (typeof range === 'string' ? null : readAndRelease(range)) ?? 'failing';
+      }
+      yield (resume) => void (waiter.onRemoteProgress = resume);
+      waiter.onRemoteProgress = () => {};
+    }
   }
 
   invalidate(log: PartitionLog, offset: number): void {

@@ -1,8 +1,7 @@
 /** Finds where a follower can continue without the records that are only remote (`TierStateMachine`). */
 import type { Steps } from '../../base/steps.ts';
-import type { LogPrefix } from '../../log/tier/log-prefix.ts';
 import type { Follower } from '../../replication/follower.ts';
-import type { TieredLeader } from '../../replication/follower-restore.ts';
+import type { Restoration, TieredLeader } from '../../replication/follower-restore.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { fetchPrefix } from './remote-prefix.ts';
@@ -14,29 +13,32 @@ export function* restoreFollower(
   context: TieringContext,
   follower: Follower,
   leader: TieredLeader,
-): Steps<LogPrefix | null | Error> {
+): Steps<Restoration | Error> {
   context.countersOf(follower.topic).restoreRequests++;
-  const outcome = yield* attempt(findPrefix(context, follower, leader));
+  const outcome = yield* attempt(findRestoration(context, follower, leader));
   if (outcome instanceof Error) context.countersOf(follower.topic).restoreErrors++;
   return outcome;
 }
 
-function* findPrefix(
+function* findRestoration(
   context: TieringContext,
   follower: Follower,
   leader: TieredLeader,
-): Steps<LogPrefix | null> {
+): Steps<Restoration> {
   const { log, fetchOffset } = follower;
   if (log.config.tiering === null)
     throw new TieringError('canceled', 'the topic is not tiered on this broker');
   yield* context.metadataLog.commit(log, []);
   if (follower.ended) throw new TieringError('canceled', 'the leader has changed');
+  // A repair keeps the later batches, which may be the only valid copies.
   if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
-    // Keeps the later segments, which may be the only valid copies.
     const outcome = yield* attempt(deleteLocalSegments(context, log, log.tier.segmentEnd(fetchOffset)));
     if (outcome === true || fetchOffset < log.localStartOffset) return null;
     if (outcome !== false && outcome.kind !== 'local') throw outcome;
   }
+  const batches = follower.isRepairing ? yield* context.readCopy(log, fetchOffset) : null;
+  if (batches === 'failing') throw new TieringError('read', `cannot download offset ${fetchOffset}`);
+  if (batches !== null) return batches;
   const segment = yield* chooseSegment(context, follower, leader);
   return yield* fetchPrefix(context, log, segment, leader.logStartOffset);
 }

@@ -53,7 +53,7 @@ export function* deleteLocalSegments(
   return true;
 }
 
-/** Returns the first segment boundary of both tiers, if they agree on the transactions that are open there. */
+/** Returns the first segment boundary of both tiers, if they agree on the open transactions there. */
 function* firstUnaffectedOffset(
   context: TieringContext,
   log: PartitionLog,

@@ -8,6 +8,7 @@ import type { ObjectStore } from '../../io/object-store.ts';
 import { segmentRecord } from '../metadata/metadata-records.ts';
 import type { RemoteCatalog } from '../metadata/remote-catalog.ts';
 import type { RemoteSegment, SegmentState, TopicIdPartition } from '../metadata/remote-segment.ts';
+import type { RemoteReader } from '../read/remote-reader.ts';
 import type { TieringCounters } from '../tiering-status.ts';
 import type { CopyQuota } from './copy-quota.ts';
 import type { TaskPool } from './task-pool.ts';
@@ -43,6 +44,7 @@ export interface TieringContext {
   readonly catalog: RemoteCatalog;
   readonly metadataLog: RemoteMetadataLog;
   readonly pools: Readonly<Record<'copier' | 'expiration' | 'follower', TaskPool>>;
+  readonly readCopy: RemoteReader['readCopy'];
   readonly copyQuota: CopyQuota;
   readonly countersOf: (topic: string) => TieringCounters;
   /** False while a leader may still be writing records that an earlier config called for. */

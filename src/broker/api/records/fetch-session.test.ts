@@ -137,6 +137,9 @@ test('a partition is included when its high watermark or log start offset change
     { highWatermark: -1, logStartOffset: -1, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER },
     { highWatermark: 6, logStartOffset: 2 },
     { highWatermark: 6, logStartOffset: 2, divergingEpoch: { epoch: 1, endOffset: 3 } },
+    // The follower has ignored the offsets next to the diverging epoch.
+    { highWatermark: 6, logStartOffset: 2 },
+    { highWatermark: 6, logStartOffset: 2 },
   ];
   for (const [i, state] of states.entries()) {
     const plan = sessions.begin(request({ sessionId, sessionEpoch: i + 1 }), fetcher(), 0);
@@ -152,7 +155,7 @@ test('a partition is included when its high watermark or log start offset change
     }
     included.push(sessions.finish(plan, 0).partitions.length > 0);
   }
-  assert.deepEqual(included, [false, true, false, true, true, true, true]);
+  assert.deepEqual(included, [false, true, false, true, true, true, true, true, false]);
 });
 
 test('an incremental request adds, updates and removes partitions', () => {

@@ -44,10 +44,10 @@ export class LeaderLookups {
     const fail = (reason: string): void => done(ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, reason);
     if (restoreFollower === undefined) return fail('tiered storage is not enabled on this broker');
     const restore = (leader: TieredLeader): void =>
-      runSteps(clock, restoreFollower(follower, leader), (error, prefix) => {
+      runSteps(clock, restoreFollower(follower, leader), (error, outcome) => {
         if (error !== null) throw error;
-        if (prefix instanceof Error) fail(prefix.message);
-        else follower.skipRemoteRecords(prefix ?? null, done);
+        if (outcome instanceof Error) fail(outcome.message);
+        else follower.restore(outcome ?? null, done);
       });
     return this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (logStartOffset) =>
       this.#listOffset(follower, EARLIEST_LOCAL_TIMESTAMP, done, (localStartOffset) =>
