@@ -1,5 +1,5 @@
 import { awaitResult, type Steps } from '../base/steps.ts';
-import { ColdRead, type Disk, type DiskCallback, DiskError, type FileRange, type FileRange } from './disk.ts';
+import { ColdRead, type Disk, type DiskCallback, DiskError, type FileRange } from './disk.ts';
 
 /** Maximum number of non-blocking attempts before falling back to blocking reads. */
 export const MAX_COLD_READS = 64;

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
+import type { LogPrefix } from '../log/tier/log-prefix.ts';
 
 /** The position that a follower reports in a Fetch request. */
 export interface FollowerPosition {
@@ -26,3 +27,9 @@ export interface FetchedRecords {
 
 /** Receives `NONE` on success. After an error, the operation may be retried. */
 export type FollowerCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;
+
+/**
+ * The prefix that replaces a follower's log. For a repair, it can also be the remote batches from the fetch
+ * offset on, or null if the corrupt segment has been deleted.
+ */
+export type Restoration = LogPrefix | Buffer | null;

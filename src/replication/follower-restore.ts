@@ -1,6 +1,6 @@
 import type { Steps } from '../base/steps.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
-import type { LogPrefix } from '../log/tier/log-prefix.ts';
+import type { Restoration } from './fetched-records.ts';
 import type { Follower } from './follower.ts';
 
 /** The leader's log, for a follower that has received OFFSET_MOVED_TO_TIERED_STORAGE. */
@@ -10,12 +10,6 @@ export interface TieredLeader {
   /** Sends OffsetForLeaderEpoch. Returns null if the request fails. */
   endOffsetForEpoch(epoch: number): Steps<EpochEnd | null>;
 }
-
-/**
- * The prefix that replaces a follower's log. For a repair, it can also be the remote batches from the fetch
- * offset on, or null if the corrupt segment has been deleted.
- */
-export type Restoration = LogPrefix | Buffer | null;
 
 /** Lets a follower continue although its leader has the records at its offset only in remote storage. */
 export type RestoreFollower = (follower: Follower, leader: TieredLeader) => Steps<Restoration | Error>;

@@ -7,9 +7,8 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
-import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
+import type { FetchedRecords, FollowerCallback, FollowerPosition, Restoration } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
-import type { Restoration } from './follower-restore.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;

@@ -1,7 +1,8 @@
 /** Finds where a follower can continue without the records that are only remote (`TierStateMachine`). */
 import type { Steps } from '../../base/steps.ts';
+import type { Restoration } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
-import type { Restoration, TieredLeader } from '../../replication/follower-restore.ts';
+import type { TieredLeader } from '../../replication/follower-restore.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { fetchPrefix } from './remote-prefix.ts';
