@@ -177,12 +177,26 @@ export class Follower {
     if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
+    if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
+      return this.#log.truncateFullyAndStartAt(fetched.logStartOffset, this.#afterTruncation(finish));
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
+  }
+
+  /**
+   * The leader has no epochs below its log start offset, so it cannot detect a divergence there. Such batches
+   * would stay in the producer state, and could leave a transaction hanging.
+   */
+  #mayHaveDivergedBelow(leaderStartOffset: number): boolean {
+    const log = this.#log;
+    if (this.beganInSync || log.logEndOffset !== leaderStartOffset) return false;
+    return (
+      log.highWatermark < leaderStartOffset && log.epochOfOffset(leaderStartOffset - 1) < this.leaderEpoch
+    );
   }
 
   #verify(gaps: UnverifiedGaps, fetched: FetchedRecords, done: FollowerCallback): void {
