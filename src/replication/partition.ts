@@ -309,7 +309,7 @@ export class Partition {
   }
 
   #becomeLeader(log: PartitionLog, assignment: Assignment, isResumed: boolean): void {
-    if (!isResumed && LeaderResumption.isNeeded(log, assignment) && this.#host.hasRemoteMetadata?.() === true)
+    if (!isResumed && this.#host.hasRemoteMetadata?.() === true && LeaderResumption.isNeeded(log, assignment))
       this.#resumption = new LeaderResumption(assignment.leaderEpoch, () => this.retryRoleChange());
     else this.#leader.beginEpoch(log, assignment);
   }
