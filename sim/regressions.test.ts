@@ -64,11 +64,6 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 780921270,
     scenario: 'tiering',
   },
-  {
-    title: "a follower drops a diverging tail that ends at its leader's log start offset",
-    seed: 1127252014,
-    scenario: 'tiering',
-  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

@@ -52,8 +52,11 @@ export class ReplicaTracker {
   #observe(log: PartitionLog): ReplicaState {
     const { logStartOffset: startOffset, localStartOffset, highWatermark, logEndOffset: endOffset } = log;
     const before = this.state;
+    // A full truncation at the log end offset differs from retention only in that it drops the epochs.
+    const hasRestarted = log.latestEpoch < 0 && localStartOffset !== before?.localStartOffset;
     const isContinued =
       before?.log === log &&
+      !hasRestarted &&
       endOffset >= before.endOffset &&
       localStartOffset >= before.localStartOffset &&
       localStartOffset <= before.endOffset;
