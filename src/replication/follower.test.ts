@@ -132,6 +132,20 @@ test("an empty follower adopts the leader's epoch start offsets instead of its o
   assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
 });
 
+test("a follower drops a diverging transaction that ends at the leader's log start offset", () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  pair.write('both', 0, 700);
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true };
+  const batch = harness.batch([{ key: null, value: null, timestampMs: 1 }], producer);
+  harness.produce(followerLog, batch, { leaderEpoch: 0, origin: 'coordinator' });
+  for (let i = 0; i < 3; i++) pair.write('leader', 1, 700);
+  leaderLog.advanceLogStart(followerLog.logEndOffset);
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual(contentOf(followerLog), contentOf(leaderLog));
+  assert.equal(followerLog.lastStableOffset, leaderLog.logEndOffset);
+});
+
 test('a follower does not truncate matching records above its high watermark', () => {
   const pair = new ReplicaPair();
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);
