@@ -32,7 +32,9 @@ export interface RepairTask {
 export class FollowerRepair {
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
-  readonly #repair: LogRepair;
+  #repair: LogRepair;
+  /** The task's offset after the last step. A report of earlier corruption lowers only the task's. */
+  #verifiedOffset: number;
   /** The fetch offset that `#corruptResponses` applies to. */
   #corruptOffset = -1;
   #corruptResponses = 0;
@@ -41,6 +43,7 @@ export class FollowerRepair {
   constructor(log: PartitionLog, task: RepairTask) {
     this.#log = log;
     this.#task = task;
+    this.#verifiedOffset = task.verifiedOffset;
     this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
   }
 
@@ -114,8 +117,16 @@ export class FollowerRepair {
   #completeStep(errorCode: ErrorCode, message: string | null, done: FollowerCallback): void {
     const task = this.#task;
     const repair = this.#repair;
-    task.verifiedOffset = Math.max(task.verifiedOffset, repair.verifiedOffset);
+    const mustGoBack = task.verifiedOffset < this.#verifiedOffset;
+    if (!mustGoBack) task.verifiedOffset = Math.max(task.verifiedOffset, repair.verifiedOffset);
+    this.#verifiedOffset = task.verifiedOffset;
     if (this.#isStopped) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    if (mustGoBack) {
+      repair.discard();
+      this.#repair = this.#log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
+      this.#repair.replacedBatches = repair.replacedBatches;
+      return this.advance(done);
+    }
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#countCorruptResponse() >= MAX_CORRUPT_RESPONSES) {
       this.#corruptResponses = 0;
       return repair.skipCorruptBatch((code, reason) => this.#completeStep(code, reason, done));

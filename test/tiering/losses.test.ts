@@ -213,6 +213,25 @@ test('a follower repairs a partly uploaded segment from the store, and keeps its
   assert.deepEqual(await f.consume(), range(0, 4));
 });
 
+for (const phase of ['during', 'right after'])
+  test(`corruption that is found ${phase} a repair is repaired too`, async () => {
+    expectErrors(/corrupt/i);
+    const f = await startTiered([1, 2], KEEP_LOCAL);
+    const { clock } = f.cluster;
+    await f.produce(9);
+    const log = f.log(2);
+    const corrupt = (index: number) => {
+      log.segments[index]?.file.write(1500, Buffer.from('x'));
+      log.corruption.report(4 * index + 1, 'test');
+    };
+    const isRepaired = () => f.cluster.node(2).log.some(({ event }) => event === 'replica.repaired');
+    corrupt(1);
+    clock.runUntilTrue(phase === 'during' ? () => log.isSwappingSegments : isRepaired);
+    corrupt(0);
+    await f.cluster.runFor(15_000);
+    assert.deepEqual([log.corruption.repairCount, f.cluster.partition('t').isr.length], [2, 2]);
+  });
+
 test('a repair skips no segment when an earlier one is deleted', async () => {
   const f = await startTiered([1], KEEP_LOCAL);
   await f.produce(22);

@@ -98,7 +98,7 @@ export class CorruptReplicas {
     const existing = this.#corrupt.get(partition);
     // A repair in progress must go back to cover the new offset.
     if (existing !== undefined) existing.task.verifiedOffset = Math.min(existing.task.verifiedOffset, offset);
-    if (log === null || existing !== undefined) return;
+    if (log === null || existing?.task.isComplete === false) return;
     counters.corruptReplicas++;
     logger.error('Replica log is corrupt or unreadable; check the disk', {
       event: 'replica.corrupt',
@@ -143,7 +143,7 @@ export class CorruptReplicas {
   #startRepair(partition: Partition, log: PartitionLog, offset: number, withheldOffset: number): void {
     const { brokerId, image, logger } = this.#options;
     const { topic, partition: index, topicId } = partition;
-    const corrupt = this.#add(partition, offset, false);
+    const corrupt = this.#add(partition, offset, this.#corrupt.get(partition)?.task.mayLackRecords ?? false);
     corrupt.withheldOffset = withheldOffset;
     const current = image().topics.byId(topicId)?.partition(index);
     if (current !== undefined && nextCorruptionStep(corrupt.task, brokerId, current) === 'report')
