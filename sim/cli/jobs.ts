@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { ignoreCrashRejections } from '../core/machine-disk.ts';
 import { toReport, type RunReport, type Task } from '../runner/report.ts';
 import { simulate } from '../runner/simulate.ts';
 
@@ -25,6 +26,7 @@ export async function runTasks(
     await Promise.all(Array.from({ length: jobs }, () => runInChild(next, handleReport)));
     return;
   }
+  ignoreCrashRejections();
   for (let task = next(); task !== null; task = next()) handleReport(toReport(task, await simulate(task)));
 }
 

@@ -1,8 +1,10 @@
 // Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
+import { ignoreCrashRejections } from '../core/machine-disk.ts';
 import { toReport, type Task } from '../runner/report.ts';
 import { simulate } from '../runner/simulate.ts';
 
+ignoreCrashRejections();
 process.on('message', (task: Task) => {
   simulate(task).then(
     (result) => process.send?.(toReport(task, result)),
