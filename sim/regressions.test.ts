@@ -64,6 +64,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 780921270,
     scenario: 'tiering',
   },
+  {
+    title: 'downloads whose readers have left do not hold up a small cache',
+    seed: 860297627,
+    scenario: 'tiering',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

@@ -10,7 +10,7 @@ process.on('message', (task: Task) => {
     (result) => process.send?.(toReport(task, result)),
     (error: unknown) => {
       // The unhandled rejection ends this process, and the parent then reports the task as failed.
-      throw error;
+      throw new Error('The simulation threw', { cause: error });
     },
   );
 });

@@ -58,7 +58,7 @@ interface Entry<T> {
 /** Values are evicted in this order, and by recency within a rank. */
 const Rank = { UNNEEDED: 0, ABANDONED: 1, PREFETCHED: 2, IN_USE: 3, PROTECTED: 4 } as const;
 
-/** How long a value is protected before its first read, and after it. */
+/** How long a value is protected after it was last asked for, and at least once it is ready or read. */
 const AWAITED_MS = 5000;
 const TURN_MS = 1000;
 /** A value that has not been used for this long has no readers. */
@@ -260,6 +260,7 @@ export class DownloadCache<T extends Cacheable> {
   }
 
   #complete(entry: Entry<T>, result: T | 'failed' | 'obsolete'): void {
+    const requestedMs = entry.usedMs;
     this.#dispatchSoon();
     this.#touch(entry);
     if (result === 'failed') {
@@ -277,7 +278,7 @@ export class DownloadCache<T extends Cacheable> {
     } else {
       entry.state = 'ready';
       entry.value = result;
-      entry.protectedUntilMs = entry.usedMs + AWAITED_MS;
+      entry.protectedUntilMs = Math.max(requestedMs + AWAITED_MS, entry.usedMs + TURN_MS);
       this.#setWeight(entry, result.weightBytes);
     }
     this.#clock.defer(() => notify(entry.waiters));
