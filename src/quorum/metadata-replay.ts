@@ -148,7 +148,8 @@ export function readChunk(log: PartitionLog, offset: number, endOffset: number):
     minOneBatch: true,
   });
   if (errorCode !== ErrorCode.NONE || range === null) {
-    throw new BrokerError('METADATA_UNREADABLE', `Cannot read ${log.path} at offset ${offset}`);
+    const hint = errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? '; check the disk' : '';
+    throw new BrokerError('METADATA_UNREADABLE', `Cannot read ${log.path} at offset ${offset}${hint}`);
   }
   try {
     const buffer = Buffer.allocUnsafe(lengthBytes);
