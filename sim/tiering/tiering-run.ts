@@ -110,7 +110,13 @@ export class TieringRun {
     machines.repeatUntilHealed(scenario.storeFaultEveryMs, () =>
       this.#storeFaults.inject(scenario.storeFaults),
     );
-    machines.repeatUntilHealed(scenario.reassignEveryMs, () => this.#reassigner.move(this.#monitor.image));
+    machines.repeatUntilHealed(scenario.reassignEveryMs, () => {
+      // A replica that returns while its old directory is offline needs an operator (LOG_DUPLICATED).
+      const mayDuplicate =
+        scenario.directoryMovesEveryMs > 0 &&
+        machines.nodes.some(({ machine }) => machine.logCheck.hasStorageFault);
+      if (!mayDuplicate) this.#reassigner.move(this.#monitor.image);
+    });
     machines.repeatUntilHealed(scenario.directoryMovesEveryMs, () => this.#mover.move(this.#monitor.image));
     machines.repeatUntilHealed(scenario.corruptionEveryMs, () => injector.corruptBatch());
     for (const topic of scenario.topics)
