@@ -108,6 +108,8 @@ export class TieredCluster {
         '-q',
       ],
       ['-X', 'isolation.level=read_committed', '-X', 'auto.offset.reset=error', '-X', 'check.crcs=true'],
+      // kcat exits only after an empty response, which a long poll never gets while the producers run.
+      ['-X', 'fetch.wait.max.ms=10'],
       ['-f', 'Offset:%o\t%k\t%s\n'],
     ];
     return this.#parseOutput((options) => run(kcat, args.flat(), options));
