@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { ignoreCrashRejections } from '../core/machine-disk.ts';
+import { ignoreCrashRejections } from './crash-rejections.ts';
 import { toReport, type RunReport, type Task } from '../runner/report.ts';
 import { simulate } from '../runner/simulate.ts';
 

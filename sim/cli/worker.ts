@@ -1,6 +1,6 @@
 // Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
-import { ignoreCrashRejections } from '../core/machine-disk.ts';
+import { ignoreCrashRejections } from './crash-rejections.ts';
 import { toReport, type Task } from '../runner/report.ts';
 import { simulate } from '../runner/simulate.ts';
 

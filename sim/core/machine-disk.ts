@@ -117,10 +117,3 @@ function fileKindOf(path: string): string {
     .replace(/topic-\d+-\d+/, 'topic')
     .replace(/\d{20}(-\d{10})?/, '');
 }
-
-/** A crash can also unwind a broker's promise callback. The run then completes it like any other. */
-export function ignoreCrashRejections(): void {
-  process.on('unhandledRejection', (error) => {
-    if (!(error instanceof MachineDown)) throw error;
-  });
-}

@@ -1,0 +1,9 @@
+import process from 'node:process';
+import { MachineDown } from '../core/machine-disk.ts';
+
+/** A crash can also unwind a broker's promise callback. The run then completes it like any other. */
+export function ignoreCrashRejections(): void {
+  process.on('unhandledRejection', (error) => {
+    if (!(error instanceof MachineDown)) throw error;
+  });
+}
