@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { MachineDown } from '../core/machine-disk.ts';
+import { MachineDown } from '../virtual/machine-down.ts';
 
 /** A crash can also unwind a broker's promise callback. The run then completes it like any other. */
 export function ignoreCrashRejections(): void {
