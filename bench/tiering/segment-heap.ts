@@ -92,6 +92,8 @@ async function produceMetadata(bootstrap: string, topicId: Uuid, count: number):
   const origin = { brokerId: 1, eventTimestampMs: Date.now() };
   try {
     for (let index = 0; index < PARTITIONS; index++) {
+      // An empty log would wait for the objects, in order to continue after them.
+      await producer.send({ topic: TOPIC, partition: index, value: 'first' });
       const id = { topic: TOPIC, topicId, partition: index };
       const partition = metadataPartitionFor(id, METADATA_PARTITIONS);
       const values = Array.from({ length: count / PARTITIONS }, (_, i) => segmentAt(i, random)).flatMap(
