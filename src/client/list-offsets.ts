@@ -129,11 +129,16 @@ function sendToLeader(
   }));
   // A replica ID of -1 identifies a consumer.
   const request = { replicaId: -1, isolationLevel, topics, timeoutMs: cluster.requestTimeoutMs };
+  cluster.send(leader, listOffsetsCall(queries), () => request, {}, done);
+}
+
+/** Restricts ListOffsets to the versions that understand all the queries. */
+export function listOffsetsCall(queries: readonly { readonly timestampMs: number }[]): typeof LIST_OFFSETS {
   const minVersion = queries.reduce(
     (version, { timestampMs }) => Math.max(version, MIN_VERSIONS[timestampMs] ?? 0),
     LIST_OFFSETS.minVersion,
   );
-  cluster.send(leader, { ...LIST_OFFSETS, minVersion }, () => request, {}, done);
+  return { ...LIST_OFFSETS, minVersion };
 }
 
 function toResult(query: OffsetQuery, response: ListOffsetsResponse | ClientError): OffsetLookupResult {

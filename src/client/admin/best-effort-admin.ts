@@ -5,12 +5,12 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import type { MetadataResponse } from '../../protocol/messages/metadata.ts';
-import { LIST_OFFSETS, METADATA } from '../apis.ts';
+import { METADATA } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { ClientError, type Done, responseError } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
-import { OffsetSpec } from '../list-offsets.ts';
+import { listOffsetsCall } from '../list-offsets.ts';
 import { withRetries } from '../retry.ts';
 import { groupByTopic } from './offset-results.ts';
 
@@ -18,8 +18,6 @@ import { groupByTopic } from './offset-results.ts';
 export const BROKER_TIMEOUT_MS = 5_000;
 /** Long enough to try another broker after one has timed out. */
 const METADATA_TIMEOUT_MS = 2 * BROKER_TIMEOUT_MS;
-/** Before version 8, a broker takes `EARLIEST_LOCAL` for a time. */
-const LIST_LOCAL_OFFSETS = { ...LIST_OFFSETS, minVersion: 8 };
 
 export type TopicMetadata = MetadataResponse['topics'][number];
 export type PartitionMetadata = TopicMetadata['partitions'][number];
@@ -94,7 +92,7 @@ export class BestEffortAdmin {
       )
       .filter((query) => query.leaderId >= 0 && wanted.has(partitionKeyOf(query)));
     const offsets = new Map<string, number>();
-    const call = timestampMs === OffsetSpec.EARLIEST_LOCAL ? LIST_LOCAL_OFFSETS : LIST_OFFSETS;
+    const call = listOffsetsCall([{ timestampMs }]);
     const lookUp = async (leader: number, led: readonly TopicPartition[]): Promise<ClientError | null> => {
       const response = await this.send(leader, call, () => ({
         replicaId: -1,
