@@ -13,6 +13,8 @@ const MAX_CORRUPT_RESPONSES = 8;
 export interface RepairTask {
   /** All batches below this offset are valid, except for those in `unrecoverableRanges`. */
   verifiedOffset: number;
+  /** The lowest offset that has been reported as corrupt since the last step. */
+  reportedOffset?: number;
   /** Whether the log has no corruption left that a leader could repair. */
   isComplete: boolean;
   /** Whether acknowledged records may be missing from the end of the log. */
@@ -32,9 +34,7 @@ export interface RepairTask {
 export class FollowerRepair {
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
-  #repair: LogRepair;
-  /** The task's offset after the last step. A report of earlier corruption lowers only the task's. */
-  #verifiedOffset: number;
+  readonly #repair: LogRepair;
   /** The fetch offset that `#corruptResponses` applies to. */
   #corruptOffset = -1;
   #corruptResponses = 0;
@@ -43,7 +43,6 @@ export class FollowerRepair {
   constructor(log: PartitionLog, task: RepairTask) {
     this.#log = log;
     this.#task = task;
-    this.#verifiedOffset = task.verifiedOffset;
     this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
   }
 
@@ -117,16 +116,13 @@ export class FollowerRepair {
   #completeStep(errorCode: ErrorCode, message: string | null, done: FollowerCallback): void {
     const task = this.#task;
     const repair = this.#repair;
-    const mustGoBack = task.verifiedOffset < this.#verifiedOffset;
-    if (!mustGoBack) task.verifiedOffset = Math.max(task.verifiedOffset, repair.verifiedOffset);
-    this.#verifiedOffset = task.verifiedOffset;
+    const { reportedOffset = Infinity } = task;
+    const mustRewind = reportedOffset < repair.verifiedOffset;
+    if (mustRewind) repair.rewind(reportedOffset);
+    task.reportedOffset = Infinity;
+    task.verifiedOffset = repair.verifiedOffset;
     if (this.#isStopped) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    if (mustGoBack) {
-      repair.discard();
-      this.#repair = this.#log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
-      this.#repair.replacedBatches = repair.replacedBatches;
-      return this.advance(done);
-    }
+    if (mustRewind) return this.advance(done);
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#countCorruptResponse() >= MAX_CORRUPT_RESPONSES) {
       this.#corruptResponses = 0;
       return repair.skipCorruptBatch((code, reason) => this.#completeStep(code, reason, done));

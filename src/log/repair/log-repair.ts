@@ -98,7 +98,7 @@ export class LogRepair {
   readonly #reader: ChunkReader;
   readonly #view = new BatchView();
   /** Where the first attempt began, before any leader change or restart. */
-  readonly #startOffset: number;
+  #startOffset: number;
   #truncationCount: number;
   #rewrite: Rewrite | null = null;
   #isStopped = false;
@@ -151,6 +151,14 @@ export class LogRepair {
    */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** Makes the next step check the log again from `offset` on. No step may be running. */
+  rewind(offset: number): void {
+    this.discard();
+    this.verifiedOffset = offset;
+    this.#startOffset = Math.min(this.#startOffset, offset);
+    this.#isComplete = false;
   }
 
   /** Deletes the partial output. No step may be running. */

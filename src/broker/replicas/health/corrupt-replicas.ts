@@ -31,8 +31,8 @@ export interface CorruptReplicasOptions {
 
 interface CorruptionState {
   readonly task: RepairTask;
-  /** Offset at which corruption was first detected. */
-  readonly offset: number;
+  /** The lowest offset at which corruption was detected. */
+  offset: number;
   /** Records from this offset on are hidden while leadership moves. */
   withheldOffset: number;
   /** Whether the attempt to write the corruption marker has finished, successfully or not. */
@@ -96,9 +96,12 @@ export class CorruptReplicas {
     for (const [start, end] of this.#unrepaired.get(partition)?.ranges ?? [])
       if (offset >= start && offset < end) return;
     const existing = this.#corrupt.get(partition);
-    // A repair in progress must go back to cover the new offset.
-    if (existing !== undefined) existing.task.verifiedOffset = Math.min(existing.task.verifiedOffset, offset);
-    if (log === null || existing?.task.isComplete === false) return;
+    if (log === null) return;
+    if (existing?.task.isComplete === false) {
+      existing.task.reportedOffset = Math.min(existing.task.reportedOffset ?? offset, offset);
+      if (offset < existing.offset) this.#writeMarker(partition, log, existing, offset);
+      return;
+    }
     counters.corruptReplicas++;
     logger.error('Replica log is corrupt or unreadable; check the disk', {
       event: 'replica.corrupt',
@@ -141,15 +144,22 @@ export class CorruptReplicas {
   }
 
   #startRepair(partition: Partition, log: PartitionLog, offset: number, withheldOffset: number): void {
-    const { brokerId, image, logger } = this.#options;
-    const { topic, partition: index, topicId } = partition;
+    const { brokerId, image } = this.#options;
+    const { partition: index, topicId } = partition;
     const corrupt = this.#add(partition, offset, this.#corrupt.get(partition)?.task.mayLackRecords ?? false);
     corrupt.withheldOffset = withheldOffset;
     const current = image().topics.byId(topicId)?.partition(index);
     if (current !== undefined && nextCorruptionStep(corrupt.task, brokerId, current) === 'report')
       partition.withhold(withheldOffset);
-    // Persist the marker before reporting the replica as LOST, so that a restarted broker knows why it was
-    // reported.
+    this.#writeMarker(partition, log, corrupt, offset);
+  }
+
+  /** The marker tells a restarted broker why the replica was reported as LOST, so the next step waits. */
+  #writeMarker(partition: Partition, log: PartitionLog, corrupt: CorruptionState, offset: number): void {
+    const { image, logger } = this.#options;
+    const { topic, partition: index, topicId } = partition;
+    corrupt.offset = offset;
+    corrupt.isMarkerWriteDone = false;
     log.corruption.writeMarker(offset, (error) => {
       if (error !== null)
         logger.warn(
@@ -161,7 +171,7 @@ export class CorruptReplicas {
             error,
           },
         );
-      corrupt.isMarkerWriteDone = true;
+      corrupt.isMarkerWriteDone = corrupt.offset === offset;
       const registration = image().topics.byId(topicId)?.partition(index);
       if (registration !== undefined) this.#advance(partition, registration);
     });
