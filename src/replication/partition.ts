@@ -150,6 +150,10 @@ export class Partition {
     return this.#assignment?.isReassigning === true && !this.isInSync(this.localId);
   }
 
+  get replicaCount(): number {
+    return this.#assignment?.replicas.length ?? 0;
+  }
+
   /** The committed ISR. Empty before the first assignment. */
   get isr(): readonly number[] {
     return this.#assignment?.isr ?? [];
@@ -229,7 +233,7 @@ export class Partition {
     const previous = this.#log;
     assert(previous !== null, 'the partition must have a log to replace');
     this.#leader.pauseAppends();
-    this.#endFollower(() =>
+    this.#endLogUpdates(() =>
       previous.whenIdle(() =>
         prepare((futureLog) => {
           if (futureLog !== null && this.#log === previous) this.#switchLog(previous, futureLog);
@@ -305,7 +309,7 @@ export class Partition {
       if (this.#assignment?.leaderId === this.localId) this.#becomeLeader(log, this.#assignment, isResumed);
       else this.#becomeFollower(log);
     };
-    this.#endFollower(() => log.whenAppendsDrained(startRole));
+    this.#endLogUpdates(() => log.whenAppendsDrained(startRole));
   }
 
   #becomeLeader(log: PartitionLog, assignment: Assignment, isResumed: boolean): void {
@@ -315,7 +319,7 @@ export class Partition {
   }
 
   /** Stops replication or a resumption, and calls `done` when it has no operation in progress. */
-  #endFollower(done: () => void): void {
+  #endLogUpdates(done: () => void): void {
     if (this.#resumption !== null) this.#resumption.end(done);
     else if (this.#follower === null) done();
     else this.#follower.end(done);
@@ -337,7 +341,7 @@ export class Partition {
    */
   markOffline(): void {
     this.#offline = true;
-    this.#endFollower(() => undefined);
+    this.#endLogUpdates(() => undefined);
     this.#leader.resign(ErrorCode.KAFKA_STORAGE_ERROR);
   }
 
@@ -389,7 +393,7 @@ export class Partition {
     this.#log?.setListener(null);
     this.#leader.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     this.#log = null;
-    return this.#endFollower(done);
+    return this.#endLogUpdates(done);
   }
 
   /** Returns `NONE` if this broker is the leader and `currentLeaderEpoch` is current or -1. */

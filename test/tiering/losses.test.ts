@@ -4,9 +4,10 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { runSteps } from '../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
+import { LogCorruption } from '../../src/log/repair/log-corruption.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { expectErrors } from '../harness/error-guard.ts';
-import { range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
+import { BATCH_BYTES, range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fixture.ts';
 
 type Fixture = Awaited<ReturnType<typeof startTiered>>;
 
@@ -79,6 +80,32 @@ test('a resumption that a crash interrupts still aborts the open transactions', 
   await transact(f, 1, 'commit');
   assert.deepEqual(await f.consume(), [...range(0, 6), 13]);
 });
+
+for (const hasCorruption of [false, true])
+  test(`no commit exposes remote records after a ${hasCorruption ? 'corrupt ' : ''}log lost its tail`, async () => {
+    expectErrors(/corrupt|missing|lost/i);
+    const f = await startTiered([1]);
+    const producer = f.cluster.producer({ transactionalId: 'tx' });
+    await f.produce(2);
+    await f.cluster.wait(producer.begin());
+    await f.produce(2, producer);
+    await f.produce(3);
+    await f.cluster.wait(producer.abort());
+    await f.awaitLocalStart(4);
+    const { path } = f.log().segments[0]?.file ?? assert.fail();
+    await f.restart(1, 'clean', () => {
+      const file = f.cluster.disk(1).open(path, 'open-or-create');
+      file.truncate(3 * BATCH_BYTES);
+      if (hasCorruption) file.write(1500, Buffer.from('x'));
+      file.close();
+    });
+    // The corrupt batch may be the marker, so the broker leaves the abort to the producer.
+    if (hasCorruption) return assert.rejects(transact(f, 1, 'commit'), /hanging transaction/);
+    await transact(f, 1, 'commit');
+    const query = { fetchOffset: 0, endOffset: 4, markerOffset: 4, nonBlocking: false };
+    const aborted = f.log().abortedTransactionsBetween(query);
+    assert.deepEqual(Array.isArray(aborted) && aborted.map(({ firstOffset }) => firstOffset), [2]);
+  });
 
 test('a resumption skips incomplete and deleted uploads', async () => {
   const f = await startTiered([1]);
@@ -213,6 +240,45 @@ test('a follower repairs a partly uploaded segment from the store, and keeps its
   assert.deepEqual(await f.consume(), range(0, 4));
 });
 
+test('a follower repairs several megabytes from the store', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2], { 'internal.segment.bytes': String(8 << 20) });
+  const producer = f.cluster.producer();
+  for (; f.nextOffset < 6; f.nextOffset++)
+    await f.cluster.wait(producer.send({ ...T0, value: String(f.nextOffset).padEnd(400_000) }));
+  runSteps(f.cluster.clock, f.log(1).sealActive(), assert.ifError);
+  await f.produce(1);
+  await f.awaitLocalStart(6, 1);
+  const log = f.log(2);
+  log.segments[0]?.file.write(1500, Buffer.alloc(2_300_000));
+  log.corruption.report(0, 'test');
+  await f.cluster.runFor(15_000);
+  assert.deepEqual([log.corruption.repairCount, log.localStartOffset], [1, 0]);
+  await f.cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), range(0, 7));
+});
+
+test('corruption that is found just behind the scan of a repair is repaired too', async (t) => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2], KEEP_LOCAL);
+  await f.produce(17);
+  const log = f.log(2);
+  const [first, second] = log.segments.map(({ file }) => file);
+  assert.ok(first && second);
+  first.write(1500, Buffer.from('x'));
+  log.corruption.report(1, 'test');
+  const repairFrom = t.mock.method(LogCorruption.prototype, 'repairFrom');
+  const hasPassed = f.cluster.clock.runUntilTrue(() => {
+    f.cluster.disk(2).evict();
+    return (repairFrom.mock.calls[0]?.result?.verifiedOffset ?? 0) >= 8;
+  });
+  assert.ok(hasPassed);
+  second.write(1500, Buffer.from('x'));
+  log.corruption.report(5, 'test');
+  await f.cluster.runFor(15_000);
+  assert.equal(log.corruption.repairCount, 2);
+});
+
 for (const phase of ['during', 'right after'])
   test(`corruption that is found ${phase} a repair is repaired too`, async () => {
     expectErrors(/corrupt/i);
@@ -228,6 +294,7 @@ for (const phase of ['during', 'right after'])
     corrupt(1);
     clock.runUntilTrue(phase === 'during' ? () => log.isSwappingSegments : isRepaired);
     corrupt(0);
+    assert.ok(clock.runUntilTrue(() => log.corruption.markedOffset === 1));
     await f.cluster.runFor(15_000);
     assert.deepEqual([log.corruption.repairCount, f.cluster.partition('t').isr.length], [2, 2]);
   });
@@ -283,6 +350,31 @@ for (const suffix of ['.log', '.indexes', '.rsm-manifest'])
     assert.ok(!f.store.keys().some((key) => keys.includes(key)), 'no object may be overwritten');
     assert.deepEqual(await f.consume(), range(0, 9));
   });
+
+test('a leader with the wrong prefix replaces no upload that a follower depends on', async () => {
+  const f = await startTiered([1, 2], KEEP_LOCAL);
+  const { cluster } = f;
+  await f.produce(5);
+  await cluster.runFor(3000);
+  cluster.node(2).settings['odradek.remote.storage'] = 's3://bucket/other';
+  await f.restart(2, 'clean');
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.awaitLocalStart(4, 1);
+  await f.restart(1, 'clean');
+  await cluster.runFor(10_000);
+  await cluster.stopNode(2);
+  assert.deepEqual([await f.consume(), f.store.keys('other')], [range(0, 5), []]);
+});
+
+test('the only replica uploads its local segments again after the store has lost everything', async () => {
+  const f = await startTiered([1], KEEP_LOCAL);
+  await f.produce(9);
+  await f.cluster.runFor(5000);
+  f.store.objects.clear();
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.awaitLocalStart(8);
+  assert.deepEqual(await f.consume(), range(0, 9));
+});
 
 test('the metadata topic rejects configs that would delete records in use', async () => {
   const { cluster } = await startTiered([1], { 'retention.ms': '100000' });

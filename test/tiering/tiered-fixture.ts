@@ -8,7 +8,8 @@ import type { Settings } from '../harness/cluster/virtual-node.ts';
 
 export const T0 = { topic: 't', partition: 0 };
 export const RECORDS_PER_SEGMENT = 4;
-export const SEGMENT_BYTES = RECORDS_PER_SEGMENT * 1070;
+export const BATCH_BYTES = 1070;
+export const SEGMENT_BYTES = RECORDS_PER_SEGMENT * BATCH_BYTES;
 
 export function range(start: number, end: number): number[] {
   return Array.from({ length: end - start }, (_, i) => start + i);

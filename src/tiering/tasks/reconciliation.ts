@@ -85,21 +85,32 @@ export function* checkContiguous(remote: RemotePartition, log: PartitionLog): St
 
 /**
  * Keeps a changed bucket or prefix from splitting a log between two stores.
+ * @returns false if there is no segment to tell by
  * @throws TieringError if the store has neither the last nor the first of the remote-only segments
  */
 export function* checkSameStore(
   context: TieringContext,
   remote: RemotePartition,
   log: PartitionLog,
-): Steps<void> {
+): Steps<boolean> {
   const { logStartOffset, localStartOffset } = log;
   let failure: TieringError | null = null;
   for (const offset of logStartOffset < localStartOffset ? [localStartOffset - 1, logStartOffset] : []) {
     const match = findSegment(remote, log, offset);
     failure = match && (yield* checkObjects(context, remote, match.segment));
-    if (failure === null) return;
+    if (failure === null) return match !== null;
   }
   if (failure !== null) throw failure;
+  return false;
+}
+
+export function* hasAnyObject(
+  { store, keyPrefix }: TieringContext,
+  remote: RemotePartition,
+  segment: RemoteSegment,
+): Steps<boolean> {
+  const { base } = segmentKeys(keyPrefix, remote, segment);
+  return (yield* completeStore<string[]>((done) => store.list(base, '', done))).length > 0;
 }
 
 /** Returns an error if the store works but lacks the segment. */

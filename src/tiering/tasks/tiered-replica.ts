@@ -9,7 +9,13 @@ import { type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts'
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { resumeLeader } from './leader-prefix.ts';
 import { deleteLocalSegments } from './local-retention.ts';
-import { checkContiguous, checkSameStore, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
+import {
+  checkContiguous,
+  checkSameStore,
+  firstExistingOffset,
+  hasAnyObject,
+  restoreEpochs,
+} from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
 import { commitState, SETTLE_MS, type TieringContext } from './tiering-context.ts';
@@ -186,7 +192,11 @@ export class TieredReplica {
     const isLocal = startOffset >= log.localStartOffset && log.tier.segmentEnd(startOffset) === endOffset;
     // A store that keeps losing an upload must not cause a loop.
     if (!isLocal || this.#recopiedOffset === startOffset) throw error;
-    yield* checkSameStore(context, this.#remote, log);
+    const isSameStore =
+      (yield* checkSameStore(context, this.#remote, log)) ||
+      (yield* hasAnyObject(context, this.#remote, error.segment));
+    // This broker may be the misconfigured one, and the others may have deleted their local copies.
+    if (!isSameStore && this.#replica.replicaCount > 1) throw error;
     const isWanted = (): boolean => this.isCurrent && log.config.tiering?.isCopyDisabled === false;
     if (!(yield* new SegmentUpload(context, log, isWanted).run(startOffset, endOffset))) throw error;
     yield* commitState(context, log, [error.segment], SegmentState.DELETE_STARTED, isWanted);
