@@ -94,10 +94,30 @@ const startOnly = {
   },
 };
 
+/**
+ * Turns the dynamic imports of `start` into static ones. esbuild wraps every module that a dynamic import
+ * can reach in a function, and a thousand wrappers cost more than the few modules that a broker could skip.
+ */
+const eagerStart = {
+  name: 'eager-start',
+  setup({ onLoad }) {
+    onLoad({ filter: /src.cli.(start|local-cluster).[\w-]+\.ts$/ }, ({ path }) => {
+      const specifiers = [];
+      const source = readFileSync(path, 'utf8').replace(
+        /await import\(('\.[^']+')\)/g,
+        (_, specifier) => `eager${specifiers.push(specifier)}`,
+      );
+      const imports = specifiers.map((specifier, i) => `import * as eager${i + 1} from ${specifier};`);
+      return { contents: source + imports.join(''), loader: 'ts' };
+    });
+  },
+};
+
 /** Returns a regular expression for the first arguments that can only mean `start`, the default command. */
 async function startArguments() {
   const { LEADING_OPTIONS } = await import('../src/cli/aliases.ts');
-  return `^($|start$|(?!${LEADING_OPTIONS.join('|')})-)`;
+  const others = [...LEADING_OPTIONS, '(-h|--help|-V|--version)$'];
+  return `^($|start$|(?!${others.join('|')})-)`;
 }
 
 /** Hashes all inputs of the bundle. */
@@ -308,7 +328,7 @@ export async function bundle({ root, release = false, addons = [] }) {
       },
     }),
     build(launchedOptions(root, 'program.js')),
-    build({ ...launchedOptions(root, 'start-program.js'), plugins: [lazyModules, startOnly] }),
+    build({ ...launchedOptions(root, 'start-program.js'), plugins: [lazyModules, startOnly, eagerStart] }),
     bundleStorageWorker(build, programOptions(root), dist),
     ...bundleGateway(build, launchedOptions(root, 'gateway-program.js'), dist),
   ]);

@@ -38,9 +38,9 @@ function cacheFiles(): string[] {
     .map((name) => join(directory.path, 'cache', name));
 }
 
-async function runVersion(): Promise<void> {
-  const { stdout } = await run(process.execPath, [ODRADEK_PROGRAM, '--version'], { timeoutMs: 60_000 });
-  assert.match(stdout, /^\d+\.\d+\.\d+/);
+async function runHelp(): Promise<void> {
+  const { stdout } = await run(process.execPath, [ODRADEK_PROGRAM, 'start', '--help'], { timeoutMs: 60_000 });
+  assert.match(stdout, /^Usage: odradek start/);
 }
 
 async function runBroker(): Promise<void> {
@@ -55,7 +55,7 @@ test('the programs are ASCII, because the launcher does not decode UTF-8', () =>
 });
 
 test('the CLI and the broker each write a separate code cache, which later runs leave unchanged', async () => {
-  await runVersion();
+  await runHelp();
   assert.deepEqual(
     cacheFiles().map((path) => path.endsWith('-cli')),
     [true],
@@ -66,7 +66,7 @@ test('the CLI and the broker each write a separate code cache, which later runs 
   const contents = readFileSync(brokerCache);
   assert.ok(contents.length > readFileSync(cliCache).length, "the broker's cache is larger than the CLI's");
   await runBroker();
-  await runVersion();
+  await runHelp();
   assert.equal(cacheFiles().length, 2);
   assert.ok(readFileSync(brokerCache).equals(contents), 'the cache is not rewritten');
 });
@@ -91,10 +91,10 @@ test('a corrupt, truncated or empty cache is ignored, and the broker replaces it
   for (let position = 1000; position < flipped.length; position += 1000)
     flipped[position] = 255 - (flipped[position] as number);
   writeFileSync(path, flipped);
-  await runVersion();
+  await runHelp();
   for (const sizeBytes of [valid.length >> 1, 3, 0]) {
     truncateSync(path, sizeBytes);
-    await runVersion();
+    await runHelp();
   }
   await runBroker();
   assert.ok(readFileSync(path).length > valid.length >> 1, 'the cache was replaced');
@@ -110,14 +110,14 @@ test('a cache that other users can write to is ignored, and the broker replaces 
   tampered.writeUInt32LE(crc32(tampered.subarray(0, -4)), tampered.length - 4);
   writeFileSync(path, tampered);
   chmodSync(path, 0o622);
-  await runVersion();
+  await runHelp();
   await runBroker();
   assert.ok(!readFileSync(path).equals(tampered));
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
 test('cache files of older builds are evicted', async () => {
-  await runVersion();
+  await runHelp();
   const [currentCache = ''] = cacheFiles();
   const oldFiles = Array.from({ length: 30 }, (_, i) => join(dirname(currentCache), `odradek-earlier-${i}`));
   for (const [i, path] of oldFiles.entries()) {
@@ -145,16 +145,16 @@ test('cache files of older builds are evicted', async () => {
 test('the program runs even if the cache directory cannot be created', async () => {
   writeFileSync(join(directory.path, 'cache'), 'a file where the directory should be');
   chmodSync(join(directory.path, 'cache'), 0o400);
-  await runVersion();
+  await runHelp();
   await runBroker();
 });
 
 test('the program runs and exits normally if the cache cannot be written', async () => {
-  await runVersion();
+  await runHelp();
   // Node enables its compile cache if anything exists at this path.
   const versionDirectory = dirname(cacheFiles()[0] ?? '');
   rmSync(versionDirectory, { recursive: true });
   writeFileSync(versionDirectory, 'a file where the directory should be');
-  await runVersion();
+  await runHelp();
   await runBroker();
 });

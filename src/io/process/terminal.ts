@@ -1,5 +1,4 @@
 /** Interactive prompts for CLI commands. */
-import { createInterface } from 'node:readline/promises';
 
 /** Whether the user can be prompted, which requires both stdin and stderr to be terminals. */
 export function canPrompt(): boolean {
@@ -8,6 +7,7 @@ export function canPrompt(): boolean {
 
 /** Prints the question to stderr and returns the line that the user enters, or null at end of input. */
 export async function prompt(question: string): Promise<string | null> {
+  const { createInterface } = process.getBuiltinModule('node:readline/promises');
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   const closed = new Promise<null>((resolve) => {
     lines.once('close', () => resolve(null));

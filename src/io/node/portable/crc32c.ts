@@ -7,10 +7,10 @@ const SLICES = 8;
  * `TABLES[k * 256 + b]` is the CRC of byte `b` followed by `k` zero bytes. This allows eight bytes to be
  * processed with eight independent lookups (Intel's slicing-by-8).
  */
-const TABLES = createTables();
+const TABLES = new Int32Array(SLICES * 256);
 
-function createTables(): Int32Array {
-  const tables = new Int32Array(SLICES * 256);
+/** Runs on first use, since a process with the addon needs no tables. */
+function fillTables(tables: Int32Array): void {
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
@@ -20,7 +20,6 @@ function createTables(): Int32Array {
     const previousEntry = tables[i - 256] as number;
     tables[i] = (previousEntry >>> 8) ^ (tables[previousEntry & 0xff] as number);
   }
-  return tables;
 }
 
 /**
@@ -28,6 +27,7 @@ function createTables(): Int32Array {
  */
 export function crc32c(buffer: Uint8Array, start: number, end: number, seed = 0): number {
   const t = TABLES;
+  if (t[1] === 0) fillTables(t);
   const b = buffer;
   let crc = ~seed;
   let i = start;
