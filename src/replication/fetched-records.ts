@@ -30,6 +30,6 @@ export type FollowerCallback = (errorCode: ErrorCode, errorMessage: string | nul
 
 /**
  * The prefix that replaces a follower's log. For a repair, it can also be the remote batches from the fetch
- * offset on, or null if the corrupt segment has been deleted.
+ * offset on, `corrupt` if those are unreadable too, or null if the corrupt segment has been deleted.
  */
-export type Restoration = LogPrefix | Buffer | null;
+export type Restoration = LogPrefix | Buffer | 'corrupt' | null;

@@ -140,6 +140,8 @@ test("a follower drops a diverging transaction that ends at the leader's log sta
   const batch = harness.batch([{ key: null, value: null, timestampMs: 1 }], producer);
   harness.produce(followerLog, batch, { leaderEpoch: 0, origin: 'coordinator' });
   for (let i = 0; i < 3; i++) pair.write('leader', 1, 700);
+  // An unclean election can discard committed records.
+  followerLog.highWatermark = followerLog.logEndOffset;
   leaderLog.advanceLogStart(followerLog.logEndOffset);
   pair.catchUp(pair.becomeLeader());
   assert.deepEqual(contentOf(followerLog), contentOf(leaderLog));

@@ -36,6 +36,8 @@ export class Follower {
   #ended = false;
   #busy = false;
   #gapRefetches = 0;
+  /** Whether the leader has accepted the end of the log in this epoch. */
+  #hasMatched = false;
   /**
    * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
    * leader.
@@ -152,6 +154,7 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
+    this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
     return true;
@@ -178,7 +181,8 @@ export class Follower {
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
-      return this.#log.truncateFullyAndStartAt(fetched.logStartOffset, this.#afterTruncation(finish));
+      return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
+    this.#hasMatched = true;
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
@@ -188,15 +192,14 @@ export class Follower {
   }
 
   /**
-   * The leader has no epochs below its log start offset, so it cannot detect a divergence there. Such batches
-   * would stay in the producer state, and could leave a transaction hanging.
+   * The leader has no epochs below its log start offset, so it cannot detect a divergence there. A transaction
+   * that is open only in this log would hang. Dropping a valid one can at worst make its producer abort.
    */
   #mayHaveDivergedBelow(leaderStartOffset: number): boolean {
     const log = this.#log;
-    if (this.beganInSync || log.logEndOffset !== leaderStartOffset) return false;
-    return (
-      log.highWatermark < leaderStartOffset && log.epochOfOffset(leaderStartOffset - 1) < this.leaderEpoch
-    );
+    if (log.logEndOffset !== leaderStartOffset || log.logStartOffset === leaderStartOffset) return false;
+    if (log.epochOfOffset(leaderStartOffset - 1) >= this.leaderEpoch || this.#hasMatched) return false;
+    return [...log.producers()].some(({ hasOpenTransaction }) => hasOpenTransaction);
   }
 
   #verify(gaps: UnverifiedGaps, fetched: FetchedRecords, done: FollowerCallback): void {
@@ -250,8 +253,7 @@ export class Follower {
         () => this.#ended,
       );
     // The follower is so far behind that the leader has deleted the records it needs next.
-    if (leader.startOffset > logEndOffset)
-      return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
+    if (leader.startOffset > logEndOffset) return this.#restartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
     if (this.isRepairing || (isRefetching && fetchOffset < leader.startOffset)) return onTruncated(null);
     const corruptOffset = this.#log.unconfirmedOffset ?? this.#corruptEpochOffset();
@@ -263,13 +265,21 @@ export class Follower {
   /** Applies the result of `RestoreFollower`. */
   restore(restoration: Restoration, done: FollowerCallback): void {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    if (restoration === 'corrupt') return this.processCorruptLeader(done);
     const finish = this.#beginOperation(done);
     if (Buffer.isBuffer(restoration))
       return (this.#repair as FollowerRepair).processResponse({ records: restoration }, finish);
     const onTruncated = this.#afterTruncation(finish);
     if (restoration === null) return onTruncated(null);
     this.#repair?.onLogDiscarded();
+    this.#log.corruption.setRecreated(true);
     return this.#log.restartAfter(restoration, onTruncated);
+  }
+
+  #restartAt(offset: number, done: (error: Error | null) => void): void {
+    // If it is elected while it is empty, the replica must continue after the remote records.
+    if (this.#log.config.tiering !== null) this.#log.corruption.setRecreated(true);
+    this.#log.truncateFullyAndStartAt(offset, done);
   }
 
   /**

@@ -12,6 +12,11 @@ import { BATCH_BYTES, range, SEGMENT_BYTES, startTiered, T0 } from './tiered-fix
 type Fixture = Awaited<ReturnType<typeof startTiered>>;
 
 const KEEP_LOCAL = { 'local.retention.bytes': '-2' };
+const UNCLEAN = { 'unclean.leader.election.enable': 'true' };
+
+function awaitElection({ cluster }: Fixture, id: number) {
+  return cluster.waitUntil(`broker ${id} is elected`, () => cluster.partition('t').leader === id, 400_000);
+}
 
 async function transact(f: Fixture, count: number, outcome: 'commit' | 'abort') {
   const producer = f.cluster.producer({ transactionalId: 'tx' });
@@ -44,7 +49,7 @@ test('the only replica continues after its remote records on a new disk, and abo
 });
 
 test('an empty replica waits for the store after an unclean election, and resets no consumer', async () => {
-  const f = await startTiered([1, 2], { 'unclean.leader.election.enable': 'true' });
+  const f = await startTiered([1, 2], UNCLEAN);
   const { cluster } = f;
   await f.produce(14);
   await f.awaitLocalStart(12);
@@ -52,7 +57,7 @@ test('an empty replica waits for the store after an unclean election, and resets
   f.store.faults.isDown = true;
   await wipe(f, 2);
   cluster.node(1).kill();
-  await cluster.waitUntil('broker 2 is elected', () => cluster.partition('t').leader === 2, 400_000);
+  await awaitElection(f, 2);
   await cluster.startNode(1);
   await cluster.runFor(5000);
   assert.equal(
@@ -99,13 +104,63 @@ for (const hasCorruption of [false, true])
       if (hasCorruption) file.write(1500, Buffer.from('x'));
       file.close();
     });
-    // The corrupt batch may be the marker, so the broker leaves the abort to the producer.
-    if (hasCorruption) return assert.rejects(transact(f, 1, 'commit'), /hanging transaction/);
-    await transact(f, 1, 'commit');
-    const query = { fetchOffset: 0, endOffset: 4, markerOffset: 4, nonBlocking: false };
-    const aborted = f.log().abortedTransactionsBetween(query);
-    assert.deepEqual(Array.isArray(aborted) && aborted.map(({ firstOffset }) => firstOffset), [2]);
+    await assert.rejects(transact(f, 1, 'commit'), /hanging transaction/);
   });
+
+test('a commit marker that a power loss takes is left to the coordinator', async () => {
+  const f = await startTiered([2]);
+  const { cluster } = f;
+  await cluster.createTopic('u', [[1]]);
+  const producer = cluster.producer({ transactionalId: 'tx' });
+  await cluster.wait(producer.begin());
+  await f.produce(4, producer);
+  await cluster.wait(producer.send({ topic: 'u', partition: 0, value: 'x' }));
+  await f.produce(1);
+  await cluster.runFor(3000);
+  await cluster.stopNode(1);
+  await cluster.wait(producer.commit());
+  await f.awaitLocalStart(4);
+  await cluster.runFor(6000);
+  await f.restart(2, 'power');
+  assert.equal(f.log().lastStableOffset, 0, 'the marker must be lost');
+  await cluster.startNode(1);
+  assert.deepEqual((await f.consume()).slice(0, 4), range(0, 4));
+});
+
+test('a follower that has fallen behind the log start continues after the remote records', async () => {
+  const f = await startTiered([1, 2], UNCLEAN);
+  const { cluster } = f;
+  await cluster.runFor(3000);
+  await cluster.stopNode(2);
+  await f.produce(14);
+  await f.awaitLocalStart(12);
+  await cluster.wait(cluster.admin.deleteRecords([{ ...T0, offset: 4 }]));
+  f.store.faults.isDown = true;
+  await cluster.startNode(2);
+  await f.awaitLocalStart(4, 2);
+  await cluster.runFor(10_000);
+  cluster.node(1).kill();
+  await awaitElection(f, 2);
+  f.store.faults.clear();
+  await cluster.startNode(1);
+  f.nextOffset = 12;
+  assert.deepEqual(await f.consume(), range(4, 12));
+});
+
+test('a resumption that has skipped an incomplete upload completes after a crash', async () => {
+  const f = await startTiered([1]);
+  await f.produce(14);
+  await f.awaitLocalStart(12);
+  f.store.objects.delete(f.store.keys().at(-1) ?? '');
+  f.store.faults.isDown = true;
+  await wipe(f, 1);
+  f.store.faults.clear();
+  const log = f.log();
+  assert.ok(f.cluster.clock.runUntilTrue(() => log.logEndOffset === 8));
+  await f.restart(1, 'process');
+  f.nextOffset = 8;
+  assert.deepEqual(await f.consume(), range(0, 8));
+});
 
 test('a resumption skips incomplete and deleted uploads', async () => {
   const f = await startTiered([1]);
@@ -238,6 +293,24 @@ test('a follower repairs a partly uploaded segment from the store, and keeps its
   assert.deepEqual([log.corruption.repairCount, log.localStartOffset], [1, 0]);
   await f.cluster.stopNode(1);
   assert.deepEqual(await f.consume(), range(0, 4));
+});
+
+test('a repair waits out an outage, but gives up on a batch that the store has lost too', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2]);
+  const { cluster, store } = f;
+  await f.produce(2);
+  runSteps(cluster.clock, f.log(1).sealActive(), assert.ifError);
+  await f.produce(2);
+  await f.awaitLocalStart(2, 1);
+  store.objects.delete(store.keys().find((key) => key.endsWith('.log')) ?? '');
+  store.faults.isDown = true;
+  f.log(2).segments[0]?.file.write(1500, Buffer.from('x'));
+  f.log(2).corruption.report(1, 'test');
+  await cluster.runFor(60_000);
+  assert.deepEqual(cluster.partition('t').isr, [1]);
+  store.faults.clear();
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
 });
 
 test('a follower repairs several megabytes from the store', async () => {

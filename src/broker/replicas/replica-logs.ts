@@ -97,11 +97,10 @@ export class ReplicaLogs {
     const { topic, topicId, partition, existedAtStartup } = spec;
     const log = this.#logs.get(topic, partition);
     const mayHaveCopies = existedAtStartup && spec.registration.replicas.length > 1;
-    if (mayHaveCopies && log !== null) {
-      // A crash may have interrupted the creation of a replacement before it was marked.
-      if (log.topicId === ZERO_UUID && log.logEndOffset === 0) log.corruption.setRecreated(true);
-      else log.corruption.loadRecreated();
-    }
+    // A crash may have interrupted the creation of a replacement before it was marked.
+    if (mayHaveCopies && log?.topicId === ZERO_UUID && log.logEndOffset === 0)
+      log.corruption.setRecreated(true);
+    else if (mayHaveCopies || config.tiering !== null) log?.corruption.loadRecreated();
     // Only a topic that predates startup may adopt a log without a topic id. For a newer topic, the log is a
     // leftover of a deleted topic with the same name.
     if (existedAtStartup && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);

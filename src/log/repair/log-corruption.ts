@@ -43,16 +43,16 @@ export class LogCorruption {
     this.#core.saveGaps(() => {});
   }
 
-  /** Whether the log replaces a missing one, so that its emptiness says nothing about the partition. */
+  /** Whether the log replaces a missing or discarded one, so that its emptiness proves nothing. */
   get isRecreated(): boolean {
     return this.#core.isRecreated;
   }
 
-  /** Restores `isRecreated` after a restart. It only matters for an empty log. */
+  /** Restores `isRecreated` after a restart. It only matters for an empty or a tiered log. */
   loadRecreated(): void {
-    const { offsets, resources } = this.#core;
-    this.#core.isRecreated ||=
-      offsets.localStart === offsets.end && resources.environment.disk.exists(this.#recreatedPath);
+    const { offsets, resources, config } = this.#core;
+    if (offsets.localStart < offsets.end && config.tiering === null) return;
+    this.#core.isRecreated ||= resources.environment.disk.exists(this.#recreatedPath);
   }
 
   /** Set it before `partition.metadata` is written, whose directory fsync makes the marker durable. */

@@ -94,12 +94,15 @@ export class LocalTier {
     return offsets.end === 0 || (isRecreated && offsets.localStart === offsets.end);
   }
 
-  /** Only ended transactions are uploaded, so the markers of these were beyond the log end offset. */
+  /**
+   * Only ended transactions are uploaded, so the markers of these were beyond the end of a recreated log. Any
+   * other log has rather lost an unflushed commit marker, which the coordinator may write again.
+   */
   transactionsWithLostMarkers(): ProducerEntry[] {
-    const { offsets, producersIfAny, hasFoundLoss } = this.#core;
+    const { offsets, producersIfAny, hasFoundLoss, isRecreated } = this.#core;
     const { start, localStart } = offsets;
     // After corruption, a marker may instead be within the log.
-    if (start === localStart || hasFoundLoss || this.hasUndecidedTransactions(start, Infinity)) return [];
+    if (!isRecreated || hasFoundLoss || this.hasUndecidedTransactions(start, Infinity)) return [];
     return [...(producersIfAny?.entries() ?? [])].filter(
       ({ currentTxnFirstOffset: offset }) => offset >= start && offset < localStart,
     );

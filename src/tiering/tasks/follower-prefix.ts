@@ -5,9 +5,10 @@ import type { Follower } from '../../replication/follower.ts';
 import type { TieredLeader } from '../../replication/follower-restore.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
+import { checkObjects } from './reconciliation.ts';
 import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
-import { attempt, TieringError } from './tiering-error.ts';
+import { attempt, MissingObjectError, TieringError } from './tiering-error.ts';
 
 /** Implements `RestoreFollower`. */
 export function* restoreFollower(
@@ -35,10 +36,17 @@ function* findRestoration(
   if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
     const outcome = yield* attempt(deleteLocalSegments(context, log, log.tier.segmentEnd(fetchOffset)));
     if (outcome === true || fetchOffset < log.localStartOffset) return null;
-    if (outcome !== false && outcome.kind !== 'local') throw outcome;
+    if (outcome !== false && outcome.kind !== 'local' && !(outcome instanceof MissingObjectError))
+      throw outcome;
   }
   const batches = follower.isRepairing ? yield* context.readCopy(log, fetchOffset) : null;
-  if (batches === 'failing') throw new TieringError('read', `cannot download offset ${fetchOffset}`);
+  if (batches === 'failing') {
+    const remote = context.catalog.getOrAdd(log);
+    const [segment] = remote.containing(fetchOffset);
+    // This throws during an outage, for which the repair must not give up on the batch.
+    if (segment !== undefined) yield* context.pools.follower.run(checkObjects(context, remote, segment));
+    return 'corrupt';
+  }
   if (batches !== null) return batches;
   const segment = yield* chooseSegment(context, follower, leader);
   return yield* fetchPrefix(context, log, segment, leader.logStartOffset);

@@ -30,6 +30,7 @@ export function* resumeLeader(
   const prefix = segment && (yield* fetchPrefix(context, log, segment, log.logStartOffset));
   function* restore(): Steps<void> {
     const { topic, partition, logEndOffset } = log;
+    if (prefix !== null) log.corruption.setRecreated(true);
     if (prefix !== null) yield* completeDisk((done) => log.restartAfter(prefix, done));
     else if (mayBeLost && remote.finished.length === 0 && remote.deletedEndOffset > logEndOffset)
       yield* completeDisk((done) => log.truncateFullyAndStartAt(remote.deletedEndOffset, done));
@@ -65,9 +66,10 @@ function* newestSegment(
   let failure: TieringError | null = null;
   for (const segment of candidates.slice(-MAX_MISSING_SEGMENTS).reverse()) {
     if (lastEpochOf(segment) > leaderEpoch) throw new TieringError('canceled', 'the leader has changed');
-    if (segment.endOffset <= log.logEndOffset) break;
+    const isReached = segment.endOffset <= log.logEndOffset;
+    if (isReached && failure === null) return null;
     failure = yield* context.pools.follower.run(checkObjects(context, remote, segment));
-    if (failure === null) return segment;
+    if (failure === null) return isReached ? null : segment;
   }
   if (failure !== null) throw failure;
   return null;
