@@ -7,6 +7,7 @@ import { DEFAULT_CLEANER_SETTINGS } from '../../log/cleaner/log-cleaner.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { LogHarness, readAll, TOPIC_ID } from '../../log/testing/log-harness.ts';
+import { buildControlBatch } from '../../records/control-records.ts';
 import { Partition } from '../../replication/partition.ts';
 import { ReplicationQuota } from '../../replication/replication-quota.ts';
 import { FakeReplicaHost } from '../../replication/testing/fake-replica-host.ts';
@@ -222,6 +223,24 @@ test('DeleteRecords takes effect at any stage of a move', () => {
     assert.deepEqual(results, [[ErrorCode.NONE, 3]], `after ${delayMs} ms`);
     replica.assertLog('/b/t-0', 3);
   }
+});
+
+test('a move that retention overtakes leaves no transaction hanging', () => {
+  const { harness, log, moves, manager } = new LeaderFixture();
+  const producer = { producerId: 7, producerEpoch: 0 };
+  const append = (batch: Buffer) => harness.produce(log, batch, { leaderEpoch: 1, origin: 'coordinator' });
+  append(harness.batch(1, { ...producer, baseSequence: 0, transactional: true }));
+  for (let i = 0; i < 4; i++) append(harness.batchOf(200_000));
+  const records = [{ type: 'COMMIT', coordinatorEpoch: 0 } as const];
+  append(buildControlBatch({ ...producer, records, timestampMs: 1 }, harness.compute));
+  append(harness.batch(1));
+  log.highWatermark = log.logEndOffset;
+  moves.move('t', 0, '/b');
+  harness.clock.runFor(1);
+  log.advanceLogStart(log.logEndOffset - 1);
+  harness.clock.runFor(1_000);
+  const moved = manager.get('t', 0);
+  assert.deepEqual([moved?.path, moved?.lastStableOffset], ['/b/t-0', 12]);
 });
 
 test('a move does not pause appends while a segment swap is being retried', () => {

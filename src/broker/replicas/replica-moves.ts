@@ -228,10 +228,6 @@ export class ReplicaMoves {
   }
 
   #appendChunk({ log, future }: Move, done: StepCallback): void {
-    if (log.localStartOffset === log.logEndOffset) {
-      // Retention has deleted the records that were still to be copied.
-      return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
-    }
     const offset = Math.max(future.logEndOffset, log.localStartOffset);
     const fail = (failure: string): void => {
       // Reports the source if that is the cause.
@@ -361,8 +357,8 @@ export class ReplicaMoves {
 }
 
 /**
- * Applies to the future log any truncation of the current log since the last call, which happens when a
- * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
+ * Applies to the future log any truncation of the current log since the last call, and restarts it if
+ * retention has overtaken it. Returns false, without calling `done`, if there is nothing to truncate.
  */
 function maybeTruncateFuture({ log, future }: Move, clock: Clock, done: StepCallback): boolean {
   const truncatedTo = log.takeTruncationOffset();
@@ -377,12 +373,17 @@ function maybeTruncateFuture({ log, future }: Move, clock: Clock, done: StepCall
     });
     return true;
   }
-  if (truncatedTo >= future.logEndOffset) return false;
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
-  const startOffset = truncatedTo > future.localStartOffset ? null : firstBatchOffset(log);
-  if (truncatedTo > future.localStartOffset) future.truncateTo(truncatedTo, onTruncated);
-  else if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
-  else future.truncateFullyAndStartAt(startOffset, onTruncated);
+  const isEmptied = truncatedTo <= future.localStartOffset;
+  if (isEmptied || future.logEndOffset < log.localStartOffset) {
+    const startOffset = firstBatchOffset(log);
+    if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
+    // Merely skipping deleted batches would leave the transactions open whose markers were among them.
+    else if (isEmptied || future.logEndOffset < startOffset)
+      future.truncateFullyAndStartAt(startOffset, onTruncated);
+    else return false;
+  } else if (truncatedTo < future.logEndOffset) future.truncateTo(truncatedTo, onTruncated);
+  else return false;
   return true;
 }
 
