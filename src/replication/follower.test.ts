@@ -148,6 +148,18 @@ test("a follower drops a diverging transaction that ends at the leader's log sta
   assert.equal(followerLog.lastStableOffset, leaderLog.logEndOffset);
 });
 
+test("a follower forgets a diverging idempotent batch that ends at the leader's log start offset", () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  pair.write('both', 0, 700);
+  const batch = harness.batch(1, { producerId: 7, producerEpoch: 0, baseSequence: 0 });
+  harness.produce(followerLog, batch, { leaderEpoch: 0 });
+  for (let i = 0; i < 3; i++) pair.write('leader', 1, 700);
+  leaderLog.advanceLogStart(followerLog.logEndOffset);
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual([...followerLog.producers()], []);
+});
+
 test('a follower does not truncate matching records above its high watermark', () => {
   const pair = new ReplicaPair();
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);

@@ -192,13 +192,15 @@ export class Follower {
   }
 
   /**
-   * The leader has no epochs below its log start offset, so it cannot detect a divergence there. A transaction
-   * that is open only in this log would hang. Dropping a valid one can at worst make its producer abort.
+   * The leader has no epochs below its log start offset, so it cannot detect a divergence there. A
+   * transaction that is open only in this log would hang, and the retry of a diverging batch would pass for a
+   * duplicate. Dropping a valid transaction makes its producer abort.
    */
   #mayHaveDivergedBelow(leaderStartOffset: number): boolean {
     const log = this.#log;
     if (log.logEndOffset !== leaderStartOffset || log.logStartOffset === leaderStartOffset) return false;
     if (log.epochOfOffset(leaderStartOffset - 1) >= this.leaderEpoch || this.#hasMatched) return false;
+    if (!this.beganInSync && log.highWatermark < leaderStartOffset) return true;
     return [...log.producers()].some(({ hasOpenTransaction }) => hasOpenTransaction);
   }
 
@@ -387,8 +389,16 @@ export class Follower {
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
       return this.#applyLeaderOffsets(fetched, () => done(errorCode, errorMessage));
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
+    const log = this.#log;
+    // A replica that stayed in the ISR while its log restarted gets no metadata change to clear this.
+    if (
+      log.config.tiering !== null &&
+      log.logEndOffset >= fetched.highWatermark &&
+      log.corruption.isRecreated
+    )
+      log.corruption.setRecreated(false);
     return this.#applyLeaderOffsets(fetched, () => {
-      this.#mustFlush = this.#needsFlush(this.#log.logEndOffset >= fetched.highWatermark);
+      this.#mustFlush = this.#needsFlush(log.logEndOffset >= fetched.highWatermark);
       if (this.#mustFlush) this.#flush(done);
       else done(ErrorCode.NONE, null);
     });

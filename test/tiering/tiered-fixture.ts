@@ -10,6 +10,7 @@ export const T0 = { topic: 't', partition: 0 };
 export const RECORDS_PER_SEGMENT = 4;
 export const BATCH_BYTES = 1070;
 export const SEGMENT_BYTES = RECORDS_PER_SEGMENT * BATCH_BYTES;
+export const KEEP_LOCAL = { 'local.retention.bytes': '-2' };
 
 export function range(start: number, end: number): number[] {
   return Array.from({ length: end - start }, (_, i) => start + i);
@@ -55,6 +56,15 @@ class TieredFixture {
   async produce(count: number, producer = this.cluster.producer()) {
     for (let i = 0; i < count; i++)
       await this.cluster.wait(producer.send({ ...T0, value: String(this.nextOffset++).padEnd(1000) }));
+  }
+
+  async transact(count: number, outcome: 'commit' | 'abort') {
+    const producer = this.cluster.producer({ transactionalId: 'tx' });
+    await this.cluster.wait(producer.begin());
+    await this.produce(count, producer);
+    await this.cluster.wait(producer[outcome]());
+    this.nextOffset++;
+    await this.cluster.runFor(500);
   }
 
   /** Reads the committed records from the log start offset on. */

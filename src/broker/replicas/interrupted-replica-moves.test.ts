@@ -28,13 +28,14 @@ class LeaderFixture {
   ).open();
   readonly log = this.create(TOPIC_ID, '/a');
   partition: Partition;
+  readonly quota = new ReplicationQuota(11, 1000);
   readonly moves = new ReplicaMoves({
     logs: this.manager,
     clock: this.harness.clock.forHost(),
     logger: nullLogger,
     find: () => this.partition,
     onMoved: () => undefined,
-    quota: new ReplicationQuota(11, 1000),
+    quota: this.quota,
   });
 
   constructor() {
@@ -241,6 +242,25 @@ test('a move that retention overtakes leaves no transaction hanging', () => {
   harness.clock.runFor(1_000);
   const moved = manager.get('t', 0);
   assert.deepEqual([moved?.path, moved?.lastStableOffset], ['/b/t-0', 12]);
+});
+
+test('a throttled move applies a truncation although the log now starts within its next batch', (t) => {
+  const { harness, log, moves, manager, quota } = new LeaderFixture();
+  const append = (batch: Buffer) => harness.produce(log, batch, { leaderEpoch: 1, origin: 'coordinator' });
+  append(harness.batch(1, { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true }));
+  for (let i = 0; i < 4; i++) append(harness.batchOf(200_000));
+  t.mock.method(quota, 'waitMs').mock.mockImplementationOnce(() => 5000, 1);
+  moves.move('t', 0, '/b');
+  harness.clock.runFor(100);
+  assert.equal(manager.futures.get('t', 0)?.logEndOffset, 7);
+  log.truncateTo(5, assert.ifError);
+  harness.clock.runFor(100);
+  for (const count of [2, 20]) append(harness.batch(count));
+  log.highWatermark = 27;
+  log.advanceLogStart(9);
+  harness.clock.runFor(10_000);
+  const moved = manager.get('t', 0);
+  assert.deepEqual([moved?.path, moved?.lastStableOffset], ['/b/t-0', 27]);
 });
 
 test('a move does not pause appends while a segment swap is being retried', () => {

@@ -297,6 +297,7 @@ export class ReplicaMoves {
     // An epoch without records was not copied with the batches.
     if (log.latestEpoch > future.latestEpoch) future.assignEpoch(log.latestEpoch, log.logEndOffset);
     future.advanceLogStart(log.logStartOffset);
+    if (log.corruption.isRecreated) future.corruption.setRecreated(true);
     future.flush((error) => {
       if (this.#hasEnded(move)) return done(null);
       if (error !== null) return this.#abortFinish(move, error.message, done);
@@ -374,16 +375,17 @@ function maybeTruncateFuture({ log, future }: Move, clock: Clock, done: StepCall
     return true;
   }
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
-  const isEmptied = truncatedTo <= future.localStartOffset;
-  if (isEmptied || future.logEndOffset < log.localStartOffset) {
-    const startOffset = firstBatchOffset(log);
-    if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
-    // Merely skipping deleted batches would leave the transactions open whose markers were among them.
-    else if (isEmptied || future.logEndOffset < startOffset)
-      future.truncateFullyAndStartAt(startOffset, onTruncated);
-    else return false;
-  } else if (truncatedTo < future.logEndOffset) future.truncateTo(truncatedTo, onTruncated);
-  else return false;
+  const isTruncated = truncatedTo < future.logEndOffset;
+  if (isTruncated && truncatedTo > future.localStartOffset) {
+    future.truncateTo(truncatedTo, onTruncated);
+    return true;
+  }
+  if (!isTruncated && future.logEndOffset >= log.localStartOffset) return false;
+  // Merely skipping deleted batches would leave the transactions open whose markers were among them.
+  const startOffset = firstBatchOffset(log);
+  if (!isTruncated && startOffset === future.logEndOffset) return false;
+  if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
+  else future.truncateFullyAndStartAt(startOffset, onTruncated);
   return true;
 }
 

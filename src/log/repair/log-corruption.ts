@@ -48,11 +48,9 @@ export class LogCorruption {
     return this.#core.isRecreated;
   }
 
-  /** Restores `isRecreated` after a restart. It only matters for an empty or a tiered log. */
+  /** Restores `isRecreated` after a restart. */
   loadRecreated(): void {
-    const { offsets, resources, config } = this.#core;
-    if (offsets.localStart < offsets.end && config.tiering === null) return;
-    this.#core.isRecreated ||= resources.environment.disk.exists(this.#recreatedPath);
+    this.#core.isRecreated ||= this.#core.resources.environment.disk.exists(this.#recreatedPath);
   }
 
   /** Set it before `partition.metadata` is written, whose directory fsync makes the marker durable. */

@@ -36,6 +36,7 @@ export class ReadMonitor {
   readonly #options: ReadMonitorOptions;
   readonly #logger: Logger;
   readonly #failures = new WeakMap<TopicIdPartition, Failure>();
+  readonly #corruptSegments = new WeakSet<RemoteSegment>();
 
   constructor(options: ReadMonitorOptions) {
     this.#options = options;
@@ -92,11 +93,17 @@ export class ReadMonitor {
   }
 
   onCorruption(source: SegmentSource, why: string): void {
+    this.#corruptSegments.add(source.segment);
     this.#logger.warn('Downloaded a corrupt or unsupported remote segment', {
       event: 'tiering.segment_corrupt',
       ...fieldsOf(source),
       why,
     });
+  }
+
+  /** Whether a download of `segment` has been corrupt since the last call. */
+  takeCorruption(segment: RemoteSegment): boolean {
+    return this.#corruptSegments.delete(segment);
   }
 
   onCacheFailure({ message }: Error): void {

@@ -170,13 +170,14 @@ export class RemoteReader implements RemoteReads {
   }
 
   /** Returns remote batches from `offset` on, even if they are also local, or null if there are none. */
-  *readCopy(log: PartitionLog, offset: number): Steps<Buffer | 'failing' | null> {
+  *readCopy(log: PartitionLog, offset: number): Steps<Buffer | 'failing' | 'corrupt' | null> {
     const waiter = { ...NO_WAITER };
     for (;;) {
       const match = this.#segments.find(log, offset);
       const chunk = match && this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
       if (match === null || chunk === null) return null;
-      if (chunk === 'failing') return chunk;
+      if (chunk === 'failing')
+        return this.#segments.monitor.takeCorruption(match.segment) ? 'corrupt' : chunk;
       if (chunk !== 'loading') {
         const { table } = chunk;
         const first = table.countBelow(offset);

@@ -43,9 +43,10 @@ function* findRestoration(
   if (batches === 'failing') {
     const remote = context.catalog.getOrAdd(log);
     const [segment] = remote.containing(fetchOffset);
-    // This throws during an outage, for which the repair must not give up on the batch.
-    if (segment !== undefined) yield* context.pools.follower.run(checkObjects(context, remote, segment));
-    return 'corrupt';
+    // The repair must not give up on the batch because of an outage.
+    const failure = segment && (yield* context.pools.follower.run(checkObjects(context, remote, segment)));
+    if (failure instanceof MissingObjectError) return 'corrupt';
+    throw new TieringError('read', `cannot download offset ${fetchOffset}`);
   }
   if (batches !== null) return batches;
   const segment = yield* chooseSegment(context, follower, leader);
