@@ -96,7 +96,7 @@ export class LocalTier {
 
   /**
    * Only ended transactions are uploaded, so the markers of these were beyond the end of a recreated log. Any
-   * other log has rather lost an unflushed commit marker, which the coordinator may write again.
+   * other log has probably lost an unflushed commit marker, which the coordinator may write again.
    */
   transactionsWithLostMarkers(): ProducerEntry[] {
     const { offsets, producersIfAny, hasFoundLoss, isRecreated } = this.#core;

@@ -26,13 +26,14 @@ export function* resumeLeader(
   const remote = context.catalog.getOrAdd(log);
   const { mayBeLost } = log.tier;
   const segment = mayBeLost ? yield* newestSegment(context, log, leaderEpoch) : null;
-  // The log keeps its start offset for now, so that it still looks lost if this is interrupted.
   const prefix = segment && (yield* fetchPrefix(context, log, segment, log.logStartOffset));
   function* restore(): Steps<void> {
     const { topic, partition, logEndOffset } = log;
-    if (prefix !== null) log.corruption.setRecreated(true);
-    if (prefix !== null) yield* completeDisk((done) => log.restartAfter(prefix, done));
-    else if (mayBeLost && remote.finished.length === 0 && remote.deletedEndOffset > logEndOffset)
+    if (prefix !== null) {
+      // After a crash, the marker shows that the open transactions have yet to be aborted.
+      log.corruption.setRecreated(true);
+      yield* completeDisk((done) => log.restartAfter(prefix, done));
+    } else if (mayBeLost && remote.finished.length === 0 && remote.deletedEndOffset > logEndOffset)
       yield* completeDisk((done) => log.truncateFullyAndStartAt(remote.deletedEndOffset, done));
     const offset = log.logEndOffset;
     const open =
