@@ -24,6 +24,8 @@ import { eventually } from '../wait.ts';
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
 
 export const S3_CREDENTIALS = { accessKeyId: 'test', secretAccessKey: 'testsecret' } as const;
+/** How long rclone may overlook a file that was written directly to its directory. */
+export const RCLONE_CACHE_MS = 20;
 const REGION = 'us-east-1';
 const PROGRAMS = { seaweedfs: 'weed', rclone: 'rclone' } as const;
 const SEAWEEDFS_PORTS = ['s3', 'master', 'volume', 'filer'].flatMap((name) => [
@@ -200,7 +202,7 @@ export class S3Server {
       this.directory,
       `--addr=127.0.0.1:${this.#ports[0]}`,
       `--auth-key=${accessKeyId},${secretAccessKey}`,
-      '--dir-cache-time=20ms',
+      `--dir-cache-time=${RCLONE_CACHE_MS}ms`,
       // Otherwise, every ranged read hashes the entire file.
       '--etag-hash=',
     ];

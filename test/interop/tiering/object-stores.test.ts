@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateMultipartUploadCommand } from '@aws-sdk/client-s3';
 import { objectStoreSuite } from '../../conformance/suites/object-store.ts';
 import { openStore, realFiles } from '../../conformance/support/object-store-env.ts';
-import { S3_CREDENTIALS, startS3Server } from '../../harness/tiering/s3-servers.ts';
+import { RCLONE_CACHE_MS, S3_CREDENTIALS, startS3Server } from '../../harness/tiering/s3-servers.ts';
 
 const CONTENT = Buffer.from('content');
 
@@ -46,7 +47,8 @@ for (const kind of ['seaweedfs', 'rclone'] as const) {
       if (kind === 'seaweedfs') return store.put(key, CONTENT);
       const path = join(server.directory, server.bucket, key);
       mkdirSync(dirname(path), { recursive: true });
-      return writeFileSync(path, CONTENT);
+      writeFileSync(path, CONTENT);
+      return sleep(2 * RCLONE_CACHE_MS);
     };
     await objectStoreSuite(t, {
       ...realFiles(t),
