@@ -391,11 +391,7 @@ export class Follower {
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
     const log = this.#log;
     // A replica that stayed in the ISR while its log restarted gets no metadata change to clear this.
-    if (
-      log.config.tiering !== null &&
-      log.logEndOffset >= fetched.highWatermark &&
-      log.corruption.isRecreated
-    )
+    if (log.isRecreated && log.config.tiering !== null && log.logEndOffset >= fetched.highWatermark)
       log.corruption.setRecreated(false);
     return this.#applyLeaderOffsets(fetched, () => {
       this.#mustFlush = this.#needsFlush(log.logEndOffset >= fetched.highWatermark);

@@ -66,7 +66,7 @@ test('retention.bytes counts the segments after one that was lost before its upl
 
 for (const suffix of ['.log', '.indexes', '.rsm-manifest'])
   test(`a lost ${suffix} object is uploaded again before the local copy is deleted`, async () => {
-    const f = await startTiered([1], KEEP_LOCAL);
+    const f = await startTiered([1, 2], KEEP_LOCAL);
     await f.produce(9);
     await f.cluster.runFor(5000);
     const keys = f.store.keys();

@@ -94,7 +94,7 @@ for (const hasCorruption of [false, true])
     await assert.rejects(f.transact(1, 'commit'), /hanging transaction/);
   });
 
-test('a commit marker that a power loss takes is left to the coordinator', async () => {
+test('a commit marker lost in a power failure is left to the coordinator', async () => {
   expectErrors(/missing at the end/);
   const f = await startTiered([2]);
   const { cluster } = f;

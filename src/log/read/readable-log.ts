@@ -82,6 +82,11 @@ export abstract class ReadableLog {
     return this.#core.offsets.end;
   }
 
+  /** Equals `corruption.isRecreated`, but allocates nothing. */
+  get isRecreated(): boolean {
+    return this.#core.isRecreated;
+  }
+
   /** See `LogCore.hasFoundLoss`. */
   get hasFoundLoss(): boolean {
     return this.#core.hasFoundLoss;

@@ -3,6 +3,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { Restoration } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
 import type { TieredLeader } from '../../replication/follower-restore.ts';
+import { findSegment } from '../metadata/lineage.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
 import { checkObjects } from './reconciliation.ts';
@@ -42,7 +43,7 @@ function* findRestoration(
   const batches = follower.isRepairing ? yield* context.readCopy(log, fetchOffset) : null;
   if (batches === 'failing') {
     const remote = context.catalog.getOrAdd(log);
-    const [segment] = remote.containing(fetchOffset);
+    const segment = findSegment(remote, log, fetchOffset)?.segment;
     // The repair must not give up on the batch because of an outage.
     const failure = segment && (yield* context.pools.follower.run(checkObjects(context, remote, segment)));
     if (failure instanceof MissingObjectError) return 'corrupt';

@@ -85,7 +85,7 @@ export function* checkContiguous(remote: RemotePartition, log: PartitionLog): St
 
 /**
  * Keeps a changed bucket or prefix from splitting a log between two stores.
- * @returns false if there is no segment to tell by
+ * @returns false if there is no remote-only segment to check
  * @throws TieringError if the store has neither the last nor the first of the remote-only segments
  */
 export function* checkSameStore(
