@@ -1,7 +1,8 @@
 import { assert } from '../base/assert.ts';
 import type { Call } from './call.ts';
 
-const READ_ONLY_API = /^(Describe|List)|Describe$|^(ApiVersions|Fetch|FindCoordinator|OffsetFetch)$/;
+const READ_ONLY_API =
+  /^(Describe|List)|Describe$|^(ApiVersions|Fetch|FindCoordinator|OffsetFetch|OffsetForLeaderEpoch)$/;
 
 /** Asserts that a request cannot modify the cluster, meaning that it is read-only or validate-only. */
 export function assertReadOnly<Request>(
