@@ -1,0 +1,110 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { type GroupListing, OFFSET_FETCH_MAX_VERSION } from '../../client/admin/group-admin.ts';
+import { ClientError, responseError } from '../../client/client-error.ts';
+import { OFFSET_FETCH } from '../../client/group-apis.ts';
+import type { OffsetFetchResponse } from '../../protocol/messages/offset-fetch.ts';
+import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
+import type { SourceGroup, SourceGroups } from '../source-catalog.ts';
+import { chunksOf } from './chunks.ts';
+import { unreadableGroups } from './group-lister.ts';
+import { blocker, someNames, warning } from './problems.ts';
+import { asClientError, type SourceClient } from './source-client.ts';
+
+const FETCH_BY_NAME = { ...OFFSET_FETCH, maxVersion: OFFSET_FETCH_MAX_VERSION };
+const FIRST_STABLE_VERSION = 7;
+const FIRST_BATCHED_VERSION = 8;
+const GROUPS_PER_REQUEST = 100;
+
+type FetchedGroup = Pick<OffsetFetchResponse, 'errorCode' | 'topics'> & { readonly groupId: string };
+
+/** Returns the groups that have offsets. A failed broker or group does not affect the others. */
+export async function readGroupOffsets(
+  client: SourceClient,
+  listed: readonly GroupListing[],
+  requireStable: boolean,
+): Promise<SourceGroups> {
+  const groups = new Map<string, SourceGroup>();
+  const problems: MirrorProblem[] = [];
+  const failures: FetchedGroup[] = [];
+  const readBroker = async (broker: number, listings: readonly GroupListing[]): Promise<void> => {
+    try {
+      for (const chunk of chunksOf(listings, GROUPS_PER_REQUEST)) {
+        const ids = chunk.map(({ groupId }) => groupId);
+        for (const fetched of await fetchGroups(client, broker, ids, requireStable)) {
+          const { groupId, errorCode } = fetched;
+          const offsets = errorCode === ErrorCode.NONE ? offsetsOf(fetched, problems) : [];
+          if (offsets.length > 0) groups.set(groupId, { groupId, offsets });
+          if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
+            failures.push(fetched);
+        }
+      }
+    } catch (error) {
+      problems.push(unreadableGroups(asClientError(error)));
+    }
+  };
+  const committers = listed.filter(({ type }) => type !== 'share');
+  const byBroker = Map.groupBy(committers, ({ coordinator }) => coordinator);
+  await Promise.all(Array.from(byBroker, ([broker, listings]) => readBroker(broker, listings)));
+  for (const [errorCode, failed] of Map.groupBy(failures, (failure) => failure.errorCode))
+    problems.push(unreadableGroups(responseError(`OffsetFetch for ${namesOf(failed)}`, errorCode)));
+  if (committers.length < listed.length) {
+    const message =
+      `The progress of share groups is not copied: ${namesOf(listed.filter(({ type }) => type === 'share'))}. ` +
+      'Reset their start offsets on the destination before you move their consumers.';
+    problems.push(warning('share-group', null, message));
+  }
+  return { groups: [...groups.values()], problems };
+}
+
+function namesOf(groups: readonly { readonly groupId: string }[]): string {
+  return someNames(groups.map(({ groupId }) => groupId).sort());
+}
+
+/** Before Kafka 3.0, each group needs its own request. */
+async function fetchGroups(
+  client: SourceClient,
+  broker: number,
+  ids: readonly string[],
+  requireStable: boolean,
+): Promise<readonly FetchedGroup[]> {
+  const groupId = ids[0] as string;
+  let isBatched = false;
+  const response = await client.send(broker, FETCH_BY_NAME, (version) => {
+    isBatched = version >= FIRST_BATCHED_VERSION;
+    return isBatched
+      ? { groups: ids.map((id) => ({ groupId: id, topics: null })), requireStable }
+      : {
+          groupId,
+          topics: null,
+          groups: [],
+          requireStable: requireStable && version >= FIRST_STABLE_VERSION,
+        };
+  });
+  if (isBatched) {
+    if (response.groups.length === ids.length) return response.groups;
+    throw new ClientError('MALFORMED_RESPONSE', 'OffsetFetch: groups are missing from the response');
+  }
+  const others = await Promise.all(
+    ids.slice(1).map((id) => fetchGroups(client, broker, [id], requireStable)),
+  );
+  return [{ ...response, groupId }, ...others.flat()];
+}
+
+function offsetsOf({ groupId, topics }: FetchedGroup, problems: MirrorProblem[]): SourceGroup['offsets'] {
+  const offsets: SourceGroup['offsets'][number][] = [];
+  for (const { name: topic, partitions } of topics) {
+    let failure: ErrorCode = ErrorCode.NONE;
+    for (const { partitionIndex: partition, committedOffset, metadata, errorCode } of partitions) {
+      const offset = Math.min(committedOffset, Number.MAX_SAFE_INTEGER);
+      if (errorCode !== ErrorCode.NONE) failure = errorCode;
+      else if (offset >= 0) offsets.push({ topic, partition, offset, metadata: metadata ?? '' });
+    }
+    if (failure === ErrorCode.UNSTABLE_OFFSET_COMMIT) {
+      const message = `Group ${groupId} has offsets for ${topic} in an open transaction. Wait until it ends.`;
+      problems.push(blocker('offsets-unstable', topic, message));
+    } else if (failure !== ErrorCode.NONE) {
+      problems.push({ ...unreadableGroups(responseError(`OffsetFetch for ${groupId}`, failure)), topic });
+    }
+  }
+  return offsets;
+}

@@ -1,0 +1,63 @@
+import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
+
+/** The problems of synchronization and cutover, and whether each can pass without a change to the mirror. */
+const PASSES_BY_WAITING = {
+  'acls-not-copied': false,
+  'config-rejected': false,
+  'configs-unreadable': false,
+  'cutover-rejected': false,
+  'destination-unavailable': true,
+  'failing-over': false,
+  'group-active-here': true,
+  'group-active-on-source': true,
+  'groups-hidden': false,
+  lag: true,
+  'local-offsets-ahead': false,
+  'local-offsets-behind': false,
+  'no-topics': false,
+  'offsets-denied': false,
+  'offsets-unreadable': true,
+  'offsets-unstable': true,
+  'open-transactions': true,
+  'outcome-unknown': true,
+  'partitions-not-mirrored': true,
+  paused: false,
+  'share-group': false,
+  'source-cluster-changed': false,
+  'source-deleted': false,
+  'source-diverged': false,
+  'source-recreated': false,
+  'source-unavailable': true,
+  'source-written': true,
+  stopped: false,
+  'topic-exists': false,
+  'topic-not-attached': true,
+  'topic-rejected': false,
+  'unknown-topic': false,
+} as const;
+
+export type ProblemCode = keyof typeof PASSES_BY_WAITING;
+
+const MAX_LISTED_NAMES = 5;
+
+export function passesByWaiting({ code }: Pick<MirrorProblem, 'code'>): boolean {
+  return Object.hasOwn(PASSES_BY_WAITING, code) && PASSES_BY_WAITING[code as ProblemCode];
+}
+
+export function blocker(code: ProblemCode, topic: string | null, message: string): MirrorProblem {
+  return { code, severity: 'blocker', topic, message };
+}
+
+export function warning(code: ProblemCode, topic: string | null, message: string): MirrorProblem {
+  return { code, severity: 'warning', topic, message };
+}
+
+export function isBlocker({ severity }: MirrorProblem): boolean {
+  return severity === 'blocker';
+}
+
+/** Lists the first few names and counts the rest. */
+export function someNames(names: readonly (string | number)[]): string {
+  const more = names.length - MAX_LISTED_NAMES;
+  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
