@@ -227,6 +227,14 @@ export class BrokerConfig implements ConfigReader {
     return canReread ? this.#listenerSetting(listenerName, name)?.unresolvedText : undefined;
   }
 
+  /** Resolves variables with the static providers, which read only regular files. Returns null on failure. */
+  resolveVariables(text: string): string | null {
+    const { providers } = this.#hostInfo;
+    if (providers === undefined) return null;
+    const staticSettings = new Map([...this.#settings].filter(([, { isDynamic }]) => isDynamic !== true));
+    return rereadVariables({ text, unresolvedText: text, origin: '' }, staticSettings, providers);
+  }
+
   #listenerSetting(listenerName: string, name: BrokerConfigName): Setting | undefined {
     return (
       this.#settings.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? this.#settings.get(name)

@@ -44,6 +44,7 @@ test("a topic without overrides has Kafka's defaults", () => {
     minInsyncReplicas: 1,
     tiering: null,
     deletesRemoteOnDisable: false,
+    mirror: null,
   });
 });
 

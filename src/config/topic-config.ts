@@ -82,6 +82,8 @@ export interface ResolvedTopicConfig {
   readonly tiering: TopicTiering | null;
   /** `remote.log.delete.on.disable`. */
   readonly deletesRemoteOnDisable: boolean;
+  /** `odradek.mirror`: the mirror that writes this read-only topic. */
+  readonly mirror: string | null;
 }
 
 /** The configs of a tiered topic, with inherited values resolved. -1 means unlimited. */
@@ -97,6 +99,9 @@ export interface TopicTiering {
   /** `remote.copy.lag.bytes`: a segment is uploaded once this many bytes follow it. */
   readonly copyLagBytes: number;
 }
+
+/** Marks a read-only topic. Only the controller sets and removes it. */
+export const MIRROR_CONFIG = 'odradek.mirror';
 
 /** Maximum length of a client-supplied string quoted in an error message. */
 const MAX_SHOWN_LENGTH = 200;
@@ -178,6 +183,7 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrid
     minInsyncReplicas: value('min.insync.replicas'),
     tiering: value('remote.storage.enable') ? resolveTiering(value) : null,
     deletesRemoteOnDisable: value('remote.log.delete.on.disable'),
+    mirror: value(MIRROR_CONFIG),
   };
 }
 

@@ -11,7 +11,7 @@ import {
   AllocateProducerIdsResponse,
 } from '../protocol/messages/allocate-producer-ids.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messages/alter-partition.ts';
-import { ReplicaLogsRequest, ReplicaLogsResponse } from '../protocol/extensions/replica-logs.ts';
+import { MirrorCommandRequest, MirrorCommandResponse } from '../protocol/extensions/mirror-messages.ts';
 import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
@@ -33,7 +33,7 @@ const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] =
   [ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest, BrokerHeartbeatResponse],
   [ApiKey.ALLOCATE_PRODUCER_IDS, AllocateProducerIdsRequest, AllocateProducerIdsResponse],
   [ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationRequest, ControllerRegistrationResponse],
-  [ApiKey.ASSIGN_REPLICAS_TO_DIRS, ReplicaLogsRequest, ReplicaLogsResponse],
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS, MirrorCommandRequest, MirrorCommandResponse],
 ];
 
 export interface NodeApisServices extends ForwardServices {

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/messages/allocate-producer-ids.ts';
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../../protocol/messages/alter-partition.ts';
-import { ReplicaLogsRequest, ReplicaLogsResponse } from '../../protocol/extensions/replica-logs.ts';
+import { MirrorCommandRequest, MirrorCommandResponse } from '../../protocol/extensions/mirror-messages.ts';
 import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
@@ -116,7 +116,7 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.UNREGISTER_BROKER]: defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse),
   [ApiKey.ALLOCATE_PRODUCER_IDS]: defineCall(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
   [ApiKey.CONTROLLER_REGISTRATION]: defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse),
-  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(ReplicaLogsRequest, ReplicaLogsResponse),
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(MirrorCommandRequest, MirrorCommandResponse),
   [ApiKey.UNREGISTER_CONTROLLER]: defineCall(UnregisterControllerRequest, UnregisterControllerResponse),
 };
 const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
@@ -143,7 +143,7 @@ export interface ControllerChannels {
   readonly heartbeats: ControllerRequestSender;
   /** AlterPartition and the other requests that a node sends on its own behalf. */
   readonly internal: ControllerRequestSender;
-  /** Requests forwarded on behalf of clients. */
+  /** Requests forwarded on behalf of clients, and mirror commands, which must not delay ISR changes. */
   readonly forwarding: ControllerRequestSender;
 }
 
@@ -185,7 +185,7 @@ export class ControllerLink extends RequestChannel {
     const isSessionApi = SESSION_APIS.has(apiKey);
     const sender = isSessionApi
       ? connections.heartbeats
-      : context === null
+      : context === null && !('mirrorCommand' in body)
         ? connections.internal
         : connections.forwarding;
     type Response = ControllerApis[K]['response'];
@@ -211,7 +211,10 @@ export class ControllerLink extends RequestChannel {
       (errorCode, response, source) => {
         // The caller of a forwarded request or of an internal topic creation expects to see the change in the
         // local metadata.
-        const needsCatchUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
+        const needsCatchUp =
+          context !== null ||
+          apiKey === ApiKey.CREATE_TOPICS ||
+          ('awaitsMetadata' in body && body.awaitsMetadata);
         if (!needsCatchUp || response === null) done(errorCode, response);
         else this.#catchUp(sender, source, () => done(errorCode, response));
       },

@@ -237,6 +237,15 @@ export const topicConfigs = {
       doc: 'Minimum number of in-sync replicas required to accept and acknowledge a write with acks=all.',
     }),
   },
+  'odradek.mirror': {
+    serverDefaults: [],
+    ...string({
+      default: null,
+      importance: 'LOW',
+      internal: true,
+      doc: 'The mirror that writes this read-only topic. Clients can neither set nor remove it.',
+    }),
+  },
   preallocate: {
     serverDefaults: ['log.preallocate'],
     ...boolean({

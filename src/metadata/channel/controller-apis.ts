@@ -1,5 +1,6 @@
 import type { ApiKey } from '../../protocol/api-keys.ts';
-import type { ReplicaLogReport, ReplicaLogsResponse } from '../../protocol/extensions/replica-logs.ts';
+import type { MirrorCommandResponse } from '../../protocol/extensions/mirror-messages.ts';
+import type { ReplicaLogReport } from '../../protocol/extensions/replica-logs.ts';
 import type {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
@@ -153,8 +154,13 @@ export interface ControllerApis {
     response: InputOf<typeof ControllerRegistrationResponse>;
   };
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: {
-    request: AssignReplicasToDirsRequest & { replicaLogs?: ReplicaLogReport[] };
-    response: InputOf<typeof ReplicaLogsResponse>;
+    request: AssignReplicasToDirsRequest & {
+      replicaLogs?: ReplicaLogReport[];
+      mirrorCommand?: Buffer | null;
+      /** Not sent. Delays the response until the local metadata includes the change. */
+      awaitsMetadata?: boolean;
+    };
+    response: InputOf<typeof MirrorCommandResponse>;
   };
   [ApiKey.UNREGISTER_CONTROLLER]: {
     request: UnregisterControllerRequest;

@@ -1,0 +1,47 @@
+import { assert } from '../../../base/assert.ts';
+import { BrokerError } from '../../../base/broker-error.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import { bucketSource } from '../../../config/mirror/bucket-settings.ts';
+import { resolveSecrets } from '../../../config/mirror/mirror-secrets.ts';
+import { configError, listOf, redactSecrets } from '../../../config/settings.ts';
+import type { OpenObjectStore } from '../../../io/object-store.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
+import type { MirrorDefinition } from '../../../protocol/mirrors/mirror-state.ts';
+import { clientSecurity } from '../../../security/client-security.ts';
+import type { SourceAccess } from '../mirror-context.ts';
+
+export interface SourcePorts extends SecurityPorts {
+  readonly openObjectStore?: OpenObjectStore;
+}
+
+/**
+ * Reads the mirror's secrets anew, but does not contact the source.
+ * @throws BrokerError `CONFIG_INVALID`, whose message contains no secrets
+ */
+export function openSource(
+  config: BrokerConfig,
+  ports: SourcePorts,
+  definition: Pick<MirrorDefinition, 'name' | 'settings'>,
+): SourceAccess {
+  const settings = resolveSecrets(config, definition.settings);
+  if (settings.has('remote.storage')) {
+    assert(ports.openObjectStore !== undefined, 'a bucket source requires the object store port');
+    const { store, keyPrefix } = bucketSource(settings, config);
+    return { kind: 'bucket', store: ports.openObjectStore(store), keyPrefix };
+  }
+  const properties = new Map([...settings].map(([name, { text }]) => [name, text]));
+  const timeout = properties.get('request.timeout.ms');
+  try {
+    const options = {
+      bootstrap: listOf(settings, 'bootstrap.servers'),
+      clientId: properties.get('client.id') ?? `odradek-mirror-${definition.name}`,
+      ...(timeout !== undefined && { requestTimeoutMs: Number(timeout) }),
+      // A certificate that the source rejects appears as a connection failure in the mirror's status.
+      security: clientSecurity(ports, properties, () => undefined),
+      dryRun: true,
+    };
+    return { kind: 'cluster', options };
+  } catch (error) {
+    throw error instanceof BrokerError ? configError([redactSecrets(settings, error.message)]) : error;
+  }
+}
