@@ -112,7 +112,7 @@ export function* fetchManifest(store: ObjectStore, keys: SegmentKeys): Steps<Man
 }
 
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
-function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
+export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
   const count = range !== null && range.lengthBytes < TINY_INDEX_BYTES ? 3 : 2;
   const outcomes: (Buffer | ObjectStoreError)[] = [];
   yield (resume) => {
@@ -128,7 +128,8 @@ function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null)
   return first;
 }
 
-function parseManifest(key: string, bytes: Buffer): Manifest {
+/** @throws RemoteFormatError */
+export function parseManifest(key: string, bytes: Buffer): Manifest {
   const invalid = (why: string): Error => new RemoteFormatError(`Cannot use the manifest ${key}: ${why}`);
   let root: unknown;
   try {

@@ -1,0 +1,60 @@
+/** The object keys of backups; see docs/reference/backup-format.md. */
+import type { Uuid } from '../../base/uuid.ts';
+
+/** Has no topic ID, so it cannot be a topic's directory. */
+export const BACKUP_DIRECTORY = 'odradek-backup/';
+export const STATE_DIRECTORY = `${BACKUP_DIRECTORY}v1/state/`;
+export const COPIES_DIRECTORY = `${BACKUP_DIRECTORY}v1/copies/`;
+
+const VERSION_DIGITS = 16;
+const VERSION = /(?:^|\/)(\d{16})-(\d{16})-(\d+)-(\d+)\.[a-z.]+$/;
+const DOCUMENT_PATH = /^([^/]+)\/([^/]+)\/\d{16}-\d{16}-\d+-\d+\.jsonl\.gz$/;
+
+/** Makes a key unique, and sorts it after those that it replaces. */
+export interface ObjectVersion {
+  /** The writer's leader epoch or metadata offset, so that a stale writer cannot replace newer state. */
+  readonly rank: number;
+  readonly sequence: number;
+  readonly brokerId: number;
+  readonly metadataOffset: number;
+}
+
+export function formatVersion({ rank, sequence, brokerId, metadataOffset }: ObjectVersion): string {
+  const padded = [rank, sequence].map((value) => String(value).padStart(VERSION_DIGITS, '0'));
+  return [...padded, brokerId, metadataOffset].join('-');
+}
+
+export function parseVersion(key: string): ObjectVersion | null {
+  const [rank, sequence = 0, brokerId = 0, metadataOffset = 0] =
+    VERSION.exec(key)?.slice(1).map(Number) ?? [];
+  return rank === undefined ? null : { rank, sequence, brokerId, metadataOffset };
+}
+
+export function parseDocumentKey(
+  keyPrefix: string,
+  key: string,
+): { readonly backupId: string; readonly name: string } | null {
+  const directory = keyPrefix + STATE_DIRECTORY;
+  const [, backupId, name = ''] = DOCUMENT_PATH.exec(key.slice(directory.length)) ?? [];
+  return backupId !== undefined && key.startsWith(directory) ? { backupId, name } : null;
+}
+
+/** @param instanceId the topic ID of `__remote_log_metadata`, which differs even if a cluster ID is reused */
+export function formatBackupId(clusterId: string, instanceId: Uuid): string {
+  return `${clusterId.replace(/[^\w-]/g, '_')}.${instanceId}`;
+}
+
+export function instanceIdOf(backupId: string): Uuid {
+  return backupId.slice(backupId.indexOf('.') + 1);
+}
+
+/** Names both the document of a compacted partition and the directory of its parts. */
+export function copyName({
+  topicId,
+  partition,
+}: {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}): string {
+  return `copy.${topicId}.${partition}`;
+}

@@ -1,0 +1,93 @@
+/** Finds the segments and backups under a prefix in one pass. */
+import type { Steps } from '../../base/steps.ts';
+import { isValidUuid, type Uuid } from '../../base/uuid.ts';
+import { MAX_LISTED_KEYS, type ObjectStore } from '../../io/object-store.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
+import { parseManifestKey } from '../../tiering/layout/object-keys.ts';
+import { SourceError } from '../source-catalog.ts';
+import { MAX_PARTITION_COUNT } from './backup-documents.ts';
+import { BACKUP_DIRECTORY, COPIES_DIRECTORY, parseDocumentKey, STATE_DIRECTORY } from './backup-keys.ts';
+
+/** Each takes about 500 bytes of memory. */
+const MAX_SEGMENTS = 500_000;
+const SEGMENT_PATH = /^(.*\/)?([\w.-]+)-([\w-]{22})\/(\d+)\/\d{20}-[\w-]{22}\.[a-z-]+$/;
+export const MANIFEST_SUFFIX = '.rsm-manifest';
+
+export interface ListedTopic {
+  readonly name: string;
+  /** The manifest keys of each partition, by start offset. An upload without a manifest is incomplete. */
+  readonly partitions: Map<number, string[]>;
+}
+
+export class BucketListing {
+  readonly topics = new Map<Uuid, ListedTopic>();
+  /** The newest key of each document, by backup ID and name. */
+  readonly backups = new Map<string, Map<string, string>>();
+  readonly manifestsWithoutLog = new Set<string>();
+  /** Includes the topics that are not selected. */
+  hasSegments = false;
+  /** A longer prefix that has segments or backups. */
+  nestedPrefix: string | null = null;
+  hasUnknownFormat = false;
+  requestCount = 0;
+  readonly #keyPrefix: string;
+  readonly #isSelected: (topic: string, topicId: Uuid) => boolean;
+  #segmentCount = 0;
+  #lastLogKey = '';
+
+  constructor(keyPrefix: string, isSelected: (topic: string, topicId: Uuid) => boolean) {
+    this.#keyPrefix = keyPrefix;
+    this.#isSelected = isSelected;
+  }
+
+  /** @throws ObjectStoreError, SourceError */
+  *load(store: ObjectStore): Steps<this> {
+    for (let afterKey = ''; ; ) {
+      const keys = yield* completeStore<string[]>((done) => store.list(this.#keyPrefix, afterKey, done));
+      this.requestCount++;
+      for (const key of keys) {
+        const skipped = this.#add(key);
+        const skippedEnd = skipped === null ? key : `${this.#keyPrefix}${skipped}~`;
+        afterKey = skippedEnd > key ? skippedEnd : key;
+      }
+      if (keys.length < MAX_LISTED_KEYS) return this;
+    }
+  }
+
+  /** Returns the key's directory if the rest of it need not be listed. */
+  #add(key: string): string | null {
+    const path = key.slice(this.#keyPrefix.length);
+    if (path.startsWith(COPIES_DIRECTORY)) return COPIES_DIRECTORY;
+    if (path.startsWith(BACKUP_DIRECTORY)) {
+      this.hasUnknownFormat ||= !path.startsWith(STATE_DIRECTORY);
+      const { backupId, name = '' } = parseDocumentKey(this.#keyPrefix, key) ?? {};
+      if (backupId !== undefined)
+        this.backups.set(backupId, (this.backups.get(backupId) ?? new Map<string, string>()).set(name, key));
+      return null;
+    }
+    const directory = path.slice(0, path.indexOf('/') + 1) || null;
+    const [, parent, name, topicId = '', digits] = SEGMENT_PATH.exec(path) ?? [];
+    const nested = parent ?? path.slice(0, path.indexOf(`/${BACKUP_DIRECTORY}`) + 1);
+    if (nested !== '') this.nestedPrefix ??= this.#keyPrefix + nested;
+    const partition = Number(digits);
+    if (nested !== '' || name === undefined || !isValidUuid(topicId) || partition >= MAX_PARTITION_COUNT)
+      return /-[\w-]{22}\/$/.test(directory ?? '') ? null : directory;
+    const isManifest = parseManifestKey(key) !== null;
+    this.hasSegments ||= isManifest;
+    if (!this.#isSelected(name, topicId)) return directory;
+    if (key.endsWith('.log')) this.#lastLogKey = key;
+    if (!isManifest) return null;
+    if (++this.#segmentCount > MAX_SEGMENTS)
+      throw new SourceError(
+        `The selected topics have more than ${MAX_SEGMENTS} segments; restore fewer topics at a time`,
+      );
+    if (this.#lastLogKey !== `${key.slice(0, -MANIFEST_SUFFIX.length)}.log`)
+      this.manifestsWithoutLog.add(key);
+    const topic = this.topics.get(topicId) ?? { name, partitions: new Map<number, string[]>() };
+    const keys = topic.partitions.get(partition) ?? [];
+    keys.push(key);
+    topic.partitions.set(partition, keys);
+    this.topics.set(topicId, topic);
+    return null;
+  }
+}

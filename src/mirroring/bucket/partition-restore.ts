@@ -1,0 +1,178 @@
+import { runSteps, type Steps } from '../../base/steps.ts';
+import type { TaskPool } from '../../tiering/tasks/task-pool.ts';
+import type { RecordSink, SourceOffsets } from '../record-source.ts';
+import { SourceError } from '../source-catalog.ts';
+import { isBadObject, isBucketFailure, isNotFound } from './bucket-steps.ts';
+import type { BucketOptions } from './bucket-view.ts';
+import { OldFormatError, SegmentReader, type VerifiedBatch } from './segment-reader.ts';
+import type { Extent, StoredLog } from './stored-log.ts';
+
+const MAX_WRITE_BYTES = 1 << 20;
+
+export interface RestoreContext extends BucketOptions {
+  /** A task holds one download in memory. */
+  readonly downloads: TaskPool;
+  /** Waits for the throttle, and returns the size of the reader's next download. */
+  readonly admit: (reader: SegmentReader) => Steps<number>;
+}
+
+/** Copies one partition from a bucket to a sink. */
+export class PartitionRestore {
+  confirmedMs = 0;
+  readonly #context: RestoreContext;
+  readonly #sink: RecordSink;
+  #update: { readonly log: StoredLog; readonly listedMs: number } | null = null;
+  #log: StoredLog | null = null;
+  #isRunning = false;
+  #isClosed = false;
+  /** Exceeds the fetch offset if compaction has removed the last batches of a segment. */
+  #scannedOffset = 0;
+
+  constructor(context: RestoreContext, sink: RecordSink) {
+    this.#context = context;
+    this.#sink = sink;
+  }
+
+  /** Takes effect after the current segment. */
+  update(log: StoredLog, listedMs: number): void {
+    this.#update = { log, listedMs };
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    runSteps(this.#context.ports.clock, this.#run(), (error) => {
+      this.#isRunning = false;
+      if (error !== null) this.fail(error);
+    });
+  }
+
+  fail(error: unknown): void {
+    if (!isBucketFailure(error)) throw error;
+    if (!this.#isActive()) return;
+    if (error instanceof OldFormatError) this.#sink.stop('old-message-format', error.message);
+    else this.#sink.interrupt(error.message);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #isActive(): boolean {
+    return !this.#isClosed && !this.#sink.isEnded;
+  }
+
+  get #offset(): number {
+    return Math.max(this.#sink.fetchOffset, this.#scannedOffset);
+  }
+
+  *#run(): Steps<void> {
+    while (this.#update !== null && this.#isActive()) {
+      const { log, listedMs } = this.#update;
+      this.#update = null;
+      this.#validate(log);
+      if (!this.#isActive()) return;
+      const sink = this.#sink;
+      const offsets = offsetsOf(log);
+      if (this.#log !== null) yield (resume) => sink.write(Buffer.alloc(0), offsets, resume);
+      else
+        yield (resume) =>
+          sink.begin(
+            sink.lastCopied === null ? { ...offsets, logStartOffset: log.startOffset } : offsets,
+            resume,
+          );
+      this.#log = log;
+      this.confirmedMs = listedMs;
+      while (this.#isActive() && this.#offset < log.endOffset) {
+        yield* this.#copyNext(log);
+        if (this.#update !== null) break;
+      }
+      if (this.#offset >= log.endOffset && log.badTail !== undefined)
+        throw new SourceError(log.badTail.message);
+    }
+  }
+
+  #validate(log: StoredLog): void {
+    const sink = this.#sink;
+    if (sink.lastCopied === null) return;
+    const { endOffset, sourceEpoch } = sink.lastCopied;
+    const { copy } = log.objects;
+    if (log.contradicts(endOffset, sourceEpoch))
+      sink.stop(
+        'source-truncated',
+        `A later leader has replaced offset ${endOffset - 1} of epoch ${sourceEpoch} in the bucket.`,
+      );
+    else if (endOffset > log.endOffset)
+      // The source uploads a discarded segment again, and continues after expired ones.
+      sink.interrupt(
+        log.badTail?.message ??
+          `The bucket no longer has offset ${endOffset - 1} or any later one; the topic may have been deleted`,
+      );
+    else if (
+      copy?.lapsedOffsets.includes(endOffset) === true &&
+      copy.rewrittenMs !== this.#log?.objects.copy?.rewrittenMs
+    )
+      sink.stop(
+        'tombstones-expired',
+        `The source may have removed tombstones after offset ${endOffset - 1} between two backups.`,
+      );
+  }
+
+  *#copyNext(log: StoredLog): Steps<void> {
+    const offset = this.#offset;
+    if (offset < log.startOffset) return this.#sink.reportMissing(log.startOffset);
+    const hole = log.holes.find(({ startOffset, endOffset }) => startOffset <= offset && offset < endOffset);
+    if (hole !== undefined) return this.#sink.reportMissing(hole.endOffset);
+    let message = '';
+    for (const extent of log.containing(offset)) {
+      try {
+        return yield* this.#copyExtent(log, extent);
+      } catch (error) {
+        if (!isBadObject(error) || error instanceof OldFormatError) throw error;
+        if (this.#offset > offset) return;
+        const canSkip = log.objects.copy === null && !isNotFound(error);
+        message =
+          error.message +
+          (canSkip ? '. Replace the object, or remove its manifest to give up its records' : '');
+      }
+    }
+    throw new SourceError(message);
+  }
+
+  *#copyExtent(log: StoredLog, { segment, endOffset }: Extent): Steps<void> {
+    const { downloads } = this.#context;
+    const reader = new SegmentReader(this.#context, segment);
+    yield* downloads.run(reader.open(this.#offset));
+    while (this.#isActive() && !reader.isAtEnd && this.#offset < endOffset)
+      yield* downloads.run(this.#copyChunk(log, reader, endOffset));
+    this.#scannedOffset = endOffset;
+  }
+
+  *#copyChunk(log: StoredLog, reader: SegmentReader, endOffset: number): Steps<void> {
+    if (!this.#isActive()) return;
+    const sink = this.#sink;
+    const batches = (yield* reader.read(yield* this.#context.admit(reader))).filter(
+      (batch) => batch.endOffset <= endOffset,
+    );
+    for (let first = 0; this.#isActive(); ) {
+      while ((batches[first]?.endOffset ?? Infinity) <= sink.fetchOffset) first++;
+      if (first === batches.length) return;
+      // A copy, because the sink may also modify the batches that it does not append.
+      const records = concatenate(batches, first);
+      yield (resume) => sink.write(records, offsetsOf(log), resume);
+      yield;
+    }
+  }
+}
+
+/** Objects also vanish when their topic is deleted, so that alone must not delete restored records. */
+function offsetsOf(log: StoredLog): SourceOffsets {
+  return { logStartOffset: log.deletedOffset, highWatermark: log.endOffset };
+}
+
+function concatenate(batches: readonly VerifiedBatch[], first: number): Buffer {
+  const parts: Buffer[] = [];
+  for (let i = first, sizeBytes = 0; i < batches.length && sizeBytes < MAX_WRITE_BYTES; i++) {
+    const { bytes } = batches[i] as VerifiedBatch;
+    parts.push(bytes);
+    sizeBytes += bytes.length;
+  }
+  return Buffer.concat(parts);
+}
