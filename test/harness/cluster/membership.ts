@@ -4,8 +4,8 @@ import { realPorts } from '../clients/real-ports.ts';
 import { eventually } from '../wait.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
-/** A Metadata version that all Odradek releases support. */
-const METADATA_VERSION = 9;
+/** A Metadata version that Kafka 2.1 and all Odradek releases support. */
+const METADATA_VERSION = 7;
 const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
 
 /**

@@ -44,11 +44,11 @@ export function provideJavaScriptClient(): Promise<string> {
   });
 }
 
-/** Returns the path of the program that drives franz-go. */
-export async function provideGoClient(): Promise<string> {
-  const sources = readdirSync(GO_SOURCE).map((file) => readFileSync(join(GO_SOURCE, file), 'utf8'));
+/** Builds a Go module, by default the one that drives franz-go, and returns the path of its program. */
+export async function provideGoClient(module: string = GO_SOURCE): Promise<string> {
+  const sources = readdirSync(module).map((file) => readFileSync(join(module, file), 'utf8'));
   const directory = await cached('go', sources, async (cwd) => {
-    cpSync(GO_SOURCE, cwd, { recursive: true });
+    cpSync(module, cwd, { recursive: true });
     await step(cwd, tool('go'), ['build', '-o', 'client', '.']);
   });
   return join(directory, 'client');

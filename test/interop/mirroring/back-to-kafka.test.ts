@@ -1,0 +1,82 @@
+// Moves promoted topics, with their mapped producer IDs and empty batches, to an Apache Kafka broker.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
+import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
+import { toolOrSkip } from '../../harness/environment.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
+import {
+  clusterSettings,
+  crash,
+  metadataOf,
+  odradek,
+  produce,
+  readTopic,
+  startOdradek,
+  WAIT,
+} from './clusters.ts';
+import { Guide } from './guide.ts';
+import { assertSameRecords, SourceLoad, TOPICS } from './source-load.ts';
+
+test('a Kafka broker is rejected while a mirror exists, and serves its topics afterwards', async (t) => {
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
+  if (tools === null || toolOrSkip(t, 'kcat') === null || toolOrSkip(t, 'python3') === null) return;
+  const source = await startOdradek(t);
+  const load = await SourceLoad.start(t, source);
+  await load.stopAndCompact();
+  const cluster = await NodeCluster.prepare(t, {
+    voters: 'configured',
+    nodes: [
+      // Its cleaner would remove the empty batches before Kafka gets them.
+      {
+        id: 1,
+        roles: 'broker,controller',
+        program: ODRADEK_NODE,
+        settings: { 'log.cleaner.enable': 'false' },
+      },
+      { id: 2, roles: 'broker', program: kafkaProgram(tools) },
+    ],
+    settings: clusterSettings(1),
+  });
+  await cluster.format();
+  await cluster.start([1]);
+  const destination = cluster.node(1).process;
+  const kafka = cluster.node(2).process;
+  const guide = new Guide(t, { kafka: source.bootstrap, odradek: destination.bootstrap });
+  await guide.follow('Migrating', 1);
+  await guide.follow('Migrating', 4);
+
+  kafka.launch();
+  const isRejected = () => destination.lines.some((line) => /regist.*mirror/i.test(line));
+  await eventually('the controller rejects the Kafka broker', isRejected, WAIT);
+  assert.deepEqual(
+    (await metadataOf(destination)).brokers.map(({ id }) => id),
+    [1],
+  );
+  await kafka.kill();
+
+  await guide.follow('Migrating', 6);
+  await cluster.start([2]);
+  await odradek(destination, `topics reassign ${TOPICS.join(' ')} --brokers 2 -r 1`);
+  await assertSameRecords(source, kafka, TOPICS);
+  await crash(cluster, 2);
+  await assertSameRecords(source, kafka, TOPICS);
+
+  await produce(kafka, 'compacted', ['first:new']);
+  await retryUntilPasses(async () => {
+    await produce(kafka, 'compacted', ['roll:x']);
+    const records = (await readTopic(kafka, 'compacted')).filter(
+      ({ partition, key }) => partition === 0 && key === 'first',
+    );
+    assert.deepEqual(
+      records.map(({ payload }) => payload),
+      ['new'],
+      'Kafka compacts the log',
+    );
+  }, WAIT);
+  assert.deepEqual(
+    kafka.lines.filter((line) => line.includes(' ERROR ')),
+    [],
+  );
+});

@@ -1,0 +1,124 @@
+/** Fills a source with plain, compacted and transactional topics, and compares their copies. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { MemberProcess } from '../../harness/clients/member-process.ts';
+import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
+import { providePythonClient } from '../../harness/registry-clients/install.ts';
+import { run } from '../../harness/run.ts';
+import { eventually } from '../../harness/wait.ts';
+import { catchUp, crash, odradek, produce, type Reachable, readTopic, WAIT } from './clusters.ts';
+
+export const TOPICS = ['plain', 'compacted', 'transactional'] as const;
+const COMPACTION = '-c cleanup.policy=compact -c segment.ms=500 -c min.cleanable.dirty.ratio=0';
+/** Inside a batch. */
+const START_OFFSET = 32;
+
+/** Runs load.py. */
+export class SourceLoad {
+  readonly #source: NodeCluster;
+  readonly #process: MemberProcess;
+
+  private constructor(source: NodeCluster, process: MemberProcess) {
+    this.#source = source;
+    this.#process = process;
+  }
+
+  /** Resolves once `plain` is trimmed and `compacted` has been cleaned. */
+  static async start(t: TestContext, source: NodeCluster): Promise<SourceLoad> {
+    const layout = `-p 2 -r ${source.nodes.length}`;
+    await odradek(source, `topics create plain ${layout}`);
+    await odradek(source, `topics create transactional ${layout} -c message.timestamp.type=LogAppendTime`);
+    await odradek(source, `topics create compacted ${layout} ${COMPACTION}`);
+    const args = [join(import.meta.dirname, 'load.py'), source.bootstrap];
+    const load = new SourceLoad(source, new MemberProcess(t, await providePythonClient(), args));
+    await load.#advance(10);
+    await odradek(source, `topics trim plain --offset ${START_OFFSET} --yes`);
+    const isCleaned = async () =>
+      ((await readTopic(source, 'compacted', 'read_uncommitted'))[0]?.offset ?? 0) > 0;
+    await eventually('the source has compacted its log', isCleaned, WAIT);
+    return load;
+  }
+
+  /** Kills the broker with each ID on both sides at the same time. */
+  async crashBrokers(destination: NodeCluster, ids: readonly number[]): Promise<void> {
+    for (const id of ids) {
+      await catchUp(destination);
+      const clusters = [this.#source, destination].filter(({ nodes }) => id <= nodes.length);
+      await Promise.all(clusters.map((cluster) => crash(cluster, id)));
+      await this.#advance(5);
+    }
+  }
+
+  /** Stops the load, and waits until the source and any mirror of it have nothing left to compact. */
+  async stopAndCompact(destination?: Reachable): Promise<void> {
+    await this.#process.terminate('SIGTERM');
+    assert.match(this.#process.output, /^finished$/m);
+    let rollCount = 0;
+    for (const cluster of destination === undefined ? [this.#source] : [this.#source, destination]) {
+      if (cluster === destination) await catchUp(destination);
+      const isCompacted = async (): Promise<boolean> => {
+        for (const partition of [0, 1])
+          await produce(this.#source, 'compacted', [`roll-${rollCount++}:x`], partition);
+        const records = await readTopic(cluster, 'compacted', 'read_uncommitted');
+        return new Set(records.map(({ partition, key }) => `${partition} ${key}`)).size === records.length;
+      };
+      await eventually(`${cluster.bootstrap} has one record per key`, isCompacted, WAIT);
+    }
+  }
+
+  /** Stops the load, and requires the same record at every offset. */
+  async stopAndCompare(destination: Reachable): Promise<void> {
+    await this.stopAndCompact(destination);
+    await catchUp(destination);
+    await assertSameRecords(this.#source, destination, TOPICS);
+
+    assert.equal((await readTopic(destination, 'plain'))[0]?.offset, START_OFFSET);
+    const outcomes = async (isolation: string) =>
+      new Set((await readTopic(destination, 'transactional', isolation)).map(({ payload }) => payload));
+    assert.deepEqual(await outcomes('read_committed'), new Set(['commit']));
+    assert.deepEqual(await outcomes('read_uncommitted'), new Set(['commit', 'abort']));
+  }
+
+  async #advance(rounds: number): Promise<void> {
+    const completed = (): number => {
+      assert.ok(this.#process.running, this.#process.output);
+      return this.#process.output.split('round\n').length;
+    };
+    const target = completed() + rounds;
+    await eventually('the load makes progress', () => completed() >= target, WAIT);
+  }
+}
+
+/** Compares the topics at both isolation levels. */
+export async function assertSameRecords(
+  source: Reachable,
+  copy: Reachable,
+  topics: readonly string[],
+): Promise<void> {
+  for (const topic of topics)
+    for (const isolation of ['read_uncommitted', 'read_committed']) {
+      const [expected, actual] = await Promise.all([
+        readTopic(source, topic, isolation),
+        readTopic(copy, topic, isolation),
+      ]);
+      assert.notEqual(expected.length, 0, `${topic} is empty`);
+      for (let i = 0; i <= expected.length; i++)
+        assert.deepEqual({ isolation, record: actual[i] }, { isolation, record: expected[i] });
+    }
+}
+
+/** Promotes the mirror while a group is partway through `plain`, which must then read exactly the rest. */
+export async function assertGroupMoves(source: Reachable, destination: Reachable): Promise<void> {
+  const consume = async ({ bootstrap }: Reachable, limit: string): Promise<string[]> => {
+    const args = ['-b', bootstrap, '-G', 'readers', '-Xauto.offset.reset=earliest', '-qf', '%p %o\n'];
+    return (await run('kcat', [...args, limit, 'plain'], WAIT)).stdout.split('\n').slice(0, -1);
+  };
+  const before = await consume(source, '-c100');
+  await odradek(destination, 'mirror promote prod --yes --timeout 2m');
+  const after = await consume(destination, '-e');
+  const expected = (await readTopic(source, 'plain')).map(
+    ({ partition, offset }) => `${partition} ${offset}`,
+  );
+  assert.deepEqual([...before, ...after].sort(), expected.sort());
+}
