@@ -270,7 +270,7 @@ export class Connection {
     this.#state = 'negotiating';
     const { name, version: softwareVersion } = this.#options.software;
     const request = { clientSoftwareName: name, clientSoftwareVersion: softwareVersion };
-    this.#sendHandshakeRequest(API_VERSIONS, request, version, (result) => this.#onVersions(result));
+    this.#sendHandshakeRequest(API_VERSIONS, request, version, (result) => this.#onVersions(version, result));
   }
 
   /** Sends a handshake request, bypassing the queue. */
@@ -310,13 +310,14 @@ export class Connection {
     return deadlineMs;
   }
 
-  #onVersions(result: ReturnType<typeof API_VERSIONS.decode> | ClientError): void {
+  #onVersions(requestVersion: number, result: ReturnType<typeof API_VERSIONS.decode> | ClientError): void {
     // An error means that the connection is closing, which fails all pending requests.
     if (result instanceof ClientError) return;
     this.#versions = new ApiVersionTable(result.apiKeys);
     if (result.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-      const version = this.#versions.latestUsableVersion(API_VERSIONS as Call<never, unknown>);
-      if (version >= 0 && version < HANDSHAKE_VERSION) {
+      // Brokers before Kafka 2.4 do not list their versions in this response (KIP-511).
+      const version = Math.max(0, this.#versions.latestUsableVersion(API_VERSIONS as Call<never, unknown>));
+      if (version < requestVersion) {
         this.#negotiate(version);
         return;
       }
