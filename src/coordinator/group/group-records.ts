@@ -1,10 +1,11 @@
 import { UUID_BYTES, uuidFromBytes, writeUuid, ZERO_UUID } from '../../base/uuid.ts';
+import { StoredOffsetValue } from '../../protocol/extensions/mirrored-offset.ts';
 import { GroupMetadataKey, GroupMetadataValue } from '../../protocol/records/group-metadata.ts';
 import {
   LegacyOffsetCommitKey,
   LegacyOffsetCommitValue,
 } from '../../protocol/records/legacy-offset-commit.ts';
-import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
+import { OffsetCommitKey } from '../../protocol/records/offset-commit.ts';
 import {
   type CoordinatorRecord,
   coordinatorRecord,
@@ -23,7 +24,7 @@ const VERSION_WITH_EXPIRY = 1;
 /** That version has no field for the topic id. */
 const TOPIC_ID_TRAILER: ValueTrailer = {
   version: VERSION_WITH_EXPIRY,
-  encode({ topicId }: OffsetCommitValue): Buffer {
+  encode({ topicId }: StoredOffsetValue): Buffer {
     const bytes = Buffer.alloc(topicId === ZERO_UUID ? 0 : UUID_BYTES);
     if (bytes.length > 0) writeUuid(bytes, 0, topicId);
     return bytes;
@@ -35,7 +36,7 @@ const TOPIC_ID_TRAILER: ValueTrailer = {
 export const LEGACY_OFFSET_COMMIT = recordType(LegacyOffsetCommitKey, LegacyOffsetCommitValue, 0);
 /** Type 1: a committed offset. */
 export const OFFSET_COMMIT = {
-  ...recordType(OffsetCommitKey, OffsetCommitValue, 4),
+  ...recordType(OffsetCommitKey, StoredOffsetValue, 4),
   trailer: TOPIC_ID_TRAILER,
 };
 /** Type 2: a classic group. */
@@ -73,6 +74,7 @@ export function offsetCommitRecord(key: OffsetKey, offset: OffsetAndMetadata): C
       commitTimestamp: offset.commitTimestampMs,
       expireTimestamp: BigInt(offset.expireTimestampMs),
       topicId: offset.topicId,
+      isMirrored: offset.isMirrored === true,
     },
     expires ? VERSION_WITH_EXPIRY : OFFSET_COMMIT.writtenVersion,
   );
@@ -92,11 +94,11 @@ export function groupMetadataTombstone(groupId: string): CoordinatorRecord {
 }
 
 export function offsetFromRecord(
-  value: OffsetCommitValue,
+  value: StoredOffsetValue,
   recordOffset: number,
   topicId = value.topicId,
 ): OffsetAndMetadata {
-  return {
+  const offset = {
     recordOffset,
     committedOffset: value.offset,
     leaderEpoch: value.leaderEpoch,
@@ -105,4 +107,5 @@ export function offsetFromRecord(
     expireTimestampMs: Number(value.expireTimestamp),
     topicId: topicId ?? ZERO_UUID,
   };
+  return value.isMirrored ? { ...offset, isMirrored: true } : offset;
 }

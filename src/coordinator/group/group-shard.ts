@@ -3,7 +3,9 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { GroupMetadataKey, GroupMetadataValue } from '../../protocol/records/group-metadata.ts';
-import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
+import type { StoredOffsetValue } from '../../protocol/extensions/mirrored-offset.ts';
+import type { CopiedGroup, OffsetConflict } from '../../protocol/mirrors/offset-copy.ts';
+import type { OffsetCommitKey } from '../../protocol/records/offset-commit.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
 import type { HeartbeatRequest } from '../../protocol/messages/heartbeat.ts';
@@ -51,6 +53,7 @@ import { type GroupState, createGroupState } from './group-state.ts';
 import { commitOffsets, type OffsetCommitResponseData } from './offsets/offset-commit.ts';
 import { DeletedTopicCleaner, type DeletedTopics } from './offsets/deleted-topic-cleaner.ts';
 import { deleteOffsets, type OffsetDeleteResponseData } from './offsets/offset-delete.ts';
+import type { MirroredOffsets } from './offsets/mirrored-offsets.ts';
 import { OffsetExpiry } from './offsets/offset-expiry.ts';
 import {
   type OffsetFetchGroupRequest,
@@ -115,7 +118,7 @@ export class GroupShard implements Coordinator {
   replay(record: CoordinatorRecord, offset: number, producerId: number): void {
     const { type, key, value } = record;
     if (type === OFFSET_COMMIT || type === LEGACY_OFFSET_COMMIT) {
-      this.#replayOffset(key as OffsetCommitKey, value as OffsetCommitValue | null, offset, producerId);
+      this.#replayOffset(key as OffsetCommitKey, value as StoredOffsetValue | null, offset, producerId);
       return;
     }
     this.#memory.onRecord(record);
@@ -135,7 +138,7 @@ export class GroupShard implements Coordinator {
 
   #replayOffset(
     { group: groupId, topic, partition }: OffsetCommitKey,
-    value: OffsetCommitValue | null,
+    value: StoredOffsetValue | null,
     offset: number,
     producerId: number,
   ): void {
@@ -182,6 +185,11 @@ export class GroupShard implements Coordinator {
   ): CoordinatorResult<OffsetCommitResponseData> {
     if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     return commitOffsets(this.state, request, apiVersion, producer);
+  }
+
+  copyOffsets(offsets: MirroredOffsets, group: CopiedGroup): CoordinatorResult<OffsetConflict[]> {
+    if (this.#deletion.isLocked(group.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    return offsets.copy(this.state, group);
   }
 
   fetchCommittedOffsets(request: OffsetFetchGroupRequest): OffsetFetchOutcome {

@@ -8,11 +8,10 @@ import {
 } from '../../client/admin/group-description.ts';
 import { CONSUMER_GROUP_DESCRIBE, DESCRIBE_GROUPS, STREAMS_GROUP_DESCRIBE } from '../../client/group-apis.ts';
 import { SHARE_GROUP_DESCRIBE } from '../../client/share-apis.ts';
-import { SourceError } from '../source-catalog.ts';
+import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
 import { chunksOf } from './chunks.ts';
-import type { ListedGroups } from './group-lister.ts';
-import { isBlocker } from './problems.ts';
-import type { SourceClient } from './source-client.ts';
+import { type ListedGroups, unreadableGroups } from './group-lister.ts';
+import { asClientError, type SourceClient } from './source-client.ts';
 
 const GROUPS_PER_REQUEST = 100;
 
@@ -23,9 +22,21 @@ export interface ActiveGroup {
   readonly isRebalancing: boolean;
 }
 
-export async function activeGroups(client: SourceClient, listed: ListedGroups): Promise<ActiveGroup[]> {
-  const failure = listed.problems.find(isBlocker);
-  if (failure !== undefined) throw new SourceError(failure.message);
+export interface ActiveGroups {
+  readonly groups: readonly ActiveGroup[];
+  /** Includes a blocker if the groups are incomplete. */
+  readonly problems: readonly MirrorProblem[];
+}
+
+export async function activeGroups(client: SourceClient, listed: ListedGroups): Promise<ActiveGroups> {
+  try {
+    return { groups: await describeAll(client, listed), problems: listed.problems };
+  } catch (error) {
+    return { groups: [], problems: [...listed.problems, unreadableGroups(asClientError(error))] };
+  }
+}
+
+async function describeAll(client: SourceClient, listed: ListedGroups): Promise<ActiveGroup[]> {
   const active: ActiveGroup[] = [];
   const candidates = listed.groups.filter(({ state }) => state !== 'Empty');
   for (const [broker, coordinated] of Map.groupBy(candidates, ({ coordinator }) => coordinator)) {

@@ -17,7 +17,7 @@ import {
   type SourceTopic,
   type SourceTopics,
 } from '../source-catalog.ts';
-import { type ActiveGroup, activeGroups } from './active-groups.ts';
+import { type ActiveGroups, activeGroups } from './active-groups.ts';
 import { chunksOf } from './chunks.ts';
 import { GroupLister } from './group-lister.ts';
 import { readGroupOffsets } from './group-offsets.ts';
@@ -106,8 +106,8 @@ export class ClusterCatalog implements SourceCatalog {
     });
   }
 
-  /** The groups that have members. Rejects if any may be missing. */
-  activeGroups(isSelected: (groupId: string) => boolean): Promise<ActiveGroup[]> {
+  /** The groups that have members. */
+  activeGroups(isSelected: (groupId: string) => boolean): Promise<ActiveGroups> {
     return reading('group members', async () =>
       activeGroups(this.#client, await this.#lister.list(isSelected)),
     );

@@ -25,7 +25,6 @@ const PASSES_BY_WAITING = {
   'share-group': false,
   'source-cluster-changed': false,
   'source-deleted': false,
-  'source-diverged': false,
   'source-recreated': false,
   'source-unavailable': true,
   'source-written': true,
@@ -39,6 +38,7 @@ const PASSES_BY_WAITING = {
 export type ProblemCode = keyof typeof PASSES_BY_WAITING;
 
 const MAX_LISTED_NAMES = 5;
+const MAX_PROBLEMS_PER_CODE = 100;
 
 export function passesByWaiting({ code }: Pick<MirrorProblem, 'code'>): boolean {
   return Object.hasOwn(PASSES_BY_WAITING, code) && PASSES_BY_WAITING[code as ProblemCode];
@@ -54,6 +54,14 @@ export function warning(code: ProblemCode, topic: string | null, message: string
 
 export function isBlocker({ severity }: MirrorProblem): boolean {
   return severity === 'blocker';
+}
+
+/** Puts the blockers first, removes duplicates, and keeps a bounded number for each code. */
+export function summarize(problems: readonly MirrorProblem[]): MirrorProblem[] {
+  const distinct = new Map(problems.map((problem) => [`${problem.topic} ${problem.message}`, problem]));
+  const sorted = [...distinct.values()].sort((a, b) => Number(isBlocker(b)) - Number(isBlocker(a)));
+  const alike = Map.groupBy(sorted, ({ code, severity }) => `${code} ${severity}`);
+  return [...alike.values()].flatMap((all) => all.slice(0, MAX_PROBLEMS_PER_CODE));
 }
 
 /** Lists the first few names and counts the rest. */

@@ -25,7 +25,10 @@ export interface OffsetCopy {
   /** Reports the conflicts without writing. */
   readonly isPreview: boolean;
   readonly groups: readonly CopiedGroup[];
-  /** The partitions of `__consumer_offsets` in which to lower all mirrored offsets to the topics' seals. */
+  /**
+   * The partitions of `__consumer_offsets` in which to review all mirrored offsets of the topics. A cutover
+   * lowers them to the seals. Before one, those that the source has long ceased to report are deleted.
+   */
   readonly clampedShards: readonly number[];
 }
 

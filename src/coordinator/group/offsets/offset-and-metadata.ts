@@ -17,6 +17,8 @@ export interface OffsetAndMetadata {
   readonly expireTimestampMs: number;
   /** The zero UUID if the record has no topic id. */
   readonly topicId: Uuid;
+  /** Present if a mirror wrote the offset, rather than a client. */
+  readonly isMirrored?: true;
 }
 
 /**

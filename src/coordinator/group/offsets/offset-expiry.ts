@@ -5,6 +5,7 @@ import { type CoordinatorResult, nonAtomicWriteResult } from '../../runtime/coor
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 import type { Group } from '../group.ts';
+import { isMirroredOffsetRetained } from './mirrored-offsets.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
 /** Number of groups and offsets scanned per step, which also bounds the tombstones written. */
@@ -81,6 +82,7 @@ export class OffsetExpiry {
     const sinceMs = group.unusedSinceMs(offset);
     if (sinceMs === null || group.isSubscribedTo(topic)) return false;
     const { context, config } = this.#state;
+    if (offset.isMirrored === true && isMirroredOffsetRetained(this.#state, topic, offset)) return false;
     if (offset.expireTimestampMs >= 0) return context.wallMs >= offset.expireTimestampMs;
     return context.wallMs - sinceMs >= config.offsetsRetentionMs;
   }

@@ -1,0 +1,139 @@
+/** Creates the copy of a source topic, or adopts an existing topic. */
+import { ErrorCode } from '../../../base/errors.ts';
+import { Admin } from '../../../client/admin/admin.ts';
+import { describeMirrors } from '../../../client/admin/mirror-admin.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
+import type { TopicImage } from '../../../metadata/topics/topics-image.ts';
+import { blocker } from '../../../mirroring/catalog/problems.ts';
+import { deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
+import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
+import type { TopicAttachment } from '../../../protocol/mirrors/mirror-commands.ts';
+import { isWritablePhase } from '../../../protocol/mirrors/mirror-state.ts';
+import type { MirrorDescription, MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
+import { isDivergence } from './mirrored-topics.ts';
+import { asOperationalError, type SyncSession } from './sync-session.ts';
+import { commandProblems, type TopicUpdater } from './topic-updater.ts';
+
+const DESCRIBE_TIMEOUT_MS = 10_000;
+/** For a bucket without saved configs. The default retention could delete the restored records. */
+const UNLIMITED_RETENTION: ReadonlyMap<string, string> = new Map([
+  ['retention.ms', '-1'],
+  ['retention.bytes', '-1'],
+]);
+
+type Adoption = TopicAttachment['adoption'];
+
+/** Lives for one pass over the source's topics. */
+export class TopicAttacher {
+  readonly #session: SyncSession;
+  #sourceMirrors: Promise<MirrorDescription[] | Error> | null = null;
+
+  constructor(session: SyncSession) {
+    this.#session = session;
+  }
+
+  async attach(source: SourceTopic, updater: TopicUpdater): Promise<MirrorProblem[]> {
+    const session = this.#session;
+    const { name: topic, topicId: sourceTopicId, partitionCount } = source;
+    const adoption = await this.adoptionOf(source);
+    if (adoption !== null && 'code' in adoption) return [adoption];
+    const sourceConfigs = source.configs ?? (session.isBucket ? UNLIMITED_RETENTION : null);
+    if (sourceConfigs === null) return [];
+    const { configs, problems } = updater.changes(topic, sourceConfigs);
+    const sourceDeleteRetentionMs = deleteRetentionMsOf(sourceConfigs);
+    const attachment = { topic, sourceTopicId, partitionCount, configs, sourceDeleteRetentionMs, adoption };
+    const { settings, metadataCache } = session.context;
+    const brokerCount = metadataCache.image.cluster.brokers.size;
+    let replicationFactor =
+      settings.replicationFactor ?? Math.min(source.replicationFactor ?? -1, brokerCount);
+    for (; ; replicationFactor--) {
+      const result = await session.submit({ type: 'attach-topic', ...attachment, replicationFactor });
+      // This broker's metadata is behind. The next pass sees whose topic it is.
+      if (result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return problems;
+      const canReduce = settings.replicationFactor === null && replicationFactor > 1;
+      if (result.errorCode !== ErrorCode.INVALID_REPLICATION_FACTOR || !canReduce)
+        return [...problems, ...commandProblems(topic, result)];
+    }
+  }
+
+  /** Null if no local topic has that name. */
+  async adoptionOf(source: SourceTopic): Promise<Adoption | MirrorProblem> {
+    const { metadataCache, settings, config, definition } = this.#session.context;
+    const { name } = source;
+    const local = metadataCache.image.topics.byName(name);
+    if (local === undefined) return null;
+    const owner = metadataCache.image.configs.of(ConfigResourceType.TOPIC, name).get('odradek.mirror');
+    if (owner === definition.name) return null;
+    if (owner !== undefined) return existsProblem(name, `belongs to mirror ${owner}`);
+    const isSchemasTopic = name === config.get('odradek.schema.registry.topic');
+    if (!isSchemasTopic && !settings.isFailback) return existsProblem(name, 'is not overwritten', true);
+    if (local.partitionCount > source.partitionCount)
+      return existsProblem(name, "has more partitions than the source's");
+    const endOffsets = await this.#endOffsets(local);
+    if (endOffsets === null)
+      return blocker('destination-unavailable', name, `A leader of ${name} did not report its end offset.`);
+    const adoption = { topicId: local.id, endOffsets };
+    if (isSchemasTopic && endOffsets.every((offset) => offset === 0)) return adoption;
+    if (!settings.isFailback) return existsProblem(name, 'is not empty', true);
+    const obstacle = await this.#failbackObstacle(source, local, endOffsets);
+    return obstacle === null ? adoption : existsProblem(name, `cannot fail back, because ${obstacle}`);
+  }
+
+  async #failbackObstacle(
+    source: SourceTopic,
+    local: TopicImage,
+    endOffsets: readonly number[],
+  ): Promise<string | null> {
+    this.#sourceMirrors ??= this.#describeSourceMirrors().catch(asOperationalError);
+    const mirrors = await this.#sourceMirrors;
+    if (mirrors instanceof Error) return `the source did not describe its mirrors (${mirrors.message})`;
+    const copy = mirrors
+      .filter(({ sourceClusterId }) => sourceClusterId === this.#session.context.clusterId)
+      .flatMap(({ topics }) => topics.filter(({ topicId }) => topicId === source.topicId))
+      .filter(({ sourceTopicId }) => sourceTopicId === local.id)
+      .sort((a, b) => b.attachedMs - a.attachedMs)[0];
+    if (copy === undefined) return 'the source has no mirror that copied it from this cluster';
+    if (!isWritablePhase(copy.phase)) return 'the source is still mirroring it';
+    const partitions = new Map(copy.partitions.map((state) => [state.partition, state]));
+    for (const [partition, endOffset] of endOffsets.entries()) {
+      const { seal = null, stop = null } = partitions.get(partition) ?? {};
+      if (seal === null) return `partition ${partition} was not mirrored`;
+      if (seal.endOffset !== endOffset)
+        return `partition ${partition} ends at offset ${endOffset}, but was cut over at ${seal.endOffset}`;
+      if (isDivergence(stop)) return `partition ${partition} had diverged before the failover`;
+      if (seal.openTransactionCount > 0) return `the failover aborted transactions in partition ${partition}`;
+    }
+    return null;
+  }
+
+  async #describeSourceMirrors(): Promise<MirrorDescription[]> {
+    const session = this.#session;
+    const access = session.isBucket || session.isClosed ? null : session.context.openSource();
+    if (access?.kind !== 'cluster') return [];
+    const admin = new Admin(session.context.ports, { ...access.options, timeoutMs: DESCRIBE_TIMEOUT_MS });
+    try {
+      return (await session.within(3 * DESCRIBE_TIMEOUT_MS, describeMirrors(admin, null))) ?? [];
+    } finally {
+      admin.close();
+    }
+  }
+
+  async #endOffsets(local: TopicImage): Promise<number[] | null> {
+    const leaders = Array.from(local.inOrder(), ([, { leader }]) => leader);
+    const endOffsets = leaders.map(() => -1);
+    for (const leader of new Set(leaders)) {
+      const ends = await this.#session.peers.endOffsets(leader, local.name).catch(asOperationalError);
+      if (ends instanceof Error) return null;
+      for (const { partition, endOffset } of ends)
+        if (leaders[partition] === leader) endOffsets[partition] = endOffset;
+    }
+    return endOffsets.includes(-1) ? null : endOffsets;
+  }
+}
+
+function existsProblem(topic: string, detail: string, offersFailback = false): MirrorProblem {
+  const message =
+    `Topic ${topic} already exists here and ${detail}. Delete it here to copy it afresh, or add it to ` +
+    `topics.exclude.${offersFailback ? ' If the source mirrored it from here, set failback=true.' : ''}`;
+  return blocker('topic-exists', topic, message);
+}

@@ -1,0 +1,97 @@
+import { ErrorCode } from '../../../base/errors.ts';
+import { blocker } from '../../../mirroring/catalog/problems.ts';
+import type { SourceTopics } from '../../../mirroring/source-catalog.ts';
+import type { MirrorProblem, MirrorSyncStatus } from '../../../protocol/mirrors/mirror-status.ts';
+import { isFollowing } from './mirrored-topics.ts';
+import { asOperationalError, type SyncSession } from './sync-session.ts';
+import { TopicAttacher } from './topic-attachment.ts';
+import { forTopics, TopicUpdater } from './topic-updater.ts';
+
+/** Large sources are polled less often than `sync.interval.ms`, so that polls take a fixed share of the CPU. */
+const LISTING_INTERVAL_MS_PER_ENTRY = 2;
+const CONFIG_INTERVAL_MS_PER_TOPIC = 50;
+
+/** Copies the source's topics, partition counts, configs and ACLs. */
+export class TopicSync {
+  status: Pick<MirrorSyncStatus, 'topicsSyncedMs' | 'backupMs' | 'newestRecords'> = {
+    topicsSyncedMs: null,
+    backupMs: null,
+    newestRecords: [],
+  };
+  /** The least time between two runs. */
+  minIntervalMs = 0;
+  readonly #session: SyncSession;
+  readonly #updater: TopicUpdater;
+  #nextConfigsMs = -Infinity;
+  /** The topics that had a problem in the last run, whose configs every run reads. */
+  #unsettled: ReadonlySet<string | null> = new Set();
+
+  constructor(session: SyncSession) {
+    this.#session = session;
+    this.#updater = new TopicUpdater(session);
+  }
+
+  async run(): Promise<MirrorProblem[]> {
+    const session = this.#session;
+    const { topics, context } = session;
+    const startedMs = context.ports.clock.wallMs();
+    const readsAllConfigs = session.nowMs >= this.#nextConfigsMs;
+    const followed = topics.readOnly().filter(isFollowing);
+    const listing = await this.#list(new Set(followed.map(({ topic }) => topic)), readsAllConfigs);
+    const { matches, problems: listingProblems } = session.match(followed, listing);
+    if (session.isOtherCluster(listing)) return [...listingProblems];
+    // ACLs come first, so that a new topic is never readable without its DENY rules.
+    const aclProblems = await syncAcls(session);
+    const attacher = new TopicAttacher(session);
+    const added = listing.topics.filter(
+      ({ name }) => topics.get(name) === undefined && context.settings.includesTopic(name),
+    );
+    const candidates = [...matches].filter(
+      ([topic, source]) =>
+        readsAllConfigs || source.configs !== null || source.partitionCount > topics.partitionCount(topic),
+    );
+    const problems = [
+      ...listingProblems,
+      ...aclProblems,
+      ...(await forTopics(session, added, (source) => attacher.attach(source, this.#updater))),
+      ...(await forTopics(session, candidates, ([topic, source]) => this.#updater.update(topic, source))),
+    ];
+    this.#unsettled = new Set(problems.map(({ topic }) => topic));
+    if (readsAllConfigs)
+      this.#nextConfigsMs = session.nowMs + listing.topics.length * CONFIG_INTERVAL_MS_PER_TOPIC;
+    this.minIntervalMs =
+      ((session.cluster?.partitionCount ?? 0) + 2 * listing.topics.length) * LISTING_INTERVAL_MS_PER_ENTRY;
+    const isComplete = !problems.some(({ code }) => code.endsWith('-unavailable'));
+    this.status = {
+      topicsSyncedMs: isComplete ? startedMs : this.status.topicsSyncedMs,
+      backupMs: listing.backupMs,
+      newestRecords: listing.topics
+        .filter(({ newestRecordMs }) => newestRecordMs !== undefined)
+        .map(({ name, newestRecordMs }) => ({ topic: name, timestampMs: newestRecordMs as number })),
+    };
+    return problems;
+  }
+
+  /** An attached topic is followed even if the patterns no longer select it, as its records are. */
+  #list(followed: ReadonlySet<string>, readsAllConfigs: boolean): Promise<SourceTopics> {
+    const { topics, context, catalog, cluster } = this.#session;
+    const isSelected = (name: string): boolean =>
+      followed.has(name) || (topics.get(name) === undefined && context.settings.includesTopic(name));
+    const needsConfigs = (name: string): boolean =>
+      readsAllConfigs || !followed.has(name) || this.#unsettled.has(name);
+    return cluster?.topics(isSelected, needsConfigs) ?? catalog.topics(isSelected);
+  }
+}
+
+/** The controller writes only the differences. */
+async function syncAcls(session: SyncSession): Promise<MirrorProblem[]> {
+  const { includesAcl } = session.context.settings;
+  if (includesAcl === null) return [];
+  const all = await session.catalog.acls().catch(asOperationalError);
+  if (all instanceof Error) return [blocker('acls-not-copied', null, all.message)];
+  const acls = all.filter(({ principal }) => includesAcl(principal));
+  const { errorCode, message } = await session.submit({ type: 'set-acls', acls });
+  return errorCode === ErrorCode.NONE
+    ? []
+    : [blocker('acls-not-copied', null, `Cannot copy the ACLs: ${message}`)];
+}

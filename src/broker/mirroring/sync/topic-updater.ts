@@ -1,0 +1,84 @@
+import { ErrorCode, isRetriable } from '../../../base/errors.ts';
+import { DynamicBrokerConfigs } from '../../../config/dynamic/dynamic-broker-configs.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
+import { effectiveBrokerConfig } from '../../../metadata/configs/effective-broker-config.ts';
+import { chunksOf } from '../../../mirroring/catalog/chunks.ts';
+import { blocker, warning } from '../../../mirroring/catalog/problems.ts';
+import { configChanges, deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
+import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
+import type { MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
+import { fenceOf, type MirroredTopic } from './mirrored-topics.ts';
+import type { CommandResult, SyncSession } from './sync-session.ts';
+
+const CONCURRENT_TOPICS = 100;
+
+/** Applies the source's configs and partition counts. */
+export class TopicUpdater {
+  readonly #session: SyncSession;
+  readonly #brokerConfigs: DynamicBrokerConfigs;
+
+  constructor(session: SyncSession) {
+    this.#session = session;
+    this.#brokerConfigs = new DynamicBrokerConfigs(session.context.config);
+  }
+
+  changes(
+    topic: string,
+    source: ReadonlyMap<string, string>,
+  ): { readonly configs: Readonly<Record<string, string>>; readonly problems: MirrorProblem[] } {
+    const { settings, metadataCache } = this.#session.context;
+    const broker = effectiveBrokerConfig(this.#brokerConfigs, metadataCache.image.configs);
+    const local = metadataCache.image.configs.of(ConfigResourceType.TOPIC, topic);
+    const { configs, rejections } = configChanges(source, settings.topicConfigs, broker, local);
+    return { configs, problems: rejections.map((rejection) => configProblem(topic, rejection)) };
+  }
+
+  async update(topic: MirroredTopic, source: SourceTopic): Promise<MirrorProblem[]> {
+    const session = this.#session;
+    const { configs, problems } = this.changes(topic.topic, source.configs ?? new Map());
+    const localCount = session.topics.partitionCount(topic);
+    const partitionCount = Math.max(localCount, source.partitionCount);
+    const sourceDeleteRetentionMs =
+      source.configs === null ? topic.sourceDeleteRetentionMs : deleteRetentionMsOf(source.configs);
+    const isOtherwiseEqual =
+      partitionCount === localCount && sourceDeleteRetentionMs === topic.sourceDeleteRetentionMs;
+    if ((isOtherwiseEqual && Object.keys(configs).length === 0) || session.topics.hasDiverged(topic))
+      return problems;
+    const command = {
+      type: 'update-topic',
+      ...fenceOf(topic),
+      partitionCount,
+      sourceDeleteRetentionMs,
+    } as const;
+    const result = await session.submit({ ...command, configs });
+    // Rejected configs must not hold back new partitions.
+    if (result.errorCode === ErrorCode.INVALID_CONFIG && !isOtherwiseEqual)
+      await session.submit({ ...command, configs: {} });
+    return [...problems, ...commandProblems(topic.topic, result)];
+  }
+}
+
+/** Runs `work` for a bounded number of topics at a time, and lets other events run in between. */
+export async function forTopics<T>(
+  session: SyncSession,
+  topics: readonly T[],
+  work: (topic: T) => Promise<MirrorProblem[]>,
+): Promise<MirrorProblem[]> {
+  const problems: MirrorProblem[] = [];
+  for (const chunk of chunksOf(topics, CONCURRENT_TOPICS)) {
+    problems.push(...(await Promise.all(chunk.map(work))).flat());
+    if (chunk.length === CONCURRENT_TOPICS) await session.sleep(0);
+  }
+  return problems;
+}
+
+export function commandProblems(topic: string, { errorCode, message }: CommandResult): MirrorProblem[] {
+  if (errorCode === ErrorCode.NONE) return [];
+  const code = isRetriable(errorCode) ? 'destination-unavailable' : 'topic-rejected';
+  return [blocker(code, topic, `Cannot create or update topic ${topic}: ${message}`)];
+}
+
+function configProblem(topic: string, rejection: string): MirrorProblem {
+  const message = `A config of ${topic} is not copied: ${rejection}. Choose a value with topic.config.NAME.`;
+  return warning('config-rejected', topic, message);
+}
