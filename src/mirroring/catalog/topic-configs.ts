@@ -66,6 +66,9 @@ export function configChanges(
   const configs: Record<string, string> = {};
   const rejections: string[] = [];
   for (const [name, value] of overrides) if (local.get(name) !== value) configs[name] = value;
+  // Compacted topics cannot be tiered, and the override applies to all of a mirror's topics.
+  if ((overrides.get('cleanup.policy') ?? source.get('cleanup.policy'))?.includes('compact') === true)
+    delete configs['remote.storage.enable'];
   for (const name of MIRRORED_CONFIGS) {
     const value = sourceValue(source, name);
     if (value === undefined || overrides.has(name) || value === local.get(name)) continue;

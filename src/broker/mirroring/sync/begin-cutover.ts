@@ -84,7 +84,7 @@ async function begin(
   while (!hasChanged() && !session.isClosed && session.nowMs < deadlineMs)
     await session.sleep(METADATA_POLL_MS);
   if (errorCode === ErrorCode.NONE) return [];
-  // If a response is lost, the controller rejects the repeated command as stale.
+  // A concurrent request may have changed the phase first.
   if (!isRetriable(errorCode) && !hasChanged()) return [blocker('cutover-rejected', null, message)];
   const advice = "It may have begun: repeat the command, or check the mirror's status.";
   return [

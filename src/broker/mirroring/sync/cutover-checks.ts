@@ -65,9 +65,7 @@ export async function promotionProblems(
     ...topics.flatMap((topic) => copyProblems(session, topic, progress.get(topic.topic) ?? [], ends)),
     ...failures,
     ...conflictProblems(conflicts),
-    ...[...matches.values()].flatMap(
-      ({ name, configs }) => updater.changes(name, configs ?? new Map()).problems,
-    ),
+    ...[...matches.values()].flatMap(({ name, configs }) => updater.changes(name, configs).problems),
   ];
 }
 

@@ -160,9 +160,9 @@ export class Cutover {
 
   async #readGroups(): Promise<SourceGroup[]> {
     const session = this.#session;
-    const { groups, problems } = await session.catalog.groups(session.context.settings.includesGroup);
-    const failure = problems.find(isBlocker);
-    if (session.isBucket && failure !== undefined) throw new SourceError(failure.message);
+    // A bucket's groups come from its latest listing.
+    if (session.isBucket) await session.identify(this.#topics);
+    const { groups } = await session.catalog.groups(session.context.settings.includesGroup);
     const { matches } = await session.identify(this.#topics);
     const unchanged = [...matches.keys()].filter((topic) => !session.topics.hasDiverged(topic));
     return offsetsFor(groups, new Set(unchanged.map(({ topic }) => topic)));

@@ -21,8 +21,8 @@ export class MirrorSync {
   readonly #topics: MirroredTopics;
   readonly #requests = new Set<SyncSession>();
   /**
-   * The topics in a cutover, grouped by the image that first showed them. A command is atomic, so a group may
-   * combine several commands, as after a restart, but never splits one.
+   * The topics in a cutover, grouped by the image that first showed them. A group may combine several
+   * commands, as after a restart, but splits only one that is too large for a single metadata batch.
    */
   #cutovers: (readonly MirroredTopic[])[] = [];
   #tasks: SyncTasks | null = null;

@@ -136,10 +136,12 @@ export class SyncSession {
 
   /** Call this after reading offsets, which name their topics but do not identify them. */
   async identify(topics: readonly MirroredTopic[]): Promise<MatchedTopics> {
-    const names = new Set(topics.map(({ topic }) => topic));
-    const listing = await (this.cluster?.identify([...names]) ??
-      this.catalog.topics((name) => names.has(name)));
-    return this.match(topics, listing);
+    const { cluster, context } = this;
+    if (cluster !== null) return this.match(topics, await cluster.identify(topics.map(({ topic }) => topic)));
+    // A narrower selection would evict the other topics' manifests from the bucket's cache.
+    const isSelected = (name: string): boolean =>
+      this.topics.get(name) !== undefined || context.settings.includesTopic(name);
+    return this.match(topics, await this.catalog.topics(isSelected));
   }
 
   isOtherCluster({ clusterId }: SourceTopics): boolean {
@@ -198,11 +200,17 @@ export class SyncSession {
   }
 
   #openCatalog(): SourceCatalog {
-    const { ports } = this.context;
+    const { ports, definition, metadataCache } = this.context;
     try {
       const access = this.context.openSource();
       if (access.kind === 'cluster') return new ClusterCatalog(ports, access.options);
-      return new BucketCatalog({ ports, store: access.store, keyPrefix: access.keyPrefix });
+      return new BucketCatalog({
+        ports,
+        store: access.store,
+        keyPrefix: access.keyPrefix,
+        backupId: definition.sourceClusterId,
+        isLocalTopic: (topicId) => metadataCache.image.topics.byId(topicId) !== undefined,
+      });
     } catch (error) {
       throw new SourceError(`Cannot connect to the source: ${asOperationalError(error).message}`);
     }

@@ -15,11 +15,6 @@ import { asOperationalError, type SyncSession } from './sync-session.ts';
 import { commandProblems, type TopicUpdater } from './topic-updater.ts';
 
 const DESCRIBE_TIMEOUT_MS = 10_000;
-/** For a bucket without saved configs. The default retention could delete the restored records. */
-const UNLIMITED_RETENTION: ReadonlyMap<string, string> = new Map([
-  ['retention.ms', '-1'],
-  ['retention.bytes', '-1'],
-]);
 
 type Adoption = TopicAttachment['adoption'];
 
@@ -37,10 +32,10 @@ export class TopicAttacher {
     const { name: topic, topicId: sourceTopicId, partitionCount } = source;
     const adoption = await this.adoptionOf(source);
     if (adoption !== null && 'code' in adoption) return [adoption];
-    const sourceConfigs = source.configs ?? (session.isBucket ? UNLIMITED_RETENTION : null);
-    if (sourceConfigs === null) return [];
-    const { configs, problems } = updater.changes(topic, sourceConfigs);
-    const sourceDeleteRetentionMs = deleteRetentionMsOf(sourceConfigs);
+    // With this cluster's defaults, it could lose records that the source retains. The catalog reports it.
+    if (source.configs === null) return [];
+    const { configs, problems } = updater.changes(topic, source.configs);
+    const sourceDeleteRetentionMs = deleteRetentionMsOf(source.configs);
     const attachment = { topic, sourceTopicId, partitionCount, configs, sourceDeleteRetentionMs, adoption };
     const { settings, metadataCache } = session.context;
     const brokerCount = metadataCache.image.cluster.brokers.size;

@@ -24,8 +24,9 @@ export class TopicUpdater {
 
   changes(
     topic: string,
-    source: ReadonlyMap<string, string>,
+    source: SourceTopic['configs'],
   ): { readonly configs: Readonly<Record<string, string>>; readonly problems: MirrorProblem[] } {
+    if (source === null) return { configs: {}, problems: [] };
     const { settings, metadataCache } = this.#session.context;
     const broker = effectiveBrokerConfig(this.#brokerConfigs, metadataCache.image.configs);
     const local = metadataCache.image.configs.of(ConfigResourceType.TOPIC, topic);
@@ -35,7 +36,7 @@ export class TopicUpdater {
 
   async update(topic: MirroredTopic, source: SourceTopic): Promise<MirrorProblem[]> {
     const session = this.#session;
-    const { configs, problems } = this.changes(topic.topic, source.configs ?? new Map());
+    const { configs, problems } = this.changes(topic.topic, source.configs);
     const localCount = session.topics.partitionCount(topic);
     const partitionCount = Math.max(localCount, source.partitionCount);
     const sourceDeleteRetentionMs =
@@ -74,7 +75,8 @@ export async function forTopics<T>(
 
 export function commandProblems(topic: string, { errorCode, message }: CommandResult): MirrorProblem[] {
   if (errorCode === ErrorCode.NONE) return [];
-  const code = isRetriable(errorCode) ? 'destination-unavailable' : 'topic-rejected';
+  const isTransient = isRetriable(errorCode) || errorCode === ErrorCode.INVALID_UPDATE_VERSION;
+  const code = isTransient ? 'destination-unavailable' : 'topic-rejected';
   return [blocker(code, topic, `Cannot create or update topic ${topic}: ${message}`)];
 }
 
