@@ -10,7 +10,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/features/metadata-version.ts';
 import {
   ADVERTISED_FEATURES,
-  MACHINES_MARKER,
+  MACHINES_MARKER, MIRRORS_MARKER,
   PRODUCT_MARKER,
 } from '../metadata/features/supported-features.ts';
 
@@ -64,7 +64,7 @@ export class ControllerRegistrar implements MetadataPublisher {
       incarnationId,
       zkMigrationReady: false,
       listeners: endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER, MACHINES_MARKER].map(
+      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER, MACHINES_MARKER, MIRRORS_MARKER].map(
         ({ name, minLevel, maxLevel }) => ({
           name,
           minSupportedVersion: minLevel,

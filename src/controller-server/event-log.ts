@@ -70,6 +70,7 @@ export function causeOf({ apiKey, body }: ControllerRequest): ChangeCause {
     const heartbeat = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
     return { reason: heartbeatReason(heartbeat), isShutdown: heartbeat.wantShutDown };
   }
+  if ('mirrorCommand' in body && body.mirrorCommand) return { reason: 'mirror command', isShutdown: false };
   const isFromBroker = 'brokerId' in body && apiKey !== ApiKey.UNREGISTER_BROKER;
   const sender = isFromBroker ? ` from broker ${body.brokerId}` : '';
   return { reason: `${apiByKey(apiKey)?.name} request${sender}`, isShutdown: false };

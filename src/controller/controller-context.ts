@@ -39,6 +39,9 @@ export interface ControllerContext {
   readonly pendingElections: Map<number | null, Iterator<TopicIdPartition>>;
   readonly random: Random;
   readonly kraftVersion: KraftVersionSource;
+  readonly voterIds: () => readonly number[];
+  /** Only for timestamps in records. No decision depends on it. */
+  readonly wallMs: () => number;
 }
 
 /**

@@ -30,6 +30,8 @@ export interface ControllerResult<R> {
   readonly isPartial?: boolean;
   /** Reason to log for records that were not caused by a request. */
   readonly reason?: string;
+  /** Why a mirror keeps a node from registering. It is logged, since a broker receives only an error code. */
+  readonly nodeRejection?: string;
   readonly response: R;
 }
 

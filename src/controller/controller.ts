@@ -42,6 +42,7 @@ import { alterScramCredentials } from './security/scram-credentials.ts';
 import { createPartitions, createTopics, deleteTopics } from './topics/topic-requests.ts';
 import { alterReassignments, listReassignments } from './partitions/reassignment-requests.ts';
 import { RemovedWorkerSweeper } from './cluster/removed-workers.ts';
+import { handleMirrorCommand } from './mirrors/handle-command.ts';
 
 export interface ControllerOptions {
   readonly clusterId: string;
@@ -51,6 +52,10 @@ export interface ControllerOptions {
   readonly colocatedBrokerId: number | null;
   /** If omitted, `kraft.version` is fixed at 0. */
   readonly kraftVersion?: KraftVersionSource;
+  /** Defaults to `controller.quorum.voters`. */
+  readonly voterIds?: () => readonly number[];
+  /** If omitted, the timestamps of mirrors are 0. */
+  readonly wallMs?: () => number;
   readonly onAmbiguousElection?: AmbiguityListener;
 }
 
@@ -101,6 +106,8 @@ export class Controller {
       pendingElections: new Map(),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
+voterIds: options.voterIds ?? (() => options.configRules.staticVoterIds),
+wallMs: options.wallMs ?? (() => 0),
     };
     this.#elections = new PeriodicElections(this.#context);
     this.#tokenSweeper = new ExpiredTokenSweeper(this.#context);
@@ -346,6 +353,7 @@ export class Controller {
       case ApiKey.UNREGISTER_CONTROLLER:
         return unregisterController(context, request.body);
       case ApiKey.ASSIGN_REPLICAS_TO_DIRS:
+if (request.body.mirrorCommand) return yield* handleMirrorCommand(context, request.body.mirrorCommand);
         return yield* assignReplicasToDirs(context, request.body);
       default:
         return unreachable(request);

@@ -21,7 +21,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
-import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
+import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
@@ -263,7 +263,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       clusterId: options.clusterId,
       incarnationId: options.incarnationId,
       listeners: options.endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER]
+      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER]
         .map(({ name, minLevel, maxLevel }) => ({
           name,
           minSupportedVersion: minLevel,

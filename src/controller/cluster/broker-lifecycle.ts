@@ -27,6 +27,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from '../controller-request.ts';
 import { conflictingOwner } from '../../metadata/cluster/machines.ts';
 import { parseWorkerIdentity } from '../../metadata/cluster/worker-identity.ts';
+import { mirrorSupportProblem } from '../../metadata/mirrors/mirror-support.ts';
 
 type RegistrationRequest = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
@@ -46,6 +47,11 @@ export function registerBroker(
     return { records: [], response: { throttleTimeMs: 0, errorCode, brokerEpoch: -1 } };
   }
   const { image, nextOffset } = context.state;
+  const nodeRejection = mirrorSupportProblem(image, request.brokerId, request);
+  if (nodeRejection !== null) {
+    const response = { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, brokerEpoch: -1 };
+    return { records: [], nodeRejection, response };
+  }
   const existing = image.cluster.broker(request.brokerId);
   const isSameIncarnation = existing?.incarnationId === request.incarnationId;
   const worker = parseWorkerIdentity(request.brokerId, request.features);

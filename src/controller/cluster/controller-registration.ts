@@ -8,6 +8,7 @@ import {
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerResult } from '../controller-request.ts';
+import { mirrorSupportProblem } from '../../metadata/mirrors/mirror-support.ts';
 
 /**
  * Handles ControllerRegistration (KIP-919), which records a controller's endpoints and supported features.
@@ -23,6 +24,9 @@ export function registerController(
     return { records: [], response: responseFor(ErrorCode.UNSUPPORTED_VERSION, message) };
   }
   const { controllerId, incarnationId, listeners, features } = request;
+  const nodeRejection = mirrorSupportProblem(state.image, controllerId, request);
+  if (nodeRejection !== null)
+    return { records: [], nodeRejection, response: responseFor(ErrorCode.UNSUPPORTED_VERSION, nodeRejection) };
   const record = metadataRecord('RegisterControllerRecord', {
     controllerId,
     incarnationId,

@@ -19,6 +19,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateTopicName } from '../../metadata/topics/topic-names.ts';
 import { validateTiering } from './tiering-rules.ts';
+import { MIRROR_CONFIG } from '../../config/topic-config.ts';
 
 /**
  * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
@@ -35,7 +36,7 @@ export function incrementalAlterConfigs(
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Handles AlterConfigs, which replaces all dynamic configs of each resource. */
+/** Handles AlterConfigs, which replaces all dynamic configs of each resource except `odradek.mirror`. */
 export function alterConfigs(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
@@ -44,13 +45,14 @@ export function alterConfigs(
   const alterations = request.resources.map(({ resourceType, resourceName, configs: requested }) => ({
     resourceType,
     resourceName,
-    operations: replacementOperations(configs.of(resourceType, resourceName), requested),
+    operations: replacementOperations(configs.of(resourceType, resourceName), requested).filter(
+({ name, configOperation }) => resourceType !== ConfigResourceType.TOPIC || name !== MIRROR_CONFIG || configOperation !== ConfigOperationType.DELETE),
   }));
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Returns the config records for a new topic, or an error if the configs are invalid. */
-export function newTopicConfigs(
+/** Returns the records that set configs of a new or existing topic, or an error if the configs are invalid. */
+export function setTopicConfigs(
   context: ControllerContext,
   topic: string,
   configs: readonly { readonly name: string; readonly value: string | null }[],
@@ -99,6 +101,11 @@ function changeRecords(
   const current = configs.of(resourceType, resourceName);
   const result = applyOperations(resourceType, current, operations);
   if ('errorCode' in result) return result;
+  if (resourceType === ConfigResourceType.TOPIC && result.get(MIRROR_CONFIG) !== current.get(MIRROR_CONFIG))
+    return apiError(
+      ErrorCode.INVALID_CONFIG,
+      `${MIRROR_CONFIG} cannot be set or removed. Promotion or failover makes a mirror topic writable.`,
+    );
   const altered = new Set(operations.map(({ name }) => name));
   // Stored broker configs were validated when they were set, so only the altered ones are checked. Other
   // resources are validated as a whole.

@@ -84,7 +84,7 @@ export function deleteAcls(
 }
 
 /** Returns an error message if the ACL is invalid, or null. */
-function validateCreation(creation: Creation): string | null {
+export function validateCreation(creation: Creation): string | null {
   const { resourceType, resourceName, resourcePatternType, operation, permissionType, principal } = creation;
   if (resourceType === CLUSTER_RESOURCE_TYPE && resourceName !== CLUSTER_NAME)
     return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
@@ -98,7 +98,7 @@ function validateCreation(creation: Creation): string | null {
   return `Could not parse principal from \`${principal}\` (no colon is present separating the principal type from the principal name)`;
 }
 
-function validateHost(host: string, metadataVersion: MetadataVersion): ApiError | null {
+export function validateHost(host: string, metadataVersion: MetadataVersion): ApiError | null {
   if (host === '') return apiError(ErrorCode.INVALID_REQUEST, 'The host of an ACL cannot be empty');
   if (!host.includes('/')) return null;
   if (!hasCidrAcls(metadataVersion))
@@ -121,7 +121,7 @@ function isConcrete(code: number, max: number): boolean {
 }
 
 /** Returns a key that is equal for equivalent ACLs. */
-function aclKey(acl: Omit<Acl, 'id'>): string {
+export function aclKey(acl: Omit<Acl, 'id'>): string {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   return JSON.stringify([
     resourceType,

@@ -13,7 +13,7 @@ import {
 import { MAX_NEW_PARTITIONS } from '../../metadata/topics/topic-limits.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
-import { newTopicConfigs } from '../configs/alter-configs.ts';
+import { setTopicConfigs } from '../configs/alter-configs.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
@@ -22,6 +22,7 @@ import { canCollide, normalizeTopicName, validateTopicName } from '../../metadat
 import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
 import { machineOf } from '../../metadata/cluster/machines.ts';
 import { isRemoteMetadataInUse } from '../configs/tiering-rules.ts';
+import { deletedTopicRecords, mirrorOf } from '../mirrors/mirror-changes.ts';
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
@@ -102,6 +103,7 @@ export function deleteTopics(
       });
     } else {
       records.push(metadataRecord('RemoveTopicRecord', { topicId: topic.id }));
+for (const record of deletedTopicRecords(context, topic.name)) records.push(record);
       responses.push({ name: topic.name, topicId: topic.id, ...apiError(ErrorCode.NONE) });
     }
   }
@@ -123,7 +125,7 @@ export function* createPartitions(
     reported.add(topic.name);
     const outcome =
       counts.get(topic.name) === 1
-        ? yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)
+        ? (readOnlyError(context, topic.name) ?? (yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)))
         : apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.');
     if ('errorCode' in outcome) {
       results.push({ name: topic.name, ...outcome });
@@ -174,6 +176,13 @@ function validateTopicNames(
   return errors;
 }
 
+function readOnlyError(context: ControllerContext, topic: string): ApiError | null {
+  const mirror = mirrorOf(context, topic);
+  if (mirror === undefined) return null;
+  const message = `Topic ${topic} is read-only in mirror ${mirror}. Add partitions on the source instead.`;
+  return apiError(ErrorCode.POLICY_VIOLATION, message);
+}
+
 function totalPartitionCount(context: ControllerContext, topics: readonly CreatableTopic[]): number {
   let total = 0;
   for (const { assignments, numPartitions } of topics) {
@@ -186,7 +195,7 @@ function totalPartitionCount(context: ControllerContext, topics: readonly Creata
 }
 
 function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<NewTopic | ApiError> {
-  const configRecords = newTopicConfigs(context, topic.name, topic.configs);
+  const configRecords = setTopicConfigs(context, topic.name, topic.configs);
   if ('errorCode' in configRecords) return configRecords;
   const placements =
     topic.assignments.length > 0
@@ -282,7 +291,7 @@ function newTopicId(context: ControllerContext): Uuid {
   }
 }
 
-function* addPartitions(
+export function* addPartitions(
   context: ControllerContext,
   requested: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number],
   maxNewPartitions: number,

@@ -71,6 +71,9 @@ export const LOG_REPORTS_MARKER = { name: 'odradek.log.reports', minLevel: 0, ma
 /** Marks the registration of a controller that treats machines as failure domains (ADR 64). */
 export const MACHINES_MARKER = { name: 'odradek.machines', minLevel: 0, maxLevel: 0 } as const;
 
+/** Marks the registration of a broker or controller that supports mirrors (ADR 70). */
+export const MIRRORS_MARKER = { name: 'odradek.mirrors', minLevel: 0, maxLevel: 0 } as const;
+
 /** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);

@@ -7,6 +7,8 @@
  * | empty          | mirror name     | `MirrorDefinition`     |
  * | `MIRROR`       | topic name      | `MirrorTopicState`     |
  * | `MIRROR/TOPIC` | partition index | `MirrorPartitionState` |
+ *
+ * The config names of `MIRROR/(acls)` are the IDs of the ACLs that the mirror created.
  */
 import {
   INITIAL_PARTITION_STATE,

@@ -1,4 +1,4 @@
-/** Changes of mirror state. The controller applies each command atomically. */
+/** Changes of mirror state. They are idempotent, and the controller applies large ones in several batches. */
 import type { Uuid } from '../../base/uuid.ts';
 import type { CreateAclsRequest } from '../messages/create-acls.ts';
 import type { MirrorPartitionState } from './mirror-state.ts';
@@ -69,3 +69,5 @@ export type BrokerCommand = { readonly mirror: string; readonly salt: number } &
 );
 
 export type MirrorCommand = OperatorCommand | BrokerCommand;
+
+export type CommandOf<T extends MirrorCommand['type']> = Extract<MirrorCommand, { readonly type: T }>;
