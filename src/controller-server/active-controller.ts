@@ -17,6 +17,10 @@ import { MAX_PENDING_RESPONSES, type MetadataCommits } from './metadata-commits.
 import type { RaftClient } from '../quorum/raft-client.ts';
 import { SerialQueue } from './serial-queue.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
+import { limitRepeats } from '../base/repeat-limiter.ts';
+
+/** A rejected node keeps retrying its registration. */
+const REJECTION_LOG_LIMITS = { maxPerInterval: 3, intervalMs: 60_000 };
 
 export interface ActiveControllerOptions {
   readonly environment: LogEnvironment;
@@ -42,6 +46,7 @@ export class ActiveController {
   readonly events: EventLog;
   readonly #options: ActiveControllerOptions;
   readonly #queue: SerialQueue;
+  readonly #rejectionLogger: Logger;
   /** The newest unfinished registration of each broker. An older one must not complete after it. */
   readonly #registrations = new Map<number, ControllerRequest>();
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
@@ -49,6 +54,8 @@ export class ActiveController {
   constructor(options: ActiveControllerOptions) {
     this.#options = options;
     this.events = new EventLog(options.logger);
+    const monotonicMs = (): number => options.environment.clock.monotonicMs();
+    this.#rejectionLogger = limitRepeats(options.logger, { ...REJECTION_LOG_LIMITS, monotonicMs }).logger;
     this.#queue = new SerialQueue(options.environment.clock, MAX_PENDING_RESPONSES);
   }
 
@@ -89,6 +96,11 @@ export class ActiveController {
       raftClient()?.upgradeKraftVersion(result.kraftVersionUpgrade, false);
     // If the append for the `kraft.version` upgrade failed, leadership may already have ended.
     if (result === undefined || raftClient() === null) return reject(ErrorCode.NOT_CONTROLLER);
+    if (result.nodeRejection !== undefined)
+      this.#rejectionLogger.warn('Rejected the registration of a node that does not support mirrors', {
+        event: 'mirror.node_rejected',
+        reason: result.nodeRejection,
+      });
     const cause = causeOf(request);
     const batches = yield* this.#whileLeader(this.#buildRequestBatches(result, cause));
     if (batches === undefined) return reject(ErrorCode.NOT_CONTROLLER);

@@ -24,6 +24,7 @@ import type {
 import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { unregisterControllerApi } from './unregister-controller.ts';
+import { mirrorSupportProblem } from '../../../metadata/mirrors/mirror-support.ts';
 
 type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'timerWheel'>;
 
@@ -54,6 +55,11 @@ export function quorumApis(services: AdminServices, quorum: QuorumChannel): ApiH
       request: AddRaftVoterRequest,
       response: AddRaftVoterResponse,
       handle(context, request) {
+        const errorMessage = voterProblem(services, context, request.voterId);
+        if (errorMessage !== null) {
+          context.respond({ throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, errorMessage });
+          return;
+        }
         const call = { services, quorum, context };
         sendToQuorum(
           call,
@@ -82,6 +88,16 @@ export function quorumApis(services: AdminServices, quorum: QuorumChannel): ApiH
       },
     }),
   ];
+}
+
+/** Returns null for an unauthorized client, which `sendToQuorum` rejects. */
+function voterProblem(
+  { authorizer, metadataCache: { image } }: AdminServices,
+  context: RequestContext,
+  voterId: number,
+): string | null {
+  if (!authorizer.permits(context, AclOperation.ALTER, ResourceType.CLUSTER, CLUSTER_RESOURCE)) return null;
+  return mirrorSupportProblem(image, voterId, image.cluster.controllers.get(voterId));
 }
 
 interface QuorumCall {
