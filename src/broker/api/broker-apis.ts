@@ -61,12 +61,15 @@ import { writeTxnMarkersApi } from './transactions/write-txn-markers.ts';
 import { streamsApis } from './streams/streams-apis.ts';
 import { shareApis } from './share/share-apis.ts';
 import type { ShareServices } from '../share/share-services.ts';
+import type { ChangeServices } from '../mirroring/requests/change-mirror.ts';
+import { withMirrorRequests } from './cluster/mirror-requests.ts';
 
 /** Components used by only some handlers. The shared ones are in `Services`. */
 export interface BrokerApisOptions {
   readonly config: BrokerConfig;
   readonly dynamicConfigs: DynamicBrokerConfigs;
   readonly compute: Compute;
+  readonly ports: ChangeServices['ports'];
   readonly logs: LogManager;
   readonly moves: ReplicaMoves;
   readonly quorum: QuorumChannel;
@@ -156,7 +159,8 @@ function transactionApis(services: Services, options: BrokerApisOptions): ApiHan
 }
 
 function clusterApis(services: Services, options: BrokerApisOptions): ApiHandler[] {
-  const { dynamicConfigs, logs, moves, quorum } = options;
+  const { config, ports, coordinators, dynamicConfigs, logs, moves, quorum } = options;
+  const mirrorServices = { ...services, config, ports, groups: coordinators.groups };
   return [
     apiVersionsApi({
       handlers: options.servedHandlers,
@@ -168,8 +172,8 @@ function clusterApis(services: Services, options: BrokerApisOptions): ApiHandler
     describeConfigsApi(services, dynamicConfigs),
     listConfigResourcesApi(services),
     ...alterConfigsApis(services, dynamicConfigs),
-    describeLogDirsApi(services, logs),
-    alterReplicaLogDirsApi(services, moves),
+    withMirrorRequests(mirrorServices, describeLogDirsApi(services, logs)),
+    withMirrorRequests(mirrorServices, alterReplicaLogDirsApi(services, moves)),
     updateFeaturesApi(services),
     unregisterBrokerApi(services),
     ...quorumApis(services, quorum),
