@@ -27,8 +27,9 @@ export interface RecordSink {
    * Appends some or all of the batches at `fetchOffset`; the last may be partial. The sink modifies `records`
    * and owns them until it calls `done`, which it always does, possibly synchronously. An offset gap counts
    * as compaction. Call without records if only the offsets have changed.
+   * @param onReleased called when `records` may be reused, since `done` also waits for replication
    */
-  write(records: Buffer, offsets: SourceOffsets, done: () => void): void;
+  write(records: Buffer, offsets: SourceOffsets, done: () => void, onReleased?: () => void): void;
   /** The source no longer has the offsets from `fetchOffset` up to `endOffset`. */
   reportMissing(endOffset: number): void;
   /** Retries after a backoff. */

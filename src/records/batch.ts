@@ -251,6 +251,25 @@ export function assignMaxTimestamp(
   return true;
 }
 
+/** Producer IDs from another cluster are moved here, far above those that any controller assigns. */
+export const FIRST_IMPORTED_PRODUCER_ID = 2 ** 52;
+
+/**
+ * Sets the producer ID in place, and needs only the header. Adjusts the CRC instead of recomputing it, so
+ * that a corrupt batch stays detectable.
+ */
+export function assignProducerId(view: BatchView, producerId: number): void {
+  const { buffer, start } = view;
+  const position = start + BatchField.producerId;
+  // The CRC consumes its input as little-endian words.
+  const first = buffer.readInt32LE(position);
+  const second = buffer.readInt32LE(position + 4);
+  writeInt64(buffer, position, producerId);
+  const difference = shiftCrcDifference(first ^ buffer.readInt32LE(position), 4) ^ second ^ buffer.readInt32LE(position + 4);
+  const remainingBytes = view.sizeBytes - BatchField.producerId - 4;
+  buffer.writeInt32BE(view.crc ^ shiftCrcDifference(difference, remainingBytes), start + BatchField.crc);
+}
+
 /** Whether `codec` is none (0), gzip (1), snappy (2), lz4 (3) or zstd (4). */
 export function isKnownCodec(codec: number): codec is CompressionCodec {
   return codec >= 0 && codec <= 4;

@@ -99,6 +99,15 @@ export function replaceBlock(
   return out;
 }
 
+/** Builds a batch that occupies offsets but has no records, like one that compaction has emptied. */
+export function buildEmptyBatch(baseOffset: number, endOffset: number, partitionLeaderEpoch: number, compute: Compute): Buffer {
+  const out = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
+  writeHeader(out, { records: [], baseOffset, partitionLeaderEpoch }, 0);
+  out.writeInt32BE(endOffset - baseOffset - 1, BatchField.lastOffsetDelta);
+  sealBatch(out, compute);
+  return out;
+}
+
 /** Writes the length and CRC of a batch that occupies the entire buffer. */
 function sealBatch(batch: Buffer, compute: Compute): void {
   batch.writeInt32BE(batch.length - BATCH_OVERHEAD_BYTES, BatchField.batchLength);

@@ -3,6 +3,8 @@
 const POLYNOMIAL = 0x82f63b78;
 /** x^8: multiplying by it advances a CRC over one zero byte. */
 const ONE_BYTE = 0x0080_0000;
+/** Element `256 * i + n` advances a CRC over `n * 256 ** i` zero bytes. */
+let powers: Int32Array | undefined;
 
 /**
  * Given the XOR of the CRCs of two prefixes of equal length, returns the XOR of their CRCs after the same
@@ -10,9 +12,19 @@ const ONE_BYTE = 0x0080_0000;
  */
 export function shiftCrcDifference(difference: number, suffixBytes: number): number {
   let result = difference;
-  for (let rest = suffixBytes, power = ONE_BYTE; rest > 0; rest >>>= 1, power = multiply(power, power))
-    if ((rest & 1) !== 0) result = multiply(result, power);
+  powers ??= buildPowers();
+  for (let rest = suffixBytes, row = 0; rest > 0; rest >>>= 8, row += 256)
+    if ((rest & 0xff) !== 0) result = multiply(result, powers[row + (rest & 0xff)] as number);
   return result >>> 0;
+}
+
+function buildPowers(): Int32Array {
+  const table = new Int32Array(4 * 256);
+  for (let row = 0, power = ONE_BYTE; row < table.length; row += 256) {
+    const unit = power;
+    for (let n = 1; n < 256; n++, power = multiply(power, unit)) table[row + n] = power;
+  }
+  return table;
 }
 
 function multiply(a: number, b: number): number {

@@ -1,14 +1,17 @@
-import type { ErrorCode } from '../base/errors.ts';
+import { ErrorCode } from '../base/errors.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import type { VerificationGuard } from '../log/producer/verification-guard.ts';
 
-/** An append to the leader by a producer or a coordinator. */
+/** Rejects a client's write to a mirror topic. No client retries it. */
+export const READ_ONLY_ERROR = ErrorCode.POLICY_VIOLATION;
+
+/** An append to the leader by a producer, a coordinator or a mirror. */
 export interface LeaderAppend {
   /** The log owns the bytes until the append completes; see `AppendRequest`. */
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
-  readonly origin: 'client' | 'coordinator';
+  readonly origin: 'client' | 'coordinator' | 'mirror';
   readonly produceVersion: number;
   readonly nowMs: number;
   /** Only for transaction markers; see `AppendRequest`. */

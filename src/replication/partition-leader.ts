@@ -3,8 +3,9 @@ import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import { BatchView } from '../records/batch.ts';
 import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
-import { type LeaderAppend, rejectedAppend } from './leader-append.ts';
+import { type LeaderAppend, READ_ONLY_ERROR, rejectedAppend } from './leader-append.ts';
 import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
 import type { IsrCheck, ReplicaHost } from './replica-host.ts';
 import type { LogListener } from '../log/log-core.ts';
@@ -19,6 +20,7 @@ export interface PartitionContext {
   readonly partitionEpoch: number;
   readonly lastStableOffset: number;
   readonly stopped: boolean;
+  readonly mirror: string | null;
   /** Returns `NONE` if this broker is the leader. Pass -1 to skip the leader epoch check. */
   checkLeader(currentLeaderEpoch: number): ErrorCode;
   /** Called when fetches should check the partition again; see `ProgressWatcher`. */
@@ -107,6 +109,11 @@ export class PartitionLeader implements IsrCheck, LogListener {
     const errorCode = this.#partition.checkLeader(-1);
     if (errorCode !== ErrorCode.NONE) return errorCode;
     const state = this.#state as LeaderState;
+    const isMirrored = append.origin === 'mirror';
+    if (isMirrored !== (this.#partition.mirror !== null)) return READ_ONLY_ERROR;
+    // An append that was paused may have outlived its epoch.
+    if (isMirrored && new BatchView().moveTo(append.buffer, append.start).partitionLeaderEpoch !== state.leaderEpoch)
+      return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     if (this.#pausedWrites !== null) {
       this.#pausedWrites.push(this.#retryOf(append, done));
@@ -191,7 +198,8 @@ export class PartitionLeader implements IsrCheck, LogListener {
     if (this.#pausedWrites !== null)
       return void this.#pausedWrites.push(() => this.deleteRecords(offset, done));
     const log = this.#partition.log as PartitionLog;
-    const { cleanupPolicy } = log.config;
+    const { cleanupPolicy, mirror } = log.config;
+    if (mirror !== null) return done(READ_ONLY_ERROR, -1);
     if (cleanupPolicy.includes('compact') && !cleanupPolicy.includes('delete'))
       return done(ErrorCode.POLICY_VIOLATION, -1);
     const { highWatermark, localEndOffset, epochStartOffset } = this.#state as LeaderState;

@@ -105,6 +105,19 @@ export class Partition {
     return this.#stopped;
   }
 
+  /** The mirror that alone may write to the partition, if any. */
+  get mirror(): string | null {
+    return this.#log?.config.mirror ?? null;
+  }
+
+  /** Whether this is the leader, and every replica that can be elected has a log that ends where its own does. */
+  get hasConverged(): boolean {
+    const { state } = this.#leader;
+    const endOffset = this.#log?.logEndOffset;
+    if (state === null || !state.hasMinIsr || state.highWatermark !== endOffset) return false;
+    return state.maximalIsr.every((id) => id === this.localId || state.endOffsetOf(id) === endOffset);
+  }
+
   get isOffline(): boolean {
     return this.#offline || this.#log?.offline === true;
   }

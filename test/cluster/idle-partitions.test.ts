@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { FollowerSession } from '../../src/broker/replicas/fetching/follower-session.ts';
+import { FollowerSession } from '../../src/replication/follower-session.ts';
 import type { Follower } from '../../src/replication/follower.ts';
 import { PartitionLeader } from '../../src/replication/partition-leader.ts';
 import { Partition } from '../../src/replication/partition.ts';

@@ -7,7 +7,7 @@ import type { ProduceRules, ProduceValidator } from '../../records/validate.ts';
 import { validateReplicatedBatches, stampAppendTime } from './admission.ts';
 import type { AppendGate, GatedPipeline } from './append-gate.ts';
 import { AppendQueue } from './append-queue.ts';
-import type { AppendCallback, AppendRequest } from './append-request.ts';
+import { type AppendCallback, type AppendRequest, hasAssignedOffsets } from './append-request.ts';
 import { PendingAppend } from './pending-append.ts';
 import type { ValidatorPool } from './validator-pool.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
@@ -243,11 +243,12 @@ export class AppendPipeline implements GatedPipeline {
       return;
     }
     const { compute } = this.#validators.resources;
-    if (request.origin === 'replica' && compute.verifyChecksums !== undefined && !request.isPrioritized) {
+    const isCopy = hasAssignedOffsets(request.origin);
+    if (isCopy && compute.verifyChecksums !== undefined && !request.isPrioritized) {
       compute.verifyChecksums(entry.buffer, entry.start, entry.end, (end) => this.#onVerified(entry, end));
       return;
     }
-    if (request.origin === 'replica') this.#admitReplicated(entry, entry.start);
+    if (isCopy) this.#admitReplicated(entry, entry.start);
     else this.#admitTrusted(entry);
     this.#isAdmitting = false;
   }
@@ -445,7 +446,7 @@ export class AppendPipeline implements GatedPipeline {
     const group = this.#inFlight;
     const view = new BatchView();
     for (const entry of group) {
-      const hasReservation = entry.request.origin !== 'replica';
+      const hasReservation = !hasAssignedOffsets(entry.request.origin);
       for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
         this.#host.publishBatch(segment, view.moveTo(entry.buffer, position), hasReservation);
       }

@@ -9,8 +9,13 @@ import type { VerificationGuard } from '../producer/verification-guard.ts';
  * - `raft`: the metadata log leader. Batches are trusted; the pipeline assigns offsets and the epoch.
  * - `replica`: a follower. Offsets and epochs come from the leader. Batch headers and CRCs are checked, but
  *   records are not.
+ * - `mirror`: the leader of a mirror topic, which has set the offsets and its epoch. Checked like `replica`.
  */
-export type AppendOrigin = 'client' | 'coordinator' | 'raft' | 'replica';
+export type AppendOrigin = 'client' | 'coordinator' | 'raft' | 'replica' | 'mirror';
+
+export function hasAssignedOffsets(origin: AppendOrigin): boolean {
+  return origin === 'replica' || origin === 'mirror';
+}
 
 export interface AppendRequest {
   /**

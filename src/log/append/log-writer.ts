@@ -74,6 +74,7 @@ export class LogWriter implements AppendHost {
   }
 
   #writeClassOf({ request: { origin } }: PendingAppend): WriteClass {
+    if (origin === 'mirror') return 'produce';
     // Uploads free space, so they must be recorded even when the disk is full.
     if (origin === 'client') return this.#core.topic === '__remote_log_metadata' ? 'internal' : 'produce';
     if (this.#core.location.path.endsWith('-future')) return 'move';

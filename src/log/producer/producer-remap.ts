@@ -4,8 +4,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc, CURRENT_MAGIC } from '../../records/batch.ts';
-import { shiftCrcDifference } from '../../records/crc-shift.ts';
+import { assignProducerId, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import { readInt64, writeInt64 } from '../../records/int64.ts';
 import { CheckpointFormatError, formatNumbers } from '../directory/checkpoint-file.ts';
 import {
@@ -20,9 +19,6 @@ import { parseTxnChecksums, TXN_CHECKSUM_FILE } from '../index/txn-checksums.ts'
 import { newScanner } from '../log-resources.ts';
 import { openTransactionIndex } from '../recovery/transaction-index-recovery.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts';
-
-/** Far above the IDs that any controller assigns. */
-const FIRST_IMPORTED_ID = 2 ** 52;
 
 /**
  * Gives the same result on every replica, and completes an interrupted run.
@@ -43,7 +39,7 @@ export function* remapProducers(disk: Disk, compute: Compute, path: string): Ste
   for (const segmentPath of pathsOf(LOG_SUFFIX)) {
     const file = disk.open(segmentPath, 'read-write');
     try {
-      batchCount += remapSegment(file, compute);
+      batchCount += remapSegment(file);
       yield* write((done) => file.flush(done));
     } finally {
       file.close();
@@ -84,8 +80,7 @@ function* remapSnapshot(disk: Disk, compute: Compute, path: string): Steps<void>
   }
 }
 
-/** Adjusts each CRC instead of recomputing it, so that a corrupt batch stays detectable. */
-function remapSegment(file: DiskFile, compute: Compute): number {
+function remapSegment(file: DiskFile): number {
   const scanner = newScanner().over(file, 0, file.sizeBytes);
   const header = Buffer.alloc(BATCH_HEADER_BYTES);
   let batchCount = 0;
@@ -94,11 +89,7 @@ function remapSegment(file: DiskFile, compute: Compute): number {
     const { buffer, start, producerId } = scanner.view;
     if (importedId(producerId) === producerId) continue;
     buffer.copy(header, 0, start);
-    const oldCrc = computeBatchCrc(compute, header, 0, header.length);
-    remapAt(header, BatchField.producerId);
-    const newCrc = computeBatchCrc(compute, header, 0, header.length);
-    const difference = shiftCrcDifference(oldCrc ^ newCrc, scanner.sizeBytes - header.length);
-    header.writeInt32BE(header.readInt32BE(BatchField.crc) ^ difference, BatchField.crc);
+    assignProducerId(new BatchView().moveTo(header, 0), importedId(producerId));
     file.write(scanner.position, header);
     batchCount++;
   }
@@ -111,7 +102,7 @@ function remapAt(bytes: Buffer, position: number): void {
 }
 
 function importedId(producerId: number): number {
-  return producerId >= 0 && producerId < FIRST_IMPORTED_ID ? FIRST_IMPORTED_ID + producerId : producerId;
+  return producerId >= 0 && producerId < FIRST_IMPORTED_PRODUCER_ID ? FIRST_IMPORTED_PRODUCER_ID + producerId : producerId;
 }
 
 function* write(start: (done: DiskCallback) => void): Steps<void> {

@@ -223,6 +223,10 @@ export abstract class ReadableLog {
     return this.#core.producersIfAny?.size ?? 0;
   }
 
+  get openTransactionCount(): number {
+    return this.#core.producersIfAny?.transactions.openCount ?? 0;
+  }
+
   /** Callers must not modify the entries. */
   producers(): IterableIterator<ProducerEntry> {
     return this.#core.producers.entries();

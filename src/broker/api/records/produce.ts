@@ -20,6 +20,7 @@ import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ProduceRequest, ProduceResponse } from '../../../protocol/messages/produce.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { AcknowledgementWaiter } from '../../../replication/acknowledgement.ts';
+import { READ_ONLY_ERROR } from '../../../replication/leader-append.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
@@ -280,6 +281,12 @@ class ProduceCall extends Timer {
     partition.topicTraffic.produceRequests++;
     if (records === null || records.length === 0) {
       this.#reject(topic, result, ErrorCode.INVALID_RECORD);
+      return;
+    }
+    if (partition.mirror !== null && partition.isLeader) {
+      result.errorMessage = `Topic ${topic} is read-only until mirror ${partition.mirror} promotes it`;
+      partition.topicTraffic.recordProduceError(READ_ONLY_ERROR);
+      this.#reject(topic, result, READ_ONLY_ERROR);
       return;
     }
     const verification = this.#verification !== null && isTransactional(records) ? this.#verification : null;

@@ -1,6 +1,6 @@
 import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
-import type { FollowerSession } from './follower-session.ts';
+import type { FollowerSession } from '../../../replication/follower-session.ts';
 
 /** The part of a partition's fetch state that throttling depends on. */
 export interface ThrottleableState {

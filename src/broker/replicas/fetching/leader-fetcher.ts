@@ -10,7 +10,7 @@ import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { Counters } from '../../../server/counters.ts';
-import { FollowerSession } from './follower-session.ts';
+import { FollowerSession } from '../../../replication/follower-session.ts';
 import { FollowerThrottle } from './follower-throttle.ts';
 import { type LeaderLookupOptions, LeaderLookups } from './leader-lookups.ts';
 import { PartitionMap } from './partition-map.ts';

@@ -1,14 +1,10 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { awaitResult, runSteps } from '../../../base/steps.ts';
-import { defineCall, LIST_OFFSETS } from '../../../client/apis.ts';
+import { OFFSET_FOR_LEADER_EPOCH, LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { EpochEnd } from '../../../log/read/read-types.ts';
-import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../../../protocol/messages/offset-for-leader-epoch.ts';
 import type { FollowerCallback } from '../../../replication/fetched-records.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { RestoreFollower, TieredLeader } from '../../../replication/follower-restore.ts';
@@ -16,7 +12,6 @@ import type { RestoreFollower, TieredLeader } from '../../../replication/followe
 const LATEST_TIMESTAMP = -1;
 const EARLIEST_TIMESTAMP = -2;
 const EARLIEST_LOCAL_TIMESTAMP = -4;
-const OFFSET_FOR_LEADER_EPOCH = defineCall(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
 
 export interface LeaderLookupOptions {
   readonly brokerId: number;

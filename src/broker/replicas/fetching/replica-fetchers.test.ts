@@ -11,7 +11,7 @@ import { assignOffsetAndEpoch } from '../../../records/batch.ts';
 import { Follower } from '../../../replication/follower.ts';
 import { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import { Counters } from '../../../server/counters.ts';
-import { FollowerSession } from './follower-session.ts';
+import { FollowerSession } from '../../../replication/follower-session.ts';
 import { ReplicaFetchers } from './replica-fetchers.ts';
 
 const LIMITS = {

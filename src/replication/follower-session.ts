@@ -1,9 +1,9 @@
-import { ErrorCode } from '../../../base/errors.ts';
-import { partitionKey } from '../../../base/partition-key.ts';
-import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
-import type { InputOf } from '../../../protocol/schema.ts';
-import type { FollowerPosition } from '../../../replication/fetched-records.ts';
-import type { Follower } from '../../../replication/follower.ts';
+import { ErrorCode } from '../base/errors.ts';
+import { partitionKey } from '../base/partition-key.ts';
+import type { FetchRequest } from '../protocol/messages/fetch.ts';
+import type { InputOf } from '../protocol/schema.ts';
+import type { FollowerPosition } from './fetched-records.ts';
+import type { Follower } from './follower.ts';
 
 const MAX_EPOCH = 0x7fffffff;
 /**
@@ -15,6 +15,9 @@ export const MAX_ADDED_PARTITIONS = 2048;
 type Request = InputOf<typeof FetchRequest>;
 type TopicEntry = Request['topics'][number];
 type PartitionEntries = TopicEntry['partitions'][number][];
+
+/** A follower or a mirrored partition. The topic ID is zero if the leader has none. */
+export type SessionMember = Pick<Follower, 'topic' | 'topicId' | 'partition' | 'leaderEpoch' | 'isReady' | 'fetchOffset' | 'position'>;
 
 /** The session-dependent fields of a Fetch request. */
 export interface SessionRequestFields {
@@ -37,13 +40,13 @@ export class FollowerSession {
   /** Whether the leader declined to create a session, so that every request must list all partitions. */
   #isDeclined = false;
   /** The positions cached by the leader. */
-  readonly #sent = new Map<Follower, FollowerPosition>();
+  readonly #sent = new Map<SessionMember, FollowerPosition>();
   /** New or changed partitions to list in the next request. */
-  readonly #toSend = new Set<Follower>();
+  readonly #toSend = new Set<SessionMember>();
   /** Partitions to remove from the session in the next request. */
-  readonly #toForget = new Set<Follower>();
+  readonly #toForget = new Set<SessionMember>();
   /** Partitions that the last request added, until it succeeds. */
-  #unconfirmed: Follower[] | null = null;
+  #unconfirmed: SessionMember[] | null = null;
 
   /** @param maxBytes per-partition response size limit */
   constructor(maxBytes: number) {
@@ -61,7 +64,7 @@ export class FollowerSession {
   }
 
   /** Fetches the partition from its current position. Does nothing while that position is unknown. */
-  include(follower: Follower): void {
+  include(follower: SessionMember): void {
     if (!follower.isReady) return;
     if (this.#toForget.size > 0) this.#toForget.delete(follower);
     const sent = this.#sent.get(follower);
@@ -72,12 +75,12 @@ export class FollowerSession {
    * Whether the leader was last sent the follower's current fetch offset. If not, the response may belong to
    * a previous leader epoch.
    */
-  isPositionSent(follower: Follower): boolean {
+  isPositionSent(follower: SessionMember): boolean {
     return this.#sent.get(follower)?.fetchOffset === follower.fetchOffset;
   }
 
   /** Stops fetching the partition until `include` is called again. */
-  exclude(follower: Follower): void {
+  exclude(follower: SessionMember): void {
     this.#toSend.delete(follower);
     if (this.#sent.has(follower)) this.#toForget.add(follower);
   }
@@ -95,7 +98,7 @@ export class FollowerSession {
     };
   }
 
-  #takeForgotten(): readonly Follower[] {
+  #takeForgotten(): readonly SessionMember[] {
     if (this.#toForget.size === 0) return [];
     const forgotten = [...this.#toForget];
     this.#toForget.clear();
@@ -125,9 +128,9 @@ export class FollowerSession {
   }
 
   /** Takes all changed partitions, and as many new ones as one request may add. */
-  #takeListed(): readonly Follower[] {
+  #takeListed(): readonly SessionMember[] {
     let room = this.#maxAddedPartitions();
-    const listed: Follower[] = [];
+    const listed: SessionMember[] = [];
     this.#unconfirmed = null;
     for (const follower of this.#toSend) {
       if (!this.#sent.has(follower)) {
@@ -141,14 +144,14 @@ export class FollowerSession {
     return listed;
   }
 
-  #buildTopics(listed: readonly Follower[]): TopicEntry[] {
+  #buildTopics(listed: readonly SessionMember[]): TopicEntry[] {
     const topics: (TopicEntry & { readonly partitions: PartitionEntries })[] = [];
     for (const follower of listed) {
       const { topic, topicId, position } = follower;
       this.#sent.set(follower, position);
       // Only consecutive partitions share a topic entry, which preserves the order.
       let entry = topics.at(-1);
-      if (entry?.topicId !== topicId) topics.push((entry = { topic, topicId, partitions: [] }));
+      if (entry?.topicId !== topicId || entry.topic !== topic) topics.push((entry = { topic, topicId, partitions: [] }));
       entry.partitions.push({
         partition: follower.partition,
         currentLeaderEpoch: follower.leaderEpoch,
@@ -198,8 +201,8 @@ export class FollowerSession {
 
 /** Builds the list of forgotten partitions, except those that are re-added with a new leader epoch. */
 function buildForgottenTopics(
-  forgotten: readonly Follower[],
-  listed: readonly Follower[],
+  forgotten: readonly SessionMember[],
+  listed: readonly SessionMember[],
 ): SessionRequestFields['forgottenTopicsData'] {
   if (forgotten.length === 0) return [];
   const readded = new Set(listed.map(keyOf));
@@ -216,6 +219,6 @@ function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
   );
 }
 
-function keyOf({ topicId, partition }: Follower): string {
-  return partitionKey(topicId, partition);
+function keyOf({ topic, topicId, partition }: SessionMember): string {
+  return partitionKey(topicId + topic, partition);
 }

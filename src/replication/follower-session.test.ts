@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ErrorCode } from '../../../base/errors.ts';
-import type { Follower } from '../../../replication/follower.ts';
+import { ErrorCode } from '../base/errors.ts';
+import type { Follower } from './follower.ts';
 import { FollowerSession, MAX_ADDED_PARTITIONS } from './follower-session.ts';
 
 const COUNT = 2 * MAX_ADDED_PARTITIONS + 5;

@@ -1,0 +1,275 @@
+import type { Steps } from '../../base/steps.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import type { MirrorStop, SourceEpoch, StopCause } from '../../protocol/mirrors/mirror-state.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, HEADER_BYTES_TO_MAGIC } from '../../records/batch.ts';
+import { buildEmptyBatch } from '../../records/builder.ts';
+import type { RecordSink, RecordSource, SourceOffsets } from '../record-source.ts';
+import { matchesLastBatch, readLastBatch } from './last-batch.ts';
+import type { MirrorReplica } from './mirror-replica.ts';
+import { convertBatches, MAX_APPEND_OFFSETS } from './source-batches.ts';
+import { sourceEpochOf, UNKNOWN_EPOCH, withEpoch } from './source-epochs.ts';
+import { newStop, nextSourceOffset } from './stops.ts';
+import type { SyncTracker } from './sync-tracker.ts';
+
+/** Other partitions share the fetched buffer, so it is dropped if the controller takes longer. */
+const MAX_EPOCH_WAIT_MS = 250;
+
+export interface SessionOwner {
+  readonly replica: MirrorReplica;
+  readonly tracker: SyncTracker;
+  /** Runs the partition's only task, and abandons it once `isWanted` is false. Always calls `done`. */
+  run(steps: Steps<void>, isWanted: () => boolean, done: () => void): void;
+  onProgress(): void;
+  /** @param outcome a stop, or the reason for a retry */
+  onSessionEnded(outcome: MirrorStop | string): void;
+}
+
+/**
+ * Copies one partition until anything interrupts it. The next session validates the position again. Only one
+ * append is unreplicated at a time, so that a fast source cannot push followers out of the ISR.
+ */
+export class CopySession implements RecordSink {
+  readonly topic: string;
+  readonly partition: number;
+  readonly sourceTopicId: Uuid;
+  readonly lastCopied: RecordSink['lastCopied'];
+  fetchOffset = 0;
+  readonly #owner: SessionOwner;
+  readonly #replica: MirrorReplica;
+  readonly #source: RecordSource;
+  /** The local batch that the source has yet to confirm. */
+  #unconfirmed: BatchView | null = null;
+  #isRecordingEpochs = false;
+  #hasBegun = false;
+  #isClosed = false;
+
+  constructor(owner: SessionOwner, source: RecordSource) {
+    const { replica } = owner;
+    this.#owner = owner;
+    this.#replica = replica;
+    this.#source = source;
+    this.topic = replica.partition.topic;
+    this.partition = replica.partition.partition;
+    this.sourceTopicId = replica.topic.sourceTopicId;
+    const endOffset = replica.log.logEndOffset;
+    const localEpoch = replica.log.epochOfOffset(endOffset - 1);
+    const sourceEpoch = sourceEpochOf(replica.state.epochs, localEpoch < 0 ? Infinity : localEpoch, endOffset - 1);
+    this.lastCopied = sourceEpoch < 0 ? null : { endOffset, sourceEpoch };
+  }
+
+  get isEnded(): boolean {
+    return this.#isClosed || !this.#replica.isCurrent || this.#replica.topic.phase !== 'mirroring';
+  }
+
+  readonly #isOpen = (): boolean => !this.isEnded;
+
+  /** Whether the source's log is known to continue this one. */
+  get isValidated(): boolean {
+    return this.#hasBegun && this.#unconfirmed === null;
+  }
+
+  start(): void {
+    this.#source.add(this);
+  }
+
+  close(): void {
+    this.updateTracker();
+    this.#isClosed = true;
+    this.#source.remove(this);
+  }
+
+  updateTracker(): void {
+    this.#owner.tracker.update(this.isValidated ? this.#source.confirmedMs(this) : 0, this.#replica.partition.highWatermark);
+  }
+
+  begin(offsets: SourceOffsets, done: () => void): void {
+    this.#owner.run(this.#begin(offsets), this.#isOpen, done);
+  }
+
+  write(records: Buffer, offsets: SourceOffsets, done: () => void, onReleased?: () => void): void {
+    // Two tasks, so that the buffer is not referenced while the followers catch up.
+    this.#owner.run(this.#write(records, offsets), this.#isOpen, () => {
+      this.#owner.run(this.#commit(offsets), this.#isOpen, done);
+      onReleased?.();
+    });
+  }
+
+  reportMissing(endOffset: number): void {
+    if (this.isEnded) return;
+    const startOffset = this.#nextOffset;
+    if (endOffset <= startOffset) return this.interrupt('The source has just deleted the last copied batch');
+    const reason = `The source no longer has offsets ${startOffset} to ${endOffset - 1}, which were not copied.`;
+    this.#end(newStop('records-expired', reason, { startOffset, endOffset }));
+  }
+
+  interrupt(reason: string): void {
+    this.#end(reason);
+  }
+
+  stop(cause: StopCause, reason: string): void {
+    this.#end(newStop(cause, reason));
+  }
+
+  #end(outcome: MirrorStop | string): void {
+    if (!this.isEnded) this.#owner.onSessionEnded(outcome);
+  }
+
+  get #nextOffset(): number {
+    return nextSourceOffset(this.#replica.state, this.#replica.log.logEndOffset);
+  }
+
+  /** Whether the log has nothing but padding. */
+  get #isEmpty(): boolean {
+    const { log, state } = this.#replica;
+    return log.logEndOffset <= Math.max(log.logStartOffset, state.startOffset ?? 0);
+  }
+
+  *#begin(offsets: SourceOffsets): Steps<void> {
+    const replica = this.#replica;
+    const { logEndOffset, localStartOffset } = replica.log;
+    const isProven = this.lastCopied !== null && this.sourceTopicId !== ZERO_UUID;
+    const sharedOffset = Math.max(localStartOffset, offsets.logStartOffset, replica.state.skipped?.endOffset ?? 0);
+    if (!isProven && logEndOffset > sharedOffset) {
+      const last = yield* readLastBatch(replica);
+      if (last === null) return this.interrupt('Cannot read the last batch of the local log');
+      if (last.magic === CURRENT_MAGIC && last.recordCount > 0) this.#unconfirmed = last;
+    }
+    while (replica.state.startOffset === null) {
+      const nowMs = replica.host.clock.wallMs();
+      // An adopted log has been behind since its last record.
+      const adopted = { startOffset: 0, startedMs: Math.max(0, Math.min(nowMs, this.#unconfirmed?.maxTimestamp ?? 0)) };
+      yield* replica.record(logEndOffset > 0 ? adopted : { startOffset: offsets.logStartOffset, startedMs: nowMs });
+    }
+    const nextOffset = this.#nextOffset;
+    if (this.lastCopied === null && offsets.highWatermark < nextOffset)
+      return this.stop('source-truncated', `The source ends at offset ${offsets.highWatermark}, but this copy continues at ${nextOffset}.`);
+    this.#owner.tracker.source = offsets;
+    if (offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
+    this.#hasBegun = true;
+    if (offsets.highWatermark === nextOffset) yield* this.#pad(nextOffset);
+    if (!this.isEnded) yield* this.#commit(offsets);
+  }
+
+  *#write(fetched: Buffer, offsets: SourceOffsets): Steps<void> {
+    this.updateTracker();
+    this.#owner.tracker.source = offsets;
+    const records = this.#unconfirmed === null ? fetched : this.#confirm(this.#unconfirmed, fetched);
+    if (this.isEnded || this.#unconfirmed !== null) return;
+    const nextOffset = this.#nextOffset;
+    const first = new BatchView().moveTo(records, 0);
+    if (records.length >= HEADER_BYTES_TO_MAGIC && (first.magic === 0 || first.magic === 1))
+      return this.stop('old-message-format', `The source stores offset ${nextOffset} in message format ${first.magic}, which predates Kafka 0.11.`);
+    // The response may have had no room for the batch.
+    if (records.length < BATCH_HEADER_BYTES || first.sizeBytes > records.length) {
+      if (offsets.highWatermark === nextOffset && (yield* this.#pad(nextOffset))) this.#owner.onProgress();
+      return;
+    }
+    const { baseOffset, endOffset } = first;
+    const followsGap = baseOffset > nextOffset;
+    if (first.magic !== CURRENT_MAGIC || endOffset <= nextOffset || (followsGap && endOffset > offsets.highWatermark))
+      return this.#onCorruptHeader();
+    if (baseOffset < this.#replica.log.logEndOffset)
+      return this.stop('source-truncated', `The source's batch at offset ${baseOffset} overlaps the end of this copy.`);
+    if (followsGap && offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
+    if (followsGap && !this.#checkTombstones(baseOffset, offsets)) return;
+    const isHugeGap = endOffset - nextOffset > MAX_APPEND_OFFSETS;
+    if (yield* this.#pad(isHugeGap ? baseOffset : Math.min(baseOffset, nextOffset))) yield* this.#copy(records, offsets);
+  }
+
+  /** Returns the records that follow the local batch. */
+  #confirm(local: BatchView, fetched: Buffer): Buffer {
+    if (fetched.length < BATCH_HEADER_BYTES) return fetched;
+    const first = new BatchView().moveTo(fetched, 0);
+    if (matchesLastBatch(local, first, this.#replica.topic.sourceDeleteRetentionMs !== null)) this.#unconfirmed = null;
+    else
+      this.stop(
+        this.sourceTopicId === ZERO_UUID ? 'source-recreated' : 'source-truncated',
+        `The source has another record at offset ${local.lastOffset}, so its topic was recreated or truncated.`,
+      );
+    return first.baseOffset < local.endOffset ? fetched.subarray(first.sizeBytes) : fetched;
+  }
+
+  *#copy(records: Buffer, offsets: SourceOffsets): Steps<void> {
+    const { host, log, state, leaderEpoch } = this.#replica;
+    const copied = convertBatches(records, offsets.highWatermark, {
+      endOffset: log.logEndOffset,
+      leaderEpoch,
+      epochs: state.epochs,
+      salt: host.definition.salt,
+      compute: host.compute,
+    });
+    if (copied === null || copied.bytes.length === 0) return this.#onCorruptHeader();
+    if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
+    if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
+    const failure = yield* this.#replica.append(copied.bytes);
+    if (failure !== null) return this.interrupt(failure);
+    host.onCopied(copied.bytes.length);
+    this.#owner.onProgress();
+  }
+
+  #onCorruptHeader(): void {
+    this.interrupt(`The source sent a corrupt batch header at or after offset ${this.#nextOffset}`);
+  }
+
+  /**
+   * Stops and returns false if the records that the source has removed below `sparseEndOffset` may include
+   * the tombstone or the marker of a record that was copied.
+   */
+  #checkTombstones(sparseEndOffset: number, offsets: SourceOffsets): boolean {
+    const { host, log, state, topic } = this.#replica;
+    const retentionMs = topic.sourceDeleteRetentionMs;
+    if (sparseEndOffset < 0 || retentionMs === null || this.#isEmpty) return true;
+    if (sparseEndOffset <= state.uncheckedEndOffset) return true;
+    const behindMs = host.clock.wallMs() - Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
+    if (behindMs <= retentionMs) return true;
+    const reason =
+      `The source has compacted records after offset ${log.logEndOffset - 1} while this copy was more than ` +
+      `delete.retention.ms (${retentionMs}) behind, so tombstones and transaction markers may be gone.`;
+    const loss = { startOffset: log.logEndOffset, endOffset: offsets.highWatermark };
+    // Without its marker, a transaction would share the outcome of the producer's next one.
+    this.#end(newStop('tombstones-expired', reason, log.openTransactionCount > 0 ? null : loss));
+    return false;
+  }
+
+  /** Extends the log to `endOffset` without records. Returns false if the write cannot continue. */
+  *#pad(endOffset: number): Steps<boolean> {
+    const replica = this.#replica;
+    const { state, leaderEpoch } = replica;
+    const startOffset = replica.log.logEndOffset;
+    if (startOffset >= endOffset) return true;
+    const [, lastStart = 0, lastEpoch = UNKNOWN_EPOCH] = state.epochs.at(-1) ?? [];
+    const isRecorded = lastEpoch === UNKNOWN_EPOCH && lastStart <= startOffset;
+    if (!isRecorded && !(yield* this.#recordEpochs(withEpoch(state.epochs, [leaderEpoch, startOffset, UNKNOWN_EPOCH])))) return false;
+    // The skipped offsets may include the markers of the open transactions.
+    const skippedCount = Math.min(endOffset, this.#nextOffset) - startOffset;
+    let failure = yield* replica.abort(replica.openProducers().slice(0, skippedCount));
+    while (failure === null && replica.log.logEndOffset < endOffset) {
+      const offset = replica.log.logEndOffset;
+      const batchEnd = Math.min(endOffset, offset + MAX_APPEND_OFFSETS);
+      failure = yield* replica.append(buildEmptyBatch(offset, batchEnd, leaderEpoch, replica.host.compute));
+      yield;
+    }
+    if (failure !== null) this.interrupt(failure);
+    return failure === null;
+  }
+
+  /** Returns false if they have not been recorded in time. */
+  *#recordEpochs(epochs: readonly SourceEpoch[]): Steps<boolean> {
+    const replica = this.#replica;
+    this.#isRecordingEpochs = true;
+    replica.propose(this.#isEmpty ? { epochs, startedMs: replica.host.clock.wallMs() } : { epochs });
+    yield* replica.sleep(MAX_EPOCH_WAIT_MS);
+    return replica.proposal === null && replica.state.epochs.join() === epochs.join();
+  }
+
+  *#commit(offsets: SourceOffsets): Steps<void> {
+    const replica = this.#replica;
+    if (this.#isRecordingEpochs) yield* replica.awaitProposal();
+    this.#isRecordingEpochs = false;
+    if (offsets.highWatermark === this.#nextOffset && replica.log.logEndOffset < this.#nextOffset)
+      return this.interrupt('The controller was slow to record the skipped offsets');
+    yield* replica.awaitReplication();
+    if (this.#unconfirmed === null) replica.trim(offsets.logStartOffset);
+    this.fetchOffset = this.#unconfirmed?.lastOffset ?? this.#nextOffset;
+  }
+}

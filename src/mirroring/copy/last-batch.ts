@@ -1,0 +1,40 @@
+/** Detects a diverged source by content, where topic IDs and leader epochs cannot. */
+import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
+import { DiskError } from '../../io/disk.ts';
+import { MAX_COLD_READS, readLeased } from '../../io/disk-steps.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../records/batch.ts';
+import type { MirrorReplica } from './mirror-replica.ts';
+
+/** Reads the header of the log's last batch, which must be local. Returns null if that fails. */
+export function* readLastBatch(replica: MirrorReplica): Steps<BatchView | null> {
+  for (let tries = 0; ; tries++) {
+    const upperBoundOffset = replica.log.logEndOffset;
+    const options = { maxBytes: 1, upperBoundOffset, minOneBatch: true, nonBlocking: tries < MAX_COLD_READS };
+    const { range, cold } = replica.log.read(upperBoundOffset - 1, options);
+    if (cold !== null) {
+      yield (resume) => cold.warm(resume);
+      continue;
+    }
+    if (range === null) return null;
+    const header = Buffer.alloc(BATCH_HEADER_BYTES);
+    // A separate task releases the lease even if the caller is abandoned.
+    return yield* awaitResult<BatchView | null>((done) =>
+      runSteps(replica.host.clock, readLeased(range, header.subarray(0, range.lengthBytes), 0), (error) => {
+        range.release();
+        if (error !== null && !(error instanceof DiskError)) throw error;
+        done(error === null ? new BatchView().moveTo(header, 0) : null);
+      }),
+    );
+  }
+}
+
+/** Whether `fetched` can be what the source has at the last offset of `local`. */
+export function matchesLastBatch(local: BatchView, fetched: BatchView, isCompacted: boolean): boolean {
+  if (isCompacted && (fetched.baseOffset >= local.endOffset || fetched.recordCount === 0)) return true;
+  if (fetched.baseOffset !== local.baseOffset || fetched.endOffset !== local.endOffset) return false;
+  if (fetched.baseSequence !== local.baseSequence) return false;
+  if (fetched.recordCount !== local.recordCount) return isCompacted;
+  if (fetched.maxTimestamp !== local.maxTimestamp) return false;
+  // The cleaner may have added a delete horizon, and a producer ID was mapped.
+  return isCompacted || (local.hasProducerId ? fetched.sizeBytes === local.sizeBytes : fetched.crc === local.crc);
+}

@@ -1,0 +1,40 @@
+/** The stops of a partition, and what an operator can do about them. */
+import type { MirrorPartitionState, MirrorStop, OffsetRange, StopCause } from '../../protocol/mirrors/mirror-state.ts';
+
+const RECOPY = 'delete the topic here to copy it afresh';
+const KEEP = 'run "odradek mirror failover" to keep this copy and make it writable';
+const ACCEPT = 'run "odradek mirror resume --accept-loss"';
+
+const OPTIONS: Readonly<Record<StopCause, readonly string[]>> = {
+  'source-truncated': [RECOPY, KEEP],
+  'source-recreated': [RECOPY, KEEP],
+  'source-cluster-changed': ['correct the address with "odradek mirror alter" and resume', KEEP],
+  'records-expired': [RECOPY, KEEP],
+  'tombstones-expired': [`raise delete.retention.ms on the source and ${RECOPY}`, KEEP],
+  'old-message-format': [
+    'upgrade message.format.version on the source and resume once the old records have been deleted',
+    'exclude the topic and copy it with MirrorMaker 2',
+  ],
+  'destination-differs': [RECOPY, KEEP],
+};
+
+export function newStop(cause: StopCause, reason: string, loss: OffsetRange | null = null): MirrorStop {
+  const options = [...(loss === null ? [] : [`${ACCEPT} to continue without them`]), ...OPTIONS[cause]];
+  return { cause, message: `${reason} Either ${options.join(', or ')}.`, loss, isAccepted: false };
+}
+
+/** Returns the changes with which the partition continues past the loss. */
+export function acceptLoss({ skipped }: MirrorPartitionState, { cause, loss }: MirrorStop): Partial<MirrorPartitionState> {
+  if (loss === null) return { stop: null };
+  if (cause === 'tombstones-expired') return { stop: null, uncheckedEndOffset: loss.endOffset };
+  const totalCount = (skipped?.totalCount ?? 0) + loss.endOffset - loss.startOffset;
+  // The log may still end before an adjacent range.
+  const startOffset = skipped?.endOffset === loss.startOffset ? skipped.startOffset : loss.startOffset;
+  return { stop: null, skipped: { startOffset, endOffset: loss.endOffset, totalCount } };
+}
+
+/** The offset at which a log that ends at `logEndOffset` continues. */
+export function nextSourceOffset({ startOffset, skipped }: MirrorPartitionState, logEndOffset: number): number {
+  const offset = Math.max(logEndOffset, startOffset ?? 0);
+  return skipped !== null && offset >= skipped.startOffset ? Math.max(offset, skipped.endOffset) : offset;
+}

@@ -1,0 +1,202 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { FETCH } from '../../client/apis.ts';
+import { ClientError, responseError } from '../../client/client-error.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { FetchResponse } from '../../protocol/messages/fetch.ts';
+import { FollowerSession, MAX_ADDED_PARTITIONS } from '../../replication/follower-session.ts';
+import type { SourceThrottle } from '../record-source.ts';
+import { Sleeper } from '../sleeper.ts';
+import type { SourcePosition } from './source-position.ts';
+import { describeError, request, validate } from './validation.ts';
+
+const MAX_PARTITION_BYTES = 4 << 20;
+const MAX_RESPONSE_BYTES = 10 << 20;
+const MAX_WAIT_MS = 500;
+/** How long the next request waits for busy partitions before it leaves them out. */
+const BUSY_WAIT_MS = 10;
+const MAX_THROTTLE_MS = 30_000;
+/** Version 10 (Kafka 2.1) has leader epochs and zstd. */
+const FETCH_BY_ID = { ...FETCH, minVersion: 10 };
+const FETCH_BY_NAME = { ...FETCH_BY_ID, maxVersion: 12 };
+const NO_RECORDS = Buffer.alloc(0);
+
+type PartitionData = FetchResponse['responses'][number]['partitions'][number];
+
+/** Fetches from one source broker as a consumer. An idle partition costs nothing per request. */
+export class SourceFetcher {
+  readonly #cluster: Cluster;
+  readonly #leaderId: number;
+  readonly #throttle: SourceThrottle;
+  readonly #sleeper: Sleeper;
+  readonly #session = new FollowerSession(MAX_PARTITION_BYTES);
+  readonly #positions = new Map<string, Map<number, SourcePosition>>();
+  readonly #topicNames = new Map<Uuid, string>();
+  readonly #unvalidated = new Set<SourcePosition>();
+  /** Validated, but not yet known to be readable. */
+  readonly #unfetched = new Set<SourcePosition>();
+  /** The partitions of the last response whose sinks are busy. */
+  readonly #writing = new Set<SourcePosition>();
+  #call = FETCH_BY_ID;
+  #isRunning = false;
+  /** How many sinks are still reading the last response. */
+  #readerCount = 0;
+  #requestCount = 0;
+  /** The last request whose response covered all partitions of the session. */
+  #confirmed = { request: 0, sentMs: 0 };
+  #lastExclusionMs = -Infinity;
+  #throttledUntilMs = 0;
+
+  constructor(cluster: Cluster, leaderId: number, throttle: SourceThrottle) {
+    this.#cluster = cluster;
+    this.#leaderId = leaderId;
+    this.#throttle = throttle;
+    this.#sleeper = new Sleeper(cluster.ports.clock);
+  }
+
+  add(position: SourcePosition): void {
+    const { topic, topicId, partition } = position;
+    this.#positions.set(topic, (this.#positions.get(topic) ?? new Map<number, SourcePosition>()).set(partition, position));
+    this.#topicNames.set(topicId, topic);
+    if (topicId === ZERO_UUID) this.#call = FETCH_BY_NAME;
+    this.#unvalidated.add(position);
+    this.#start();
+  }
+
+  remove(position: SourcePosition): void {
+    const partitions = this.#positions.get(position.topic);
+    if (partitions?.get(position.partition) === position) partitions.delete(position.partition);
+    if (partitions?.size === 0) {
+      this.#positions.delete(position.topic);
+      this.#topicNames.delete(position.topicId);
+    }
+    this.#unvalidated.delete(position);
+    this.#unfetched.delete(position);
+    this.#session.exclude(position);
+  }
+
+  confirmedMs({ firstRequest, offsetsMs }: SourcePosition): number {
+    return firstRequest <= this.#confirmed.request ? this.#confirmed.sentMs : offsetsMs;
+  }
+
+  /** Call after closing the cluster. */
+  close(): void {
+    this.#sleeper.close();
+  }
+
+  #start(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    runSteps(this.#cluster.ports.clock, this.#run(), (error) => {
+      this.#isRunning = false;
+      if (error === null) return;
+      if (!(error instanceof ClientError)) throw error;
+      this.#session.reset();
+      // Whatever responds next at this address may have other topics.
+      for (const { sink } of [...this.#positions.values()].flatMap((partitions) => [...partitions.values()]))
+        sink.interrupt(`Cannot fetch from source broker ${this.#leaderId}: ${error.message}`);
+    });
+  }
+
+  *#run(): Steps<void> {
+    const { clock } = this.#cluster.ports;
+    yield (resume) => clock.defer(resume);
+    while (!this.#cluster.closed && (this.#unvalidated.size > 0 || !this.#session.isEmpty)) {
+      if (this.#unvalidated.size > 0) yield* this.#validate();
+      const delayMs = Math.max(this.#throttle.delayMs(), this.#throttledUntilMs - clock.monotonicMs());
+      // Waiting only once keeps the fetchers of other brokers from starving this one.
+      if (delayMs > 0) yield* this.#sleeper.sleep(delayMs);
+      if (!this.#session.isEmpty) yield* this.#fetch();
+    }
+  }
+
+  *#validate(): Steps<void> {
+    const positions = [...this.#unvalidated].slice(0, MAX_ADDED_PARTITIONS);
+    for (const position of positions) this.#unvalidated.delete(position);
+    yield* validate(this.#cluster, this.#leaderId, positions);
+    for (const position of positions) {
+      if (!position.sink.isEnded) this.#unfetched.add(position);
+      position.sink.begin(position.offsets, () => this.#onReady(position));
+      yield;
+    }
+    this.#lastExclusionMs = this.#cluster.ports.clock.monotonicMs();
+  }
+
+  *#fetch(): Steps<void> {
+    const { clock, network } = this.#cluster.ports;
+    const { sessionId, sessionEpoch, topics, forgottenTopicsData } = this.#session.nextRequest();
+    const { hasBacklog } = this.#session;
+    const sent = { request: ++this.#requestCount, sentMs: clock.wallMs() };
+    // A partition that was left out is likely to be ready soon, and must not wait for a long poll.
+    const quietMs = Math.max(BUSY_WAIT_MS, Math.floor(clock.monotonicMs() - this.#lastExclusionMs));
+    const response = yield* request(this.#cluster, this.#leaderId, this.#call, {
+      maxWaitMs: hasBacklog ? 0 : Math.min(quietMs, MAX_WAIT_MS),
+      minBytes: 1,
+      maxBytes: Math.min(MAX_RESPONSE_BYTES, this.#throttle.maxReadBytes),
+      sessionId,
+      sessionEpoch,
+      topics,
+      forgottenTopicsData,
+    });
+    if (!this.#session.onResponse(response.errorCode, response.sessionId)) throw responseError('Fetch', response.errorCode);
+    this.#throttledUntilMs = clock.monotonicMs() + Math.min(response.throttleTimeMs, MAX_THROTTLE_MS);
+    let frame: Buffer | null = null;
+    for (const { topic, topicId, partitions } of response.responses) {
+      const positions = this.#positions.get(topic || (this.#topicNames.get(topicId) ?? ''));
+      for (const data of partitions) {
+        if (data.records?.length) frame = data.records;
+        this.#throttle.record(data.records?.length ?? 0);
+        const position = positions?.get(data.partitionIndex);
+        if (position !== undefined && position.firstRequest <= sent.request && this.#session.isPositionSent(position))
+          this.#process(position, data, sent.sentMs);
+        yield;
+      }
+    }
+    // A throttled response omits the partitions.
+    if (!hasBacklog && response.throttleTimeMs === 0) {
+      this.#confirmed = sent;
+      for (const position of this.#unfetched) if (position.firstRequest <= sent.request) this.#write(position, NO_RECORDS, sent.sentMs);
+    }
+    while (this.#readerCount > 0 && !this.#cluster.closed) yield* this.#sleeper.sleep(MAX_WAIT_MS);
+    if (frame !== null && this.#readerCount === 0) network.recycle(frame);
+    if (this.#writing.size > 0) yield* this.#sleeper.sleep(BUSY_WAIT_MS);
+    if (this.#writing.size > 0) this.#lastExclusionMs = clock.monotonicMs();
+    for (const position of this.#writing) this.#session.exclude(position);
+    this.#writing.clear();
+  }
+
+  #process(position: SourcePosition, data: PartitionData, sentMs: number): void {
+    const { errorCode, logStartOffset, highWatermark, preferredReadReplica } = data;
+    if (errorCode !== ErrorCode.NONE) return position.sink.interrupt(describeError('Fetch', errorCode));
+    if (preferredReadReplica >= 0 && preferredReadReplica !== this.#leaderId)
+      return position.sink.interrupt("The source's replica.selector.class does not allow fetching from the leader");
+    position.offsets = { logStartOffset, highWatermark };
+    this.#write(position, data.records ?? NO_RECORDS, sentMs);
+  }
+
+  #write(position: SourcePosition, records: Buffer, sentMs: number): void {
+    position.offsetsMs = this.confirmedMs(position);
+    position.isReady = false;
+    position.firstRequest = Infinity;
+    this.#unfetched.delete(position);
+    this.#writing.add(position);
+    this.#readerCount++;
+    position.sink.write(records, position.offsets, () => this.#onReady(position), this.#onReleased);
+    position.offsetsMs = sentMs;
+  }
+
+  readonly #onReleased = (): void => {
+    if (--this.#readerCount === 0) this.#sleeper.wake();
+  };
+
+  #onReady(position: SourcePosition): void {
+    if (!position.sink.isEnded) {
+      position.isReady = true;
+      position.firstRequest = this.#requestCount + 1;
+      this.#session.include(position);
+      this.#start();
+    } else this.#session.exclude(position);
+    if (this.#writing.delete(position) && this.#writing.size === 0 && this.#readerCount === 0) this.#sleeper.wake();
+  }
+}
