@@ -15,7 +15,7 @@ export interface Suite {
 /** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
 const SYSTEM = [
   'src/log/recovery/{background-verifier,corruption-sweep}.test.ts',
-  'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress,tiering}/**/*.test.ts',
+  'test/{cli,cluster,control,corruption,gateway,memory,mirroring,released,requests,share,storage,stress,tiering}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'test/conformance/directory-object-store.test.ts',
   'src/io/node/addon/network-threads.test.ts',
@@ -57,7 +57,7 @@ const SHARED_PROCESSES = [
   ['test/broker/[a-l]*.test.ts'],
   ['test/broker/[m-z]*.test.ts'],
   [
-    'test/{control,memory,requests,share,storage,tiering}/**/*.test.ts',
+    'test/{control,memory,mirroring,requests,share,storage,tiering}/**/*.test.ts',
     'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
@@ -65,7 +65,7 @@ const SHARED_PROCESSES = [
   [
     'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
   ],
-  ['src/{log,records,replication,tiering}/**/*.test.ts'],
+  ['src/{log,mirroring,records,replication,tiering}/**/*.test.ts'],
   ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
   ['src/{broker,coordinator,node}/**/*.test.ts'],
   [

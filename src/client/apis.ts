@@ -14,7 +14,10 @@ import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { InitProducerIdRequest, InitProducerIdResponse } from '../protocol/messages/init-producer-id.ts';
 import { ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata.ts';
-import { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from '../protocol/messages/offset-for-leader-epoch.ts';
+import {
+  OffsetForLeaderEpochRequest,
+  OffsetForLeaderEpochResponse,
+} from '../protocol/messages/offset-for-leader-epoch.ts';
 import { ProduceRequest, ProduceResponse } from '../protocol/messages/produce.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';

@@ -35,5 +35,6 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   fileDeleteDelayMs: 60_000,
   preallocate: false,
   tiering: null,
+  mirror: null,
   deletesRemoteOnDisable: false,
 };

@@ -25,6 +25,7 @@ export class ByteThrottle implements SourceThrottle {
 
   record(bytes: number): void {
     if (bytes === 0 || this.#bytesPerMs === Infinity) return;
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, this.#clock.monotonicMs() - MAX_BURST_MS) + bytes / this.#bytesPerMs;
+    this.#paidUntilMs =
+      Math.max(this.#paidUntilMs, this.#clock.monotonicMs() - MAX_BURST_MS) + bytes / this.#bytesPerMs;
   }
 }

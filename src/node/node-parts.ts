@@ -1,4 +1,5 @@
 import type { BrokerLifecycle } from '../broker/cluster/broker-lifecycle.ts';
+import type { Mirrors } from '../broker/mirroring/mirrors.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
 import type { Replication } from '../broker/replicas/replication.ts';
@@ -30,6 +31,7 @@ export class NodeParts {
   moves: ReplicaMoves | null = null;
   /** Null if tiered storage is disabled. */
   tiering: TieredStorage | null = null;
+  mirrors: Mirrors | null = null;
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];
   apis: RequestHandling | null = null;

@@ -102,6 +102,7 @@ export class NodeShutdown {
   }
 
   async #drain(timeoutMs: number): Promise<void> {
+    this.#parts.mirrors?.close();
     this.#parts.tiering?.close();
     const server = this.#parts.server;
     if (server === null) return;
@@ -145,6 +146,7 @@ export class NodeShutdown {
   }
 
   #abortServer(): void {
+    this.#parts.mirrors?.close();
     this.#parts.tiering?.close();
     this.#parts.apis?.stopWaiting();
     this.#parts.server?.abort();

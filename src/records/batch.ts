@@ -253,6 +253,11 @@ export function assignMaxTimestamp(
 
 /** Producer IDs from another cluster are moved here, far above those that any controller assigns. */
 export const FIRST_IMPORTED_PRODUCER_ID = 2 ** 52;
+/**
+ * All schema registries write with this ID and continue its sequence from the log (ADR 47), so a mirror keeps
+ * it. Controllers allocate IDs upwards from 0 and never reach it.
+ */
+export const REGISTRY_PRODUCER_ID = 0x000f_5343_4845_4d41;
 
 /**
  * Sets the producer ID in place, and needs only the header. Adjusts the CRC instead of recomputing it, so
@@ -265,7 +270,8 @@ export function assignProducerId(view: BatchView, producerId: number): void {
   const first = buffer.readInt32LE(position);
   const second = buffer.readInt32LE(position + 4);
   writeInt64(buffer, position, producerId);
-  const difference = shiftCrcDifference(first ^ buffer.readInt32LE(position), 4) ^ second ^ buffer.readInt32LE(position + 4);
+  const difference =
+    shiftCrcDifference(first ^ buffer.readInt32LE(position), 4) ^ second ^ buffer.readInt32LE(position + 4);
   const remainingBytes = view.sizeBytes - BatchField.producerId - 4;
   buffer.writeInt32BE(view.crc ^ shiftCrcDifference(difference, remainingBytes), start + BatchField.crc);
 }

@@ -100,7 +100,12 @@ export function replaceBlock(
 }
 
 /** Builds a batch that occupies offsets but has no records, like one that compaction has emptied. */
-export function buildEmptyBatch(baseOffset: number, endOffset: number, partitionLeaderEpoch: number, compute: Compute): Buffer {
+export function buildEmptyBatch(
+  baseOffset: number,
+  endOffset: number,
+  partitionLeaderEpoch: number,
+  compute: Compute,
+): Buffer {
   const out = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   writeHeader(out, { records: [], baseOffset, partitionLeaderEpoch }, 0);
   out.writeInt32BE(endOffset - baseOffset - 1, BatchField.lastOffsetDelta);

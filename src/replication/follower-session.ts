@@ -17,7 +17,10 @@ type TopicEntry = Request['topics'][number];
 type PartitionEntries = TopicEntry['partitions'][number][];
 
 /** A follower or a mirrored partition. The topic ID is zero if the leader has none. */
-export type SessionMember = Pick<Follower, 'topic' | 'topicId' | 'partition' | 'leaderEpoch' | 'isReady' | 'fetchOffset' | 'position'>;
+export type SessionMember = Pick<
+  Follower,
+  'topic' | 'topicId' | 'partition' | 'leaderEpoch' | 'isReady' | 'fetchOffset' | 'position'
+>;
 
 /** The session-dependent fields of a Fetch request. */
 export interface SessionRequestFields {
@@ -151,7 +154,8 @@ export class FollowerSession {
       this.#sent.set(follower, position);
       // Only consecutive partitions share a topic entry, which preserves the order.
       let entry = topics.at(-1);
-      if (entry?.topicId !== topicId || entry.topic !== topic) topics.push((entry = { topic, topicId, partitions: [] }));
+      if (entry?.topicId !== topicId || entry.topic !== topic)
+        topics.push((entry = { topic, topicId, partitions: [] }));
       entry.partitions.push({
         partition: follower.partition,
         currentLeaderEpoch: follower.leaderEpoch,

@@ -112,7 +112,10 @@ export class PartitionLeader implements IsrCheck, LogListener {
     const isMirrored = append.origin === 'mirror';
     if (isMirrored !== (this.#partition.mirror !== null)) return READ_ONLY_ERROR;
     // An append that was paused may have outlived its epoch.
-    if (isMirrored && new BatchView().moveTo(append.buffer, append.start).partitionLeaderEpoch !== state.leaderEpoch)
+    if (
+      isMirrored &&
+      new BatchView().moveTo(append.buffer, append.start).partitionLeaderEpoch !== state.leaderEpoch
+    )
       return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     if (this.#pausedWrites !== null) {

@@ -14,6 +14,7 @@ import type { Quotas } from '../../security/quotas.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { TieringStatus } from '../../tiering/tiering-status.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
+import type { Mirrors } from '../mirroring/mirrors.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import type { WakeQueue } from '../replicas/wake-queue.ts';
 import type { TrafficAccounting } from '../../server/traffic/traffic-accounting.ts';
@@ -43,6 +44,7 @@ export interface Services {
   readonly metadataCache: MetadataCache;
   /** Absent if tiered storage is disabled. */
   readonly tiering?: TieringStatus | undefined;
+  readonly mirrors: Mirrors;
   readonly partitions: Partitions;
   readonly fetchSessions: FetchSessionCache;
   /** Null if fetching from followers is disabled. */

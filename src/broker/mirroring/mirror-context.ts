@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { ClientOptions, ClientPorts } from '../../client/cluster.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
 import type { BrokerCommand } from '../../protocol/mirrors/mirror-commands.ts';
@@ -13,9 +14,12 @@ export type SourceAccess =
   /** The caller closes the store. */
   | { readonly kind: 'bucket'; readonly store: ObjectStore; readonly keyPrefix: string };
 
-/** One mirror on one broker. When its definition changes, its components are closed and created anew. */
+/** One mirror on one broker. It is replaced when the definition changes. */
 export interface MirrorContext {
   readonly brokerId: number;
+  readonly clusterId: string;
+  /** Without the dynamic configs. */
+  readonly config: BrokerConfig;
   readonly definition: MirrorDefinition;
   readonly settings: MirrorSettings;
   readonly ports: ClientPorts;
@@ -24,6 +28,8 @@ export interface MirrorContext {
   readonly metadataCache: MetadataCache;
   /** @throws BrokerError if this broker cannot resolve a secret or load a keystore */
   readonly openSource: () => SourceAccess;
+  /** Does not wait for the result. */
+  readonly createOffsetsTopic: () => void;
   /** Completes asynchronously and in bounded time. The local metadata may not have the change yet. */
   readonly submit: (
     command: BrokerCommand,

@@ -1,10 +1,12 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { mirrorDefinition } from '../../metadata/mirrors/mirror-records.ts';
 import { REMOTE_LOG_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 
 /** The parts of a topic's configuration that apply to its partitions. */
@@ -54,7 +56,7 @@ export class TopicSettingsCache {
     // The broker's default retention would make remote segments unreachable.
     for (const name of topic === REMOTE_LOG_METADATA_TOPIC ? ['retention.ms', 'retention.bytes'] : [])
       overrides.set(name, entries.get(name) ?? '-1');
-    const settings = resolve(this.#config, overrides);
+    const settings = withMirrorRetention(resolve(this.#config, overrides), image);
     this.#byTopic.set(topic, { entries, settings });
     return settings;
   }
@@ -65,6 +67,13 @@ export class TopicSettingsCache {
     this.#defaults = resolve(config, new Map());
     this.#byTopic.clear();
   }
+}
+
+/** By default, a mirror topic keeps what its source has, and so everything while the source is down. */
+function withMirrorRetention(settings: TopicSettings, { configs }: MetadataImage): TopicSettings {
+  const definition = settings.log.mirror === null ? null : mirrorDefinition(configs, settings.log.mirror);
+  if (definition === null || parseMirrorSettings(definition.settings).retention === 'local') return settings;
+  return { ...settings, log: { ...settings.log, retentionMs: -1, retentionBytes: -1 } };
 }
 
 function resolve(config: BrokerConfig, overrides: ReadonlyMap<string, string>): TopicSettings {

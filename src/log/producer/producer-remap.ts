@@ -4,7 +4,13 @@ import type { Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { assignProducerId, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
+import {
+  assignProducerId,
+  BATCH_HEADER_BYTES,
+  BatchView,
+  CURRENT_MAGIC,
+  FIRST_IMPORTED_PRODUCER_ID,
+} from '../../records/batch.ts';
 import { readInt64, writeInt64 } from '../../records/int64.ts';
 import { CheckpointFormatError, formatNumbers } from '../directory/checkpoint-file.ts';
 import {
@@ -102,7 +108,9 @@ function remapAt(bytes: Buffer, position: number): void {
 }
 
 function importedId(producerId: number): number {
-  return producerId >= 0 && producerId < FIRST_IMPORTED_PRODUCER_ID ? FIRST_IMPORTED_PRODUCER_ID + producerId : producerId;
+  return producerId >= 0 && producerId < FIRST_IMPORTED_PRODUCER_ID
+    ? FIRST_IMPORTED_PRODUCER_ID + producerId
+    : producerId;
 }
 
 function* write(start: (done: DiskCallback) => void): Steps<void> {

@@ -53,7 +53,11 @@ export class CopySession implements RecordSink {
     this.sourceTopicId = replica.topic.sourceTopicId;
     const endOffset = replica.log.logEndOffset;
     const localEpoch = replica.log.epochOfOffset(endOffset - 1);
-    const sourceEpoch = sourceEpochOf(replica.state.epochs, localEpoch < 0 ? Infinity : localEpoch, endOffset - 1);
+    const sourceEpoch = sourceEpochOf(
+      replica.state.epochs,
+      localEpoch < 0 ? Infinity : localEpoch,
+      endOffset - 1,
+    );
     this.lastCopied = sourceEpoch < 0 ? null : { endOffset, sourceEpoch };
   }
 
@@ -79,7 +83,10 @@ export class CopySession implements RecordSink {
   }
 
   updateTracker(): void {
-    this.#owner.tracker.update(this.isValidated ? this.#source.confirmedMs(this) : 0, this.#replica.partition.highWatermark);
+    this.#owner.tracker.update(
+      this.isValidated ? this.#source.confirmedMs(this) : 0,
+      this.#replica.partition.highWatermark,
+    );
   }
 
   begin(offsets: SourceOffsets, done: () => void): void {
@@ -128,7 +135,11 @@ export class CopySession implements RecordSink {
     const replica = this.#replica;
     const { logEndOffset, localStartOffset } = replica.log;
     const isProven = this.lastCopied !== null && this.sourceTopicId !== ZERO_UUID;
-    const sharedOffset = Math.max(localStartOffset, offsets.logStartOffset, replica.state.skipped?.endOffset ?? 0);
+    const sharedOffset = Math.max(
+      localStartOffset,
+      offsets.logStartOffset,
+      replica.state.skipped?.endOffset ?? 0,
+    );
     if (!isProven && logEndOffset > sharedOffset) {
       const last = yield* readLastBatch(replica);
       if (last === null) return this.interrupt('Cannot read the last batch of the local log');
@@ -137,12 +148,20 @@ export class CopySession implements RecordSink {
     while (replica.state.startOffset === null) {
       const nowMs = replica.host.clock.wallMs();
       // An adopted log has been behind since its last record.
-      const adopted = { startOffset: 0, startedMs: Math.max(0, Math.min(nowMs, this.#unconfirmed?.maxTimestamp ?? 0)) };
-      yield* replica.record(logEndOffset > 0 ? adopted : { startOffset: offsets.logStartOffset, startedMs: nowMs });
+      const adopted = {
+        startOffset: 0,
+        startedMs: Math.max(0, Math.min(nowMs, this.#unconfirmed?.maxTimestamp ?? 0)),
+      };
+      yield* replica.record(
+        logEndOffset > 0 ? adopted : { startOffset: offsets.logStartOffset, startedMs: nowMs },
+      );
     }
     const nextOffset = this.#nextOffset;
     if (this.lastCopied === null && offsets.highWatermark < nextOffset)
-      return this.stop('source-truncated', `The source ends at offset ${offsets.highWatermark}, but this copy continues at ${nextOffset}.`);
+      return this.stop(
+        'source-truncated',
+        `The source ends at offset ${offsets.highWatermark}, but this copy continues at ${nextOffset}.`,
+      );
     this.#owner.tracker.source = offsets;
     if (offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
     this.#hasBegun = true;
@@ -158,7 +177,10 @@ export class CopySession implements RecordSink {
     const nextOffset = this.#nextOffset;
     const first = new BatchView().moveTo(records, 0);
     if (records.length >= HEADER_BYTES_TO_MAGIC && (first.magic === 0 || first.magic === 1))
-      return this.stop('old-message-format', `The source stores offset ${nextOffset} in message format ${first.magic}, which predates Kafka 0.11.`);
+      return this.stop(
+        'old-message-format',
+        `The source stores offset ${nextOffset} in message format ${first.magic}, which predates Kafka 0.11.`,
+      );
     // The response may have had no room for the batch.
     if (records.length < BATCH_HEADER_BYTES || first.sizeBytes > records.length) {
       if (offsets.highWatermark === nextOffset && (yield* this.#pad(nextOffset))) this.#owner.onProgress();
@@ -166,21 +188,30 @@ export class CopySession implements RecordSink {
     }
     const { baseOffset, endOffset } = first;
     const followsGap = baseOffset > nextOffset;
-    if (first.magic !== CURRENT_MAGIC || endOffset <= nextOffset || (followsGap && endOffset > offsets.highWatermark))
+    if (
+      first.magic !== CURRENT_MAGIC ||
+      endOffset <= nextOffset ||
+      (followsGap && endOffset > offsets.highWatermark)
+    )
       return this.#onCorruptHeader();
     if (baseOffset < this.#replica.log.logEndOffset)
-      return this.stop('source-truncated', `The source's batch at offset ${baseOffset} overlaps the end of this copy.`);
+      return this.stop(
+        'source-truncated',
+        `The source's batch at offset ${baseOffset} overlaps the end of this copy.`,
+      );
     if (followsGap && offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
     if (followsGap && !this.#checkTombstones(baseOffset, offsets)) return;
     const isHugeGap = endOffset - nextOffset > MAX_APPEND_OFFSETS;
-    if (yield* this.#pad(isHugeGap ? baseOffset : Math.min(baseOffset, nextOffset))) yield* this.#copy(records, offsets);
+    if (yield* this.#pad(isHugeGap ? baseOffset : Math.min(baseOffset, nextOffset)))
+      yield* this.#copy(records, offsets);
   }
 
   /** Returns the records that follow the local batch. */
   #confirm(local: BatchView, fetched: Buffer): Buffer {
     if (fetched.length < BATCH_HEADER_BYTES) return fetched;
     const first = new BatchView().moveTo(fetched, 0);
-    if (matchesLastBatch(local, first, this.#replica.topic.sourceDeleteRetentionMs !== null)) this.#unconfirmed = null;
+    if (matchesLastBatch(local, first, this.#replica.topic.sourceDeleteRetentionMs !== null))
+      this.#unconfirmed = null;
     else
       this.stop(
         this.sourceTopicId === ZERO_UUID ? 'source-recreated' : 'source-truncated',
@@ -203,7 +234,7 @@ export class CopySession implements RecordSink {
     if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
     const failure = yield* this.#replica.append(copied.bytes);
     if (failure !== null) return this.interrupt(failure);
-    host.onCopied(copied.bytes.length);
+    host.copiedBytes += copied.bytes.length;
     this.#owner.onProgress();
   }
 
@@ -220,7 +251,8 @@ export class CopySession implements RecordSink {
     const retentionMs = topic.sourceDeleteRetentionMs;
     if (sparseEndOffset < 0 || retentionMs === null || this.#isEmpty) return true;
     if (sparseEndOffset <= state.uncheckedEndOffset) return true;
-    const behindMs = host.clock.wallMs() - Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
+    const behindMs =
+      host.clock.wallMs() - Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
     if (behindMs <= retentionMs) return true;
     const reason =
       `The source has compacted records after offset ${log.logEndOffset - 1} while this copy was more than ` +
@@ -239,7 +271,11 @@ export class CopySession implements RecordSink {
     if (startOffset >= endOffset) return true;
     const [, lastStart = 0, lastEpoch = UNKNOWN_EPOCH] = state.epochs.at(-1) ?? [];
     const isRecorded = lastEpoch === UNKNOWN_EPOCH && lastStart <= startOffset;
-    if (!isRecorded && !(yield* this.#recordEpochs(withEpoch(state.epochs, [leaderEpoch, startOffset, UNKNOWN_EPOCH])))) return false;
+    if (
+      !isRecorded &&
+      !(yield* this.#recordEpochs(withEpoch(state.epochs, [leaderEpoch, startOffset, UNKNOWN_EPOCH])))
+    )
+      return false;
     // The skipped offsets may include the markers of the open transactions.
     const skippedCount = Math.min(endOffset, this.#nextOffset) - startOffset;
     let failure = yield* replica.abort(replica.openProducers().slice(0, skippedCount));

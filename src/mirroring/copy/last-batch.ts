@@ -36,5 +36,7 @@ export function matchesLastBatch(local: BatchView, fetched: BatchView, isCompact
   if (fetched.recordCount !== local.recordCount) return isCompacted;
   if (fetched.maxTimestamp !== local.maxTimestamp) return false;
   // The cleaner may have added a delete horizon, and a producer ID was mapped.
-  return isCompacted || (local.hasProducerId ? fetched.sizeBytes === local.sizeBytes : fetched.crc === local.crc);
+  return (
+    isCompacted || (local.hasProducerId ? fetched.sizeBytes === local.sizeBytes : fetched.crc === local.crc)
+  );
 }

@@ -9,7 +9,13 @@ import type { AppendResult } from '../../log/append/append-request.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { ProducerEntry } from '../../log/producer/producer-entry.ts';
 import type { PartitionUpdate } from '../../protocol/mirrors/mirror-commands.ts';
-import { isWritablePhase, type MirrorDefinition, type MirrorPartitionState, type MirrorTopicState, type OpenTransaction } from '../../protocol/mirrors/mirror-state.ts';
+import {
+  isWritablePhase,
+  type MirrorDefinition,
+  type MirrorPartitionState,
+  type MirrorTopicState,
+  type OpenTransaction,
+} from '../../protocol/mirrors/mirror-state.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { CallbackWaiter } from '../../replication/acknowledgement.ts';
@@ -25,16 +31,17 @@ const MAX_POLL_MS = 500;
 
 /** What a mirror provides to its partitions. */
 export interface CopyHost {
+  readonly brokerId: number;
   readonly clock: Clock;
   readonly compute: Compute;
   readonly logger: Logger;
   readonly definition: MirrorDefinition;
   readonly settings: MirrorSettings;
+  copiedBytes: number;
   /** Returns the reason if this broker cannot use the source's settings. */
   source(): RecordSource | string;
   /** Sends the replica's `proposal` to the controller for as long as it has one. */
   propose(replica: MirrorReplica): void;
-  onCopied(bytes: number): void;
 }
 
 /** A mirrored partition's log and stored state, as its leader uses them during one leader epoch. */
@@ -90,7 +97,10 @@ export class MirrorReplica {
   /** Does nothing while another proposal is pending. An operator's concurrent change also overrides it. */
   propose(changes: Partial<MirrorPartitionState>): void {
     if (this.proposal !== null) return;
-    const { leaderEpoch, topic: { topicId, generation } } = this;
+    const {
+      leaderEpoch,
+      topic: { topicId, generation },
+    } = this;
     const state = { ...this.state, ...changes, version: this.state.version + 1 };
     this.proposal = { ...this.logFields, topicId, generation, leaderEpoch, state };
     this.host.propose(this);
@@ -108,7 +118,8 @@ export class MirrorReplica {
   }
 
   *awaitCondition(isMet: () => boolean): Steps<void> {
-    for (let polls = 0; !isMet(); polls++) yield* this.sleep(backoffMsFor(polls, INITIAL_POLL_MS, MAX_POLL_MS));
+    for (let polls = 0; !isMet(); polls++)
+      yield* this.sleep(backoffMsFor(polls, INITIAL_POLL_MS, MAX_POLL_MS));
   }
 
   /** Ends early if the stored state changes or the replica is closed. */
@@ -121,10 +132,15 @@ export class MirrorReplica {
     const origin = isWritablePhase(this.topic.phase) ? 'coordinator' : 'mirror';
     const nowMs = this.host.clock.wallMs();
     const { errorCode, errorMessage } = yield* awaitResult<AppendResult>((done) => {
-      const rejection = this.partition.append({ buffer, start: 0, end: buffer.length, origin, produceVersion: 0, nowMs, acks: -1 }, done);
+      const rejection = this.partition.append(
+        { buffer, start: 0, end: buffer.length, origin, produceVersion: 0, nowMs, acks: -1 },
+        done,
+      );
       if (rejection !== ErrorCode.NONE) done(rejectedAppend(rejection));
     });
-    return errorCode === ErrorCode.NONE ? null : `Cannot append to the local log: ${errorMessage ?? errorName(errorCode)}`;
+    return errorCode === ErrorCode.NONE
+      ? null
+      : `Cannot append to the local log: ${errorMessage ?? errorName(errorCode)}`;
   }
 
   /** Waits until the high watermark has reached the log end offset. */
@@ -152,27 +168,34 @@ export class MirrorReplica {
   }
 
   openTransactions(): OpenTransaction[] {
-    return this.openProducers().slice(0, MAX_LISTED_TRANSACTIONS).map(({ producerId, currentTxnFirstOffset }) => ({
-      sourceProducerId: sourceProducerId(producerId, this.host.definition.salt),
-      firstOffset: currentTxnFirstOffset,
-    }));
+    return this.openProducers()
+      .slice(0, MAX_LISTED_TRANSACTIONS)
+      .map(({ producerId, currentTxnFirstOffset }) => ({
+        sourceProducerId: sourceProducerId(producerId, this.host.definition.salt),
+        firstOffset: currentTxnFirstOffset,
+      }));
   }
 
   /** Appends an abort marker for each producer. Returns the reason if it fails. */
   *abort(producers: readonly ProducerEntry[]): Steps<string | null> {
     const { clock, compute, logger, definition } = this.host;
-    const markers = producers.map(({ producerId, epoch: producerEpoch, coordinatorEpoch, currentTxnFirstOffset }, i) => {
-      logger.warn('Aborting a mirrored transaction whose marker was not copied', {
-        event: 'mirror.transaction_aborted',
-        ...this.logFields,
-        sourceProducerId: sourceProducerId(producerId, definition.salt),
-        firstOffset: currentTxnFirstOffset,
-      });
-      const records = [{ type: 'ABORT', coordinatorEpoch: Math.max(coordinatorEpoch, 0) }] as const;
-      const marker = buildControlBatch({ records, timestampMs: clock.wallMs(), producerId, producerEpoch }, compute);
-      assignOffsetAndEpoch(marker, 0, this.log.logEndOffset + i, this.leaderEpoch);
-      return marker;
-    });
+    const markers = producers.map(
+      ({ producerId, epoch: producerEpoch, coordinatorEpoch, currentTxnFirstOffset }, i) => {
+        logger.warn('Aborting a mirrored transaction whose marker was not copied', {
+          event: 'mirror.transaction_aborted',
+          ...this.logFields,
+          sourceProducerId: sourceProducerId(producerId, definition.salt),
+          firstOffset: currentTxnFirstOffset,
+        });
+        const records = [{ type: 'ABORT', coordinatorEpoch: Math.max(coordinatorEpoch, 0) }] as const;
+        const marker = buildControlBatch(
+          { records, timestampMs: clock.wallMs(), producerId, producerEpoch },
+          compute,
+        );
+        assignOffsetAndEpoch(marker, 0, this.log.logEndOffset + i, this.leaderEpoch);
+        return marker;
+      },
+    );
     return markers.length === 0 ? null : yield* this.append(Buffer.concat(markers));
   }
 }

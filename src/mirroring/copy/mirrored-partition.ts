@@ -1,7 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import { backoffMsFor } from '../../base/backoff.ts';
 import { runSteps, type Steps, stepsWhile } from '../../base/steps.ts';
-import { isWritablePhase, type MirrorPartitionState, type MirrorStop, type MirrorTopicState } from '../../protocol/mirrors/mirror-state.ts';
+import {
+  isWritablePhase,
+  type MirrorPartitionState,
+  type MirrorStop,
+  type MirrorTopicState,
+} from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorProgress } from '../../protocol/mirrors/mirror-status.ts';
 import { FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import { CopySession, type SessionOwner } from './copy-session.ts';
@@ -42,7 +47,9 @@ export class MirroredPartition implements SessionOwner {
   constructor(replica: MirrorReplica) {
     const { synced } = replica.state;
     this.replica = replica;
-    this.tracker = new SyncTracker(synced !== null && synced.offset <= replica.log.logEndOffset ? synced : null);
+    this.tracker = new SyncTracker(
+      synced !== null && synced.offset <= replica.log.logEndOffset ? synced : null,
+    );
   }
 
   update(topic: MirrorTopicState, state: MirrorPartitionState): void {
@@ -50,15 +57,27 @@ export class MirroredPartition implements SessionOwner {
     this.#reconcile();
   }
 
-  /** Stops using the current source. The next `update` continues. */
-  endSession(): void {
+  /** False if it has nothing to copy, or keeps failing to. */
+  get isUsingSource(): boolean {
+    return (
+      this.#shouldCopy && (this.#failures < FAILURES_BEFORE_WARNING || this.#session?.isValidated === true)
+    );
+  }
+
+  /** Continues with the host's new source. */
+  restart(): void {
+    this.#endSession();
+    this.#reconcile();
+  }
+
+  #endSession(): void {
     this.#session?.close();
     this.#session = null;
   }
 
   close(): void {
     this.replica.close();
-    this.endSession();
+    this.#endSession();
   }
 
   run(steps: Steps<void>, isWanted: () => boolean, done?: () => void): void {
@@ -81,27 +100,27 @@ export class MirroredPartition implements SessionOwner {
   onSessionEnded(outcome: MirrorStop | string): void {
     this.#outcome = outcome;
     this.#problem = typeof outcome === 'string' ? outcome : outcome.message;
-    this.endSession();
+    this.#endSession();
     this.#reconcile();
-  }
-
-  get #isPaused(): boolean {
-    return this.replica.topic.isPaused || this.replica.host.definition.isPaused;
   }
 
   get #shouldCopy(): boolean {
     const { isCurrent, topic, state } = this.replica;
-    return isCurrent && topic.phase === 'mirroring' && state.stop === null && !this.#isPaused;
+    return isCurrent && topic.phase === 'mirroring' && state.stop === null && !topic.isPaused;
   }
 
   #reconcile(): void {
     const { replica } = this;
-    if (!this.#shouldCopy) this.endSession();
+    if (!this.#shouldCopy) this.#endSession();
     if (this.#isBusy || this.#session !== null || !replica.isCurrent) return;
     const { generation } = replica.topic;
     const task = this.#nextTask();
     if (task === null) return;
-    this.run(task, () => replica.isCurrent && replica.topic.generation === generation, () => this.#session?.start());
+    this.run(
+      task,
+      () => replica.isCurrent && replica.topic.generation === generation,
+      () => this.#session?.start(),
+    );
   }
 
   #nextTask(): Steps<void> | null {
@@ -111,11 +130,17 @@ export class MirroredPartition implements SessionOwner {
     this.#outcome = null;
     if (typeof outcome === 'string') return this.#backOff(outcome);
     if (isWritablePhase(phase)) {
-      const open = replica.openProducers().filter(({ producerId }) => producerId >= FIRST_IMPORTED_PRODUCER_ID);
-      return open.length === 0 ? null : this.#attempt(replica.abort(open));
+      const open = replica
+        .openProducers()
+        .filter(({ producerId }) => producerId >= FIRST_IMPORTED_PRODUCER_ID);
+      // Another mirror may have adopted the topic.
+      return open.length === 0 || replica.partition.mirror !== null
+        ? null
+        : this.#attempt(replica.abort(open));
     }
     if (outcome !== null) return this.#stop(outcome);
-    if (phase !== 'mirroring') return isSealed(replica) ? null : this.#attempt(advanceSeal(replica, this.tracker));
+    if (phase !== 'mirroring')
+      return isSealed(replica) ? null : this.#attempt(advanceSeal(replica, this.tracker));
     if (replica.state.stop?.isAccepted === true) return this.#accept(replica.state.stop);
     return this.#shouldCopy ? this.#prepareSession() : null;
   }
@@ -128,21 +153,34 @@ export class MirroredPartition implements SessionOwner {
   *#backOff(why: string): Steps<void> {
     const { replica } = this;
     if (this.#failures === FAILURES_BEFORE_WARNING)
-      replica.host.logger.warn('Failed to mirror a partition; retrying', { event: 'mirror.partition_retrying', ...replica.logFields, why });
+      replica.host.logger.warn('Failed to mirror a partition; retrying', {
+        event: 'mirror.partition_retrying',
+        ...replica.logFields,
+        why,
+      });
     yield* replica.sleep(backoffMsFor(this.#failures++, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS));
   }
 
   *#stop(stop: MirrorStop): Steps<void> {
     const { replica } = this;
     const { cause, message: why } = stop;
-    if (cause === 'records-expired' && replica.host.settings.skipsExpired(replica.partition.topic)) return yield* this.#accept(stop);
-    replica.host.logger.warn('Stopped mirroring a partition until an operator decides', { event: 'mirror.partition_stopped', ...replica.logFields, cause, why });
+    if (cause === 'records-expired' && replica.host.settings.skipsExpired(replica.partition.topic))
+      return yield* this.#accept(stop);
+    replica.host.logger.warn('Stopped mirroring a partition until an operator decides', {
+      event: 'mirror.partition_stopped',
+      ...replica.logFields,
+      cause,
+      why,
+    });
     yield* replica.record({ stop, synced: this.tracker.synced });
   }
 
   *#accept(stop: MirrorStop): Steps<void> {
     const { replica } = this;
-    replica.host.logger.warn('Continuing to mirror a partition without the records that the source has deleted', { event: 'mirror.loss_accepted', ...replica.logFields, ...stop.loss });
+    replica.host.logger.warn(
+      'Continuing to mirror a partition without the records that the source has deleted',
+      { event: 'mirror.loss_accepted', ...replica.logFields, ...stop.loss },
+    );
     yield* replica.record(acceptLoss(replica.state, stop));
     this.onProgress();
   }
@@ -159,7 +197,10 @@ export class MirroredPartition implements SessionOwner {
     }
     const { logEndOffset, openTransactionCount } = replica.log;
     if (startOffset === null && (logEndOffset !== (adoptedOffset ?? 0) || openTransactionCount > 0)) {
-      const difference = openTransactionCount > 0 ? 'has an open transaction' : `ends at offset ${logEndOffset} instead of ${adoptedOffset ?? 0}`;
+      const difference =
+        openTransactionCount > 0
+          ? 'has an open transaction'
+          : `ends at offset ${logEndOffset} instead of ${adoptedOffset ?? 0}`;
       return this.onSessionEnded(newStop('destination-differs', `The existing local log ${difference}.`));
     }
     if (!this.#shouldCopy) return;
@@ -174,8 +215,12 @@ export class MirroredPartition implements SessionOwner {
     if (!isCurrent || topic.phase !== 'mirroring') return;
     this.#session?.updateTracker();
     const { synced } = this.tracker;
-    const maxAgeMs = this.#session === null ? 0 : Math.min(MAX_CHECKPOINT_AGE_MS, (topic.sourceDeleteRetentionMs ?? Infinity) / 4);
-    if (synced !== null && synced.timeMs > (state.synced?.timeMs ?? -Infinity) + maxAgeMs) this.replica.propose({ synced });
+    const maxAgeMs =
+      this.#session === null
+        ? 0
+        : Math.min(MAX_CHECKPOINT_AGE_MS, (topic.sourceDeleteRetentionMs ?? Infinity) / 4);
+    if (synced !== null && synced.timeMs > (state.synced?.timeMs ?? -Infinity) + maxAgeMs)
+      this.replica.propose({ synced });
   }
 
   /** Null if the topic is writable, or this broker is no longer the leader. */
@@ -187,8 +232,12 @@ export class MirroredPartition implements SessionOwner {
     const { source, synced } = this.tracker;
     const { highWatermark } = partition;
     const state = this.#describeState();
-    const lagRecords = source && Math.max(0, source.highWatermark - Math.max(highWatermark, stored.startOffset ?? 0));
-    const ageMs = Math.max(0, host.clock.wallMs() - (synced?.timeMs ?? Math.max(stored.startedMs ?? 0, topic.attachedMs)));
+    const lagRecords =
+      source && Math.max(0, source.highWatermark - Math.max(highWatermark, stored.startOffset ?? 0));
+    const ageMs = Math.max(
+      0,
+      host.clock.wallMs() - (synced?.timeMs ?? Math.max(stored.startedMs ?? 0, topic.attachedMs)),
+    );
     return {
       mirror: host.definition.name,
       topic: partition.topic,
@@ -210,7 +259,7 @@ export class MirroredPartition implements SessionOwner {
     const { replica } = this;
     if (replica.topic.phase !== 'mirroring') return isSealed(replica) ? 'sealed' : 'sealing';
     if (replica.state.stop !== null) return 'stopped';
-    if (this.#isPaused) return 'paused';
+    if (replica.topic.isPaused) return 'paused';
     if (this.#problem !== null) return 'retrying';
     return this.#session?.isValidated === true ? 'mirroring' : 'starting';
   }

@@ -18,22 +18,28 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   const { synced } = tracker;
   const isFailover = topic.phase === 'failing-over';
   // The log may already end with abort markers. Only an unclean election makes it shorter than the seal.
-  const isResumed = isFailover && state.seal?.generation === topic.generation && state.seal.endOffset <= log.logEndOffset;
-  const seal = isResumed ? state.seal : {
-    generation: topic.generation,
-    leaderEpoch: -1,
-    endOffset: log.logEndOffset,
-    sourceEndOffset: tracker.source?.highWatermark ?? null,
-    openTransactions: replica.openTransactions(),
-    openTransactionCount: log.openTransactionCount,
-  };
+  const isResumed =
+    isFailover && state.seal?.generation === topic.generation && state.seal.endOffset <= log.logEndOffset;
+  const seal = isResumed
+    ? state.seal
+    : {
+        generation: topic.generation,
+        leaderEpoch: -1,
+        endOffset: log.logEndOffset,
+        sourceEndOffset: tracker.source?.highWatermark ?? null,
+        openTransactions: replica.openTransactions(),
+        openTransactionCount: log.openTransactionCount,
+      };
   if (isFailover && log.openTransactionCount > 0) {
     if (isResumed) return yield* replica.abort(replica.openProducers());
     yield* replica.record({ seal, synced });
     return null;
   }
-  const error = log.logEndOffset === 0 ? null :
-    ((yield* awaitDisk((done) => replica.log.flush(done))) ?? (yield* awaitDisk((done) => replica.log.saveLogStart(done))));
+  const error =
+    log.logEndOffset === 0
+      ? null
+      : ((yield* awaitDisk((done) => replica.log.flush(done))) ??
+        (yield* awaitDisk((done) => replica.log.saveLogStart(done))));
   if (error !== null) return `Cannot flush the local log: ${error.message}`;
   yield* replica.record({ seal: { ...seal, leaderEpoch }, synced });
   return null;

@@ -2,12 +2,20 @@
 import type { Compute } from '../../io/compute.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
 import type { SourceEpoch } from '../../protocol/mirrors/mirror-state.ts';
-import { assignProducerId, BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC, FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
+import {
+  assignProducerId,
+  BATCH_HEADER_BYTES,
+  BatchField,
+  BatchView,
+  CURRENT_MAGIC,
+  FIRST_IMPORTED_PRODUCER_ID,
+  REGISTRY_PRODUCER_ID,
+} from '../../records/batch.ts';
 import { buildEmptyBatch } from '../../records/builder.ts';
 import { fromHalves } from '../../records/int64.ts';
 import { MAX_EPOCHS_PER_APPEND, sourceEpochOf, withEpoch } from './source-epochs.ts';
 
-/** The offsets of one append must fit into a segment's index, even on a follower that merges two. */
+/** The offsets of one append must fit into a segment's index. */
 export const MAX_APPEND_OFFSETS = 2 ** 30;
 const ID_RANGE = FIRST_IMPORTED_PRODUCER_ID;
 
@@ -29,7 +37,11 @@ export interface CopiedBatches {
 }
 
 /** Converts a prefix of `fetched` in place. Returns null if a header is corrupt. The log checks the CRCs. */
-export function convertBatches(fetched: Buffer, highWatermark: number, target: CopyTarget): CopiedBatches | null {
+export function convertBatches(
+  fetched: Buffer,
+  highWatermark: number,
+  target: CopyTarget,
+): CopiedBatches | null {
   const { leaderEpoch, salt, compute } = target;
   const records = confirmedBatches(fetched, true);
   const view = new BatchView();
@@ -37,7 +49,13 @@ export function convertBatches(fetched: Buffer, highWatermark: number, target: C
   let { endOffset: nextOffset, epochs } = target;
   let [position, partStart, newEpochs, sparseEndOffset] = [0, 0, 0, -1];
   while (position + BATCH_HEADER_BYTES <= records.length) {
-    const { magic, sizeBytes, baseOffset, endOffset, partitionLeaderEpoch: epoch } = view.moveTo(records, position);
+    const {
+      magic,
+      sizeBytes,
+      baseOffset,
+      endOffset,
+      partitionLeaderEpoch: epoch,
+    } = view.moveTo(records, position);
     if (magic !== CURRENT_MAGIC) break;
     if (sizeBytes < BATCH_HEADER_BYTES || baseOffset < nextOffset || endOffset <= baseOffset) return null;
     const followsGap = baseOffset > nextOffset;
@@ -50,13 +68,17 @@ export function convertBatches(fetched: Buffer, highWatermark: number, target: C
     if (!isRecorded && ++newEpochs > MAX_EPOCHS_PER_APPEND) break;
     if (!isRecorded) epochs = withEpoch(epochs, [leaderEpoch, nextOffset, epoch]);
     if (followsGap) {
-      parts.push(records.subarray(partStart, position), buildEmptyBatch(nextOffset, baseOffset, leaderEpoch, compute));
+      parts.push(
+        records.subarray(partStart, position),
+        buildEmptyBatch(nextOffset, baseOffset, leaderEpoch, compute),
+      );
       partStart = position;
       sparseEndOffset = baseOffset;
     }
     if (view.recordCount < endOffset - baseOffset) sparseEndOffset = endOffset;
     records.writeInt32BE(leaderEpoch, position + BatchField.partitionLeaderEpoch);
-    if (view.hasProducerId) assignProducerId(view, localProducerId(view, salt));
+    if (view.hasProducerId && view.producerId !== REGISTRY_PRODUCER_ID)
+      assignProducerId(view, localProducerId(view, salt));
     nextOffset = endOffset;
     position += sizeBytes;
   }

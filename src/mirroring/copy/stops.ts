@@ -1,5 +1,10 @@
 /** The stops of a partition, and what an operator can do about them. */
-import type { MirrorPartitionState, MirrorStop, OffsetRange, StopCause } from '../../protocol/mirrors/mirror-state.ts';
+import type {
+  MirrorPartitionState,
+  MirrorStop,
+  OffsetRange,
+  StopCause,
+} from '../../protocol/mirrors/mirror-state.ts';
 
 const RECOPY = 'delete the topic here to copy it afresh';
 const KEEP = 'run "odradek mirror failover" to keep this copy and make it writable';
@@ -24,7 +29,10 @@ export function newStop(cause: StopCause, reason: string, loss: OffsetRange | nu
 }
 
 /** Returns the changes with which the partition continues past the loss. */
-export function acceptLoss({ skipped }: MirrorPartitionState, { cause, loss }: MirrorStop): Partial<MirrorPartitionState> {
+export function acceptLoss(
+  { skipped }: MirrorPartitionState,
+  { cause, loss }: MirrorStop,
+): Partial<MirrorPartitionState> {
   if (loss === null) return { stop: null };
   if (cause === 'tombstones-expired') return { stop: null, uncheckedEndOffset: loss.endOffset };
   const totalCount = (skipped?.totalCount ?? 0) + loss.endOffset - loss.startOffset;
@@ -34,7 +42,10 @@ export function acceptLoss({ skipped }: MirrorPartitionState, { cause, loss }: M
 }
 
 /** The offset at which a log that ends at `logEndOffset` continues. */
-export function nextSourceOffset({ startOffset, skipped }: MirrorPartitionState, logEndOffset: number): number {
+export function nextSourceOffset(
+  { startOffset, skipped }: MirrorPartitionState,
+  logEndOffset: number,
+): number {
   const offset = Math.max(logEndOffset, startOffset ?? 0);
   return skipped !== null && offset >= skipped.startOffset ? Math.max(offset, skipped.endOffset) : offset;
 }

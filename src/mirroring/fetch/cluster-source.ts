@@ -67,7 +67,8 @@ export class ClusterSource implements RecordSource {
 
   #fetcherOf({ leaderId }: SourcePosition): SourceFetcher {
     let fetcher = this.#fetchers.get(leaderId);
-    if (fetcher === undefined) this.#fetchers.set(leaderId, (fetcher = new SourceFetcher(this.#cluster, leaderId, this.#throttle)));
+    if (fetcher === undefined)
+      this.#fetchers.set(leaderId, (fetcher = new SourceFetcher(this.#cluster, leaderId, this.#throttle)));
     return fetcher;
   }
 
@@ -86,7 +87,8 @@ export class ClusterSource implements RecordSource {
         if (sinks.length > 0) yield* this.#lookUp(sinks);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        for (const sink of sinks) if (!this.#positions.has(sink)) sink.interrupt(`Cannot reach the source: ${error.message}`);
+        for (const sink of sinks)
+          if (!this.#positions.has(sink)) sink.interrupt(`Cannot reach the source: ${error.message}`);
       }
     }
   }
@@ -94,7 +96,10 @@ export class ClusterSource implements RecordSource {
   *#lookUp(sinks: readonly RecordSink[]): Steps<void> {
     const cluster = this.#cluster;
     const topics = [...new Set(sinks.map(({ topic }) => topic))].map((name) => ({ name }));
-    const response = yield* request(cluster, 'any', METADATA_WITH_EPOCHS, { topics, allowAutoTopicCreation: false });
+    const response = yield* request(cluster, 'any', METADATA_WITH_EPOCHS, {
+      topics,
+      allowAutoTopicCreation: false,
+    });
     if (response.errorCode !== ErrorCode.NONE) throw responseError('Metadata', response.errorCode);
     const clusterId = response.clusterId ?? '';
     if (clusterId === this.#clusterId) {
@@ -104,7 +109,12 @@ export class ClusterSource implements RecordSource {
     for (const sink of sinks) {
       if (sink.isEnded) continue;
       if (clusterId === this.#clusterId) this.#assign(sink);
-      else this.#onMismatch(sink, 'source-cluster-changed', `The source's cluster ID is now ${clusterId} instead of ${this.#clusterId}.`);
+      else
+        this.#onMismatch(
+          sink,
+          'source-cluster-changed',
+          `The source's cluster ID is now ${clusterId} instead of ${this.#clusterId}.`,
+        );
       yield;
     }
   }
@@ -115,19 +125,30 @@ export class ClusterSource implements RecordSource {
     const ids = [...cluster.metadata.brokers.keys()];
     const id = ids[cluster.ports.random.below(Math.max(1, ids.length))];
     if (id !== undefined && cluster.pendingRequestCount(id) === 0)
-      cluster.send(id, METADATA, () => ({ topics: [], allowAutoTopicCreation: false }), {}, () => undefined);
+      cluster.send(
+        id,
+        METADATA,
+        () => ({ topics: [], allowAutoTopicCreation: false }),
+        {},
+        () => undefined,
+      );
   }
 
   #assign(sink: RecordSink): void {
     const { metadata } = this.#cluster;
     const { topic, partition, sourceTopicId } = sink;
-    const { errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, topicId = ZERO_UUID } = metadata.topic(topic) ?? {};
+    const { errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, topicId = ZERO_UUID } =
+      metadata.topic(topic) ?? {};
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       return sink.interrupt('The source no longer has the topic; fail it over to keep it, or delete it here');
     if (errorCode !== ErrorCode.NONE) return sink.interrupt(describeError('Metadata', errorCode));
     const hasIds = topicId !== ZERO_UUID && sourceTopicId !== ZERO_UUID;
     if (hasIds && topicId !== sourceTopicId)
-      return this.#onMismatch(sink, 'source-recreated', `The source's topic was recreated: its ID is now ${topicId} instead of ${sourceTopicId}.`);
+      return this.#onMismatch(
+        sink,
+        'source-recreated',
+        `The source's topic was recreated: its ID is now ${topicId} instead of ${sourceTopicId}.`,
+      );
     const leaderId = metadata.leader(topic, partition);
     const leaderEpoch = metadata.leaderEpoch(topic, partition);
     const current = this.#positions.get(sink);

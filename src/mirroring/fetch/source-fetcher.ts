@@ -57,7 +57,10 @@ export class SourceFetcher {
 
   add(position: SourcePosition): void {
     const { topic, topicId, partition } = position;
-    this.#positions.set(topic, (this.#positions.get(topic) ?? new Map<number, SourcePosition>()).set(partition, position));
+    this.#positions.set(
+      topic,
+      (this.#positions.get(topic) ?? new Map<number, SourcePosition>()).set(partition, position),
+    );
     this.#topicNames.set(topicId, topic);
     if (topicId === ZERO_UUID) this.#call = FETCH_BY_NAME;
     this.#unvalidated.add(position);
@@ -139,7 +142,8 @@ export class SourceFetcher {
       topics,
       forgottenTopicsData,
     });
-    if (!this.#session.onResponse(response.errorCode, response.sessionId)) throw responseError('Fetch', response.errorCode);
+    if (!this.#session.onResponse(response.errorCode, response.sessionId))
+      throw responseError('Fetch', response.errorCode);
     this.#throttledUntilMs = clock.monotonicMs() + Math.min(response.throttleTimeMs, MAX_THROTTLE_MS);
     let frame: Buffer | null = null;
     for (const { topic, topicId, partitions } of response.responses) {
@@ -148,7 +152,11 @@ export class SourceFetcher {
         if (data.records?.length) frame = data.records;
         this.#throttle.record(data.records?.length ?? 0);
         const position = positions?.get(data.partitionIndex);
-        if (position !== undefined && position.firstRequest <= sent.request && this.#session.isPositionSent(position))
+        if (
+          position !== undefined &&
+          position.firstRequest <= sent.request &&
+          this.#session.isPositionSent(position)
+        )
           this.#process(position, data, sent.sentMs);
         yield;
       }
@@ -156,7 +164,8 @@ export class SourceFetcher {
     // A throttled response omits the partitions.
     if (!hasBacklog && response.throttleTimeMs === 0) {
       this.#confirmed = sent;
-      for (const position of this.#unfetched) if (position.firstRequest <= sent.request) this.#write(position, NO_RECORDS, sent.sentMs);
+      for (const position of this.#unfetched)
+        if (position.firstRequest <= sent.request) this.#write(position, NO_RECORDS, sent.sentMs);
     }
     while (this.#readerCount > 0 && !this.#cluster.closed) yield* this.#sleeper.sleep(MAX_WAIT_MS);
     if (frame !== null && this.#readerCount === 0) network.recycle(frame);
@@ -170,7 +179,9 @@ export class SourceFetcher {
     const { errorCode, logStartOffset, highWatermark, preferredReadReplica } = data;
     if (errorCode !== ErrorCode.NONE) return position.sink.interrupt(describeError('Fetch', errorCode));
     if (preferredReadReplica >= 0 && preferredReadReplica !== this.#leaderId)
-      return position.sink.interrupt("The source's replica.selector.class does not allow fetching from the leader");
+      return position.sink.interrupt(
+        "The source's replica.selector.class does not allow fetching from the leader",
+      );
     position.offsets = { logStartOffset, highWatermark };
     this.#write(position, data.records ?? NO_RECORDS, sentMs);
   }
@@ -197,6 +208,7 @@ export class SourceFetcher {
       this.#session.include(position);
       this.#start();
     } else this.#session.exclude(position);
-    if (this.#writing.delete(position) && this.#writing.size === 0 && this.#readerCount === 0) this.#sleeper.wake();
+    if (this.#writing.delete(position) && this.#writing.size === 0 && this.#readerCount === 0)
+      this.#sleeper.wake();
   }
 }

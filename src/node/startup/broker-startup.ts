@@ -75,6 +75,8 @@ export class BrokerStartup {
     // Has no effect if loading was already started above.
     partitions.start();
     replicas.tiering?.start();
+    const { groups } = (parts.apis as RequestHandling).coordinators;
+    replicas.mirrors.start(groups);
     partitions.onceSettled(() => {
       moves.resume();
       logs.scrubber?.start();
@@ -98,6 +100,7 @@ export class BrokerStartup {
     const { config, dynamicConfigs, logger } = this.#context;
     const { source, channel, quorum } = this.#options.quorumMember;
     const replicas = createReplicas(this.#context, {
+      clusterId: this.#parts.clusterId,
       logs,
       channel,
       quorum,
@@ -109,7 +112,9 @@ export class BrokerStartup {
     this.#parts.partitions = replicas.partitions;
     this.#parts.moves = replicas.moves;
     this.#parts.tiering = replicas.tiering;
+    this.#parts.mirrors = replicas.mirrors;
     source.subscribe(replicas.partitions);
+    source.subscribe(replicas.mirrors);
     if (replicas.tiering !== null) source.subscribe(replicas.tiering);
     source.subscribe(replicas.replication);
     for (const warning of metadataWarnings(config, logger)) source.subscribe(warning);

@@ -1,3 +1,4 @@
+import { Mirrors } from '../../broker/mirroring/mirrors.ts';
 import { Partitions } from '../../broker/replicas/partitions.ts';
 import { ReplicaMoves } from '../../broker/replicas/replica-moves.ts';
 import { Replication } from '../../broker/replicas/replication.ts';
@@ -6,9 +7,11 @@ import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../../metadata/channel/quorum-channel.ts';
 import type { NodeContext } from '../node-context.ts';
+import { createPeerConnections } from './coordinators.ts';
 import { createTieredStorage, type TieringOptions } from './tiering.ts';
 
 export interface ReplicasOptions extends Omit<TieringOptions, 'partitions'> {
+  readonly clusterId: string;
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
@@ -21,13 +24,14 @@ export interface Replicas {
   readonly partitions: Partitions;
   readonly moves: ReplicaMoves;
   readonly tiering: TieredStorage | null;
+  readonly mirrors: Mirrors;
 }
 
 /** Creates the components and routes log failures to them. The caller subscribes them to the metadata. */
 export function createReplicas(context: NodeContext, options: ReplicasOptions): Replicas {
   const { config, counters, logger, topicSettings, metadataCache } = context;
   const { clock, network } = context.ports;
-  const { logs, channel, quorum, brokerEpoch } = options;
+  const { clusterId, logs, channel, quorum, brokerEpoch } = options;
   const tiering = createTieredStorage(context, { ...options, partitions: () => partitions });
   const replication = new Replication({
     remoteReads: tiering?.remoteReads,
@@ -70,5 +74,7 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
     onMoved: (partition, directoryId) => health.onMoved(partition, directoryId),
     quota: replication.quotas.directories,
   });
-  return { replication, partitions, moves, tiering };
+  const connections = createPeerConnections(context, 'mirroring');
+  const mirrors = new Mirrors({ ...context, clusterId, channel, partitions, connections });
+  return { replication, partitions, moves, tiering, mirrors };
 }

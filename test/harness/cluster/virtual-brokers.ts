@@ -23,7 +23,7 @@ export { LOG_DIR } from './virtual-node.ts';
 const SHUTDOWN_LIMIT_MS = 600_000;
 
 export class VirtualBrokers {
-  readonly clock = new VirtualClock();
+  readonly clock: VirtualClock;
   readonly random: Random;
   readonly internet: VirtualInternet;
   /** The store of every node that enables tiered storage, wherever its settings point. */
@@ -36,14 +36,19 @@ export class VirtualBrokers {
   readonly #topology: Topology;
   #admin: Admin | null = null;
 
-  /** Creates the machines without starting their nodes. */
-  constructor(topology: Topology) {
+  /**
+   * Creates the machines without starting their nodes.
+   * @param neighbor a cluster with other node IDs, whose clock, network and object store this one shares
+   */
+  constructor(topology: Topology, neighbor?: VirtualBrokers) {
+    this.clock = neighbor?.clock ?? new VirtualClock();
     const { clock } = this;
     this.#topology = topology;
     this.random = new Random(topology.seed ?? 1);
-    this.internet = new VirtualInternet({ clock, random: this.random.fork() });
-    this.objectStore = new VirtualObjectStore({ clock, random: new Random(topology.seed ?? 1) });
-    const network = this.internet.host('client');
+    this.internet = neighbor?.internet ?? new VirtualInternet({ clock, random: this.random.fork() });
+    this.objectStore =
+      neighbor?.objectStore ?? new VirtualObjectStore({ clock, random: new Random(topology.seed ?? 1) });
+    const network = neighbor?.clientPorts.network ?? this.internet.host('client');
     this.clientPorts = { clock, network, compute: new VirtualCompute(clock), random: this.random.fork() };
     this.clientOptions = { bootstrap: topology.brokers.map((id) => `n${id}:9092`) };
     const ids = new Set([...topology.brokers, ...topology.controllers]);

@@ -40,6 +40,7 @@ export interface Topology {
   /** Uses `controller.quorum.bootstrap.servers`, and formats only these nodes as voters. */
   readonly initialVoters?: readonly InitialVoter[];
   readonly seed?: number;
+  readonly clusterId?: string;
   /** Unlimited by default. */
   readonly memoryLimits?: Partial<MemoryLimits>;
 }
@@ -107,7 +108,7 @@ export class VirtualNode {
     await formatNode({
       ports: this.#storagePorts(),
       config: this.#config(),
-      clusterId: CLUSTER_ID,
+      clusterId: this.#topology.clusterId ?? CLUSTER_ID,
       levels,
       ignoreFormatted: true,
       ...(voters.some(({ nodeId }) => nodeId === this.id) ? { voters } : {}),

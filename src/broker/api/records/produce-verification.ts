@@ -123,6 +123,8 @@ export function verifyTransaction(
       if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
       const partition = partitions.find(name, index);
       if (partition === null || !partition.isLeader || verifications.has(partition)) continue;
+      // A mirror topic writes no marker, so nothing would fence the batch if it were promoted meanwhile.
+      if (partition.mirror !== null) continue;
       const verification = new PartitionVerification(partition, producer, addsPartitions);
       verifications.set(partition, verification);
       if (!verification.needsCoordinator) continue;
