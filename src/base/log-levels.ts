@@ -31,6 +31,7 @@ const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   logger: true,
   metadata: true,
   metrics: true,
+  mirror: true,
   node: true,
   quorum: true,
   raft: true,
