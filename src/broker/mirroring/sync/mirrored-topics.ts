@@ -44,7 +44,7 @@ export class MirroredTopics {
   }
 
   get isEmpty(): boolean {
-    return !this.#topics.keys().some((name) => this.get(name) !== undefined);
+    return ![...this.#topics.keys()].some((name) => this.get(name) !== undefined);
   }
 
   /** Returns the topics whose state has changed since the last call. */
