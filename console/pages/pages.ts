@@ -2,6 +2,7 @@ import type { PageDefinition } from '../shell/page-definition.ts';
 import { ACL_PAGES } from './acls/routes.ts';
 import { CLIENT_PAGES } from './clients/routes.ts';
 import { GROUP_PAGES } from './groups/routes.ts';
+import { MIRROR_PAGES } from './mirrors/routes.ts';
 import { OVERVIEW_PAGES } from './overview/routes.ts';
 import { QUOTA_PAGES } from './quotas/routes.ts';
 import { RECORD_PAGES } from './records/routes.ts';
@@ -20,6 +21,7 @@ export const PAGES: readonly PageDefinition[] = [
   ...CLIENT_PAGES,
   ...SCHEMA_PAGES,
   ...TRANSACTION_PAGES,
+  ...MIRROR_PAGES,
   ...ACL_PAGES,
   ...USER_PAGES,
   ...QUOTA_PAGES,

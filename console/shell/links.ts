@@ -9,6 +9,11 @@ export function groupLink(groupId: string): string {
   return withQuery('groups/detail', { id: groupId });
 }
 
+export function mirrorLink(mirror: string, topic?: string): string {
+  const path = `mirrors/${encodeURIComponent(mirror)}`;
+  return topic === undefined ? path : `${path}/topics/${encodeURIComponent(topic)}`;
+}
+
 export function brokerLink(nodeId: number): string {
   return `brokers/${nodeId}`;
 }

@@ -1,6 +1,7 @@
 /** The records tab of a topic: a page, a search, a key lookup or a live tail, next to the selected record. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import type { TopicDetail } from '../../../src/gateway/api/topics/model.ts';
 import type { PageProps } from '../../shell/page-definition.ts';
 import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
@@ -47,8 +48,9 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   const isReadOnly = useReadOnly();
   const [dialog, setDialog] = useQueryParam('dialog');
   const [, partition, offset] = /^(\d+)-(\d+)$/.exec(useQueryParam('record')[0]) ?? [];
-  const description = useQuery<{ partitions: unknown[] }>(`topics/${encodeURIComponent(topic)}`);
+  const description = useQuery<TopicDetail>(`topics/${encodeURIComponent(topic)}`);
   const partitionCount = description.data?.partitions.length ?? 0;
+  const isMirror = description.data?.mirror !== undefined;
   const reload = (): void => setGeneration(generation + 1);
   const onWritten = (): void => {
     sample.refresh();
@@ -72,11 +74,11 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
     <>
       <DeadLetterNotice topic={topic} view={view} records={sample.records} />
       <SearchBar view={view} sample={sample} onRepeat={reload}>
-        <MainActions topic={topic} view={view} />
+        <MainActions isMirror={isMirror} topic={topic} view={view} />
       </SearchBar>
       <SourceBar view={view} partitionCount={partitionCount}>
         <Button onClick={() => setDialog('export')}>Export</Button>
-        <ReplayButtons topic={topic} />
+        <ReplayButtons topic={topic} isMirror={isMirror} />
       </SourceBar>
       <div class="records-layout" onKeyDown={onKeyDown}>
         <div class="card records-list">
@@ -105,7 +107,13 @@ export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   );
 }
 
-function MainActions({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
+interface MainActionsProps {
+  readonly topic: string;
+  readonly view: RecordView;
+  readonly isMirror: boolean;
+}
+
+function MainActions({ topic, view, isMirror }: MainActionsProps): VNode {
   const [, setDialog] = useQueryParam('dialog');
   return (
     <>
@@ -119,6 +127,7 @@ function MainActions({ topic, view }: { readonly topic: string; readonly view: R
         icon="send"
         variant="primary"
         mutating
+        disabled={isMirror}
         requires={onTopic('WRITE', topic)}
         onClick={() => setDialog('produce')}
       >

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TopicDetail } from '../../../src/gateway/api/topics/model.ts';
+import { mirrorLink } from '../../shell/links.ts';
 import type { PageProps } from '../../shell/page-definition.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button, CopyButton } from '../../ui/button.tsx';
@@ -8,7 +9,7 @@ import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { formatCount } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
-import { QueryView } from '../../ui/states.tsx';
+import { Notice, QueryView } from '../../ui/states.tsx';
 import { type Tab, Tabs } from '../../ui/tabs.tsx';
 import { TopicGroups } from '../groups/groups-page.tsx';
 import { RelatedFindings } from '../overview/findings.tsx';
@@ -42,11 +43,12 @@ export function TopicPage({ params }: PageProps): VNode {
       <CopyButton text={name} label="Copy topic name" />
       <TopicHealth topic={topic} />
       {topic.isInternal && <Badge>Internal</Badge>}
+{topic.mirror && <Badge tone="info">Read-only</Badge>}
     </>
   );
   const actions = topic && (
     <>
-      <Button mutating requires={onTopic('DELETE', name)} onClick={() => setDialog('records')}>
+      <Button mutating disabled={!!topic.mirror} requires={onTopic('DELETE', name)} onClick={() => setDialog('records')}>
         Delete records
       </Button>
       <Button icon="trash" mutating requires={onTopic('DELETE', name)} onClick={() => setDialog('topic')}>
@@ -72,6 +74,7 @@ export function TopicPage({ params }: PageProps): VNode {
         {(loaded) => (
           <>
             <Warnings warnings={loaded.warnings} />
+<MirrorNotice {...loaded} />
             {(severity(loaded) > 1 || loaded.isInternal) && (
               <RelatedFindings
                 concerns={({ code, topics }) =>
@@ -91,9 +94,18 @@ export function TopicPage({ params }: PageProps): VNode {
   );
 }
 
+function MirrorNotice({ mirror, name }: TopicDetail): VNode | null {
+  if (mirror === undefined) return null;
+  return (
+    <Notice>
+      Mirror <a href={mirrorLink(mirror, name)}>{mirror}</a> copies this topic. It is read-only until it is promoted, and is copied again if you delete it.
+    </Notice>
+  );
+}
+
 function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
   return [
-    { id: 'records', label: 'Records', render: () => <TopicRecords topic={topic.name} /> },
+    { id: 'records', label: 'Records', render: () => <TopicRecords key={topic.mirror} topic={topic.name} /> },
     {
       id: 'partitions',
       label: 'Partitions',
@@ -102,7 +114,7 @@ function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
     },
     { id: 'configs', label: 'Configuration', render: () => <TopicConfigsTab topic={topic.name} /> },
     { id: 'groups', label: 'Groups', render: () => <TopicGroups topic={topic.name} /> },
-    { id: 'transactions', label: 'Transactions', render: () => <TopicTransactions topic={topic.name} /> },
+    { id: 'transactions', label: 'Transactions', render: () => <TopicTransactions topic={topic.name} isMirror={!!topic.mirror} /> },
   ];
 }
 

@@ -40,8 +40,11 @@ const COLUMNS: readonly Column<OpenTransaction>[] = [
   { id: 'written', header: 'Last write', width: '190px', cell: (row) => formatTime(row.lastWriteTimeMs) },
 ];
 
+/** Only the source knows the transactional IDs. */
+const MIRROR_COLUMNS = COLUMNS.filter(({ id }) => id !== 'id');
+
 /** The Transactions tab of a topic. */
-export function TopicTransactions({ topic }: { readonly topic: string }): VNode {
+export function TopicTransactions({ topic, isMirror }: { readonly topic: string; readonly isMirror: boolean }): VNode {
   const query = useQuery<OpenTransactions>(`${topicPath(topic)}/transactions`, { refreshMs: REFRESH_MS });
   return (
     <QueryView query={query}>
@@ -49,7 +52,7 @@ export function TopicTransactions({ topic }: { readonly topic: string }): VNode 
         <>
           <p class="muted">
             In each partition, <code>read_committed</code> consumers wait at the start of the first open
-            transaction.
+            transaction.{isMirror && " The mirror's source commits or aborts it."}
           </p>
           {offlinePartitions > 0 && (
             <Notice tone="warning">
@@ -59,7 +62,7 @@ export function TopicTransactions({ topic }: { readonly topic: string }): VNode 
           <Table
             label="Open transactions"
             rows={transactions}
-            columns={COLUMNS}
+            columns={isMirror ? MIRROR_COLUMNS : COLUMNS}
             rowKey={(row) => `${row.partition}:${row.producerId}`}
             empty={<EmptyState icon="transactions" title="No open transactions" />}
           />

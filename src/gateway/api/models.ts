@@ -3,6 +3,7 @@ import * as acls from './acls/model.ts';
 import * as cluster from './cluster/model.ts';
 import * as common from './common.ts';
 import * as groups from './groups/model.ts';
+import * as mirrors from './mirrors/model.ts';
 import * as quotas from './quotas/model.ts';
 import * as records from './records/model.ts';
 import * as payload from './records/payload-model.ts';
@@ -20,6 +21,7 @@ export const MODEL_MODULES: readonly object[] = [
   cluster,
   common,
   groups,
+  mirrors,
   quotas,
   records,
   payload,

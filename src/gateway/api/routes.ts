@@ -4,6 +4,7 @@ import { STOP_STREAM_ROUTE } from '../http/stream-stops.ts';
 import { ACL_ROUTES } from './acls/routes.ts';
 import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
+import { MIRROR_ROUTES } from './mirrors/routes.ts';
 import { QUOTA_ROUTES } from './quotas/routes.ts';
 import { RECORD_ROUTES } from './records/routes.ts';
 import { REPLAY_ROUTES } from './replay/routes.ts';
@@ -22,6 +23,7 @@ export const ROUTES: readonly Route[] = [
   ...GROUP_ROUTES,
   ...SCHEMA_ROUTES,
   ...TRANSACTION_ROUTES,
+  ...MIRROR_ROUTES,
   ...ACL_ROUTES,
   ...USER_ROUTES,
   ...QUOTA_ROUTES,

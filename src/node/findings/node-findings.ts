@@ -6,6 +6,7 @@ import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
+import { mirrorFindings } from './mirror-findings.ts';
 import { missingStoreFindings, tieringFindings } from './tiering-findings.ts';
 import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
@@ -16,6 +17,7 @@ const CHECKS: readonly Check[] = [
   corruptReplicaFindings,
   diskFindings,
   memoryFindings,
+  ({ mirrors }, { config, ports }) => (mirrors ? mirrorFindings(mirrors, config.nodeId, ports.clock.wallMs()) : []),
   missingStoreFindings,
   quarantinedTaskFindings,
   ({ tiering }, { config, ports }) =>

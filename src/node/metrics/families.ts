@@ -6,6 +6,7 @@ import { GROUP_FAMILIES } from './group-families.ts';
 import { KAFKA_FAMILIES } from './kafka-families.ts';
 import { LAG_FAMILIES } from './lag/lag-families.ts';
 import type { Metric } from './metric.ts';
+import { MIRROR_FAMILIES } from './mirroring/mirror-families.ts';
 import { NODE_METRICS } from './node-metrics.ts';
 import { QUORUM_METRICS } from './quorum-metrics.ts';
 import { REPLICA_METRICS } from './replica-metrics.ts';
@@ -34,6 +35,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
   'Tiered storage': TIERING_FAMILIES,
+  Mirrors: MIRROR_FAMILIES,
   'Consumer groups': LAG_FAMILIES,
   'Share groups and streams groups': GROUP_FAMILIES,
   'Client telemetry': TELEMETRY_FAMILIES,

@@ -1,6 +1,7 @@
 import { runSteps, type StepClock, type Steps, type StepsCallback } from '../../base/steps.ts';
 import { renderFamilies } from './exposition.ts';
 import { FAMILIES } from './families.ts';
+import { MIRROR_FAMILIES } from './mirroring/mirror-families.ts';
 import type { ScrapeSampler } from './scrape-sampler.ts';
 import { pushedFamilies } from './telemetry-families.ts';
 import { TIERING_FAMILIES } from './tiering-families.ts';
@@ -32,7 +33,7 @@ export class MetricsPage {
     const scrape = yield* this.#sampler.sample();
     const pushed = yield* pushedFamilies(scrape.telemetry?.clients ?? []);
     const sections = Object.values(FAMILIES).filter(
-      (section) => section !== TIERING_FAMILIES || scrape.tiering !== null,
+      (section) => (section !== TIERING_FAMILIES || scrape.tiering !== null) && (section !== MIRROR_FAMILIES || scrape.mirrors !== null),
     );
     return yield* renderFamilies([...sections.flat(), ...pushed], scrape, this.#maxSeries, this.#commonLabel);
   }

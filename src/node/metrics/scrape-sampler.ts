@@ -10,6 +10,7 @@ import { sampleGroups } from './group-sample.ts';
 import { ConsumerLag } from './lag/consumer-lag.ts';
 import { LOOKUP_TIMEOUT_MS, OffsetLookup } from './lag/offset-lookup.ts';
 import type { Gauges } from './metric.ts';
+import { sampleMirrors } from './mirroring/mirror-sample.ts';
 import { RecentRate } from './recent-rate.ts';
 import { ReplicaCounter } from './replica-counts.ts';
 import type { DirectorySpace, Scrape } from './scrape.ts';
@@ -90,6 +91,7 @@ export class ScrapeSampler {
       raftAppendRate: 1000 * this.#raftAppends.update(elapsedMs, quorum?.appendedRecords ?? 0),
       raftFetchRate: 1000 * this.#raftFetches.update(elapsedMs, quorum?.fetchedRecords ?? 0),
       tiering: parts.tiering && (yield* sampleTiering(parts.tiering)),
+      mirrors: parts.mirrors && (yield* sampleMirrors(parts.mirrors, ports.clock.wallMs())),
       topics: yield* sampleTopics({
         nodeId,
         partitions: parts.partitions,

@@ -6,6 +6,7 @@ import type { Family, Series } from './exposition.ts';
 import type { GroupSample } from './group-sample.ts';
 import type { LagSample } from './lag/lag-sample.ts';
 import type { Gauges } from './metric.ts';
+import type { MirrorSample } from './mirroring/mirror-sample.ts';
 import type { TieringSample } from './tiering-sample.ts';
 import type { TopicSample } from './topic-sample.ts';
 
@@ -32,6 +33,7 @@ export interface Scrape {
   readonly topics: TopicSample;
   /** Null unless tiered storage is enabled. */
   readonly tiering: TieringSample | null;
+  readonly mirrors: MirrorSample | null;
   readonly lag: LagSample;
   /** Both null until the node serves as a broker. */
   readonly groups: GroupSample | null;

@@ -77,6 +77,7 @@ export type Partition = z.infer<typeof Partition>;
 
 export const TopicDetail = TopicSummary.extend({
   topicId: z.string(),
+  mirror: z.string().optional().describe('The mirror that makes the topic read-only. Needs DescribeConfigs'),
   partitions: z.array(Partition),
   brokers: z.array(z.object({ id: z.int(), rack: z.string().nullable() })).describe('The live brokers'),
   warnings: Warnings,
