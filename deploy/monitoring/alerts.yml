@@ -166,6 +166,43 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Uploads from {{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} are {{ $value | humanizeDuration }} overdue, so its local logs grow.'
+      - alert: OdradekMirrorStopped
+        expr: sum by (job, mirror) (odradek_mirror_partitions{state="stopped"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} has stopped {{ $value }} partitions until you decide how to continue. Run odradek mirror status.'
+      # A failing partition is briefly starting during each attempt.
+      - alert: OdradekMirrorFailing
+        expr: sum by (job, mirror) (odradek_mirror_partitions{state=~"retrying|starting"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} cannot copy {{ $value }} partitions. Run odradek mirror status.'
+      # Set the threshold to the data loss that you can accept in a failover.
+      - alert: OdradekMirrorLagging
+        expr: max by (job, mirror) (odradek_mirror_lag_seconds) > 900
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} has not caught up for {{ $value | humanizeDuration }}.'
+      - alert: OdradekMirrorBlocked
+        expr: max by (job, mirror) (odradek_mirror_problems{severity="blocker"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} cannot copy some topics, configs, group offsets or ACLs. Run odradek mirror status.'
+      - alert: OdradekMirrorGroupOffsetsStale
+        expr: min by (job, mirror) (odradek_mirror_group_sync_age_seconds) > 900
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} last copied all group offsets {{ $value | humanizeDuration }} ago.'
+      - alert: OdradekBackupOverdue
+        expr: min by (job) (odradek_backup_overdue_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup of configs, group offsets and compacted topics is {{ $value | humanizeDuration }} overdue. Run odradek cluster health.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RegistryStatus } from '../../../src/gateway/api/schemas/model.ts';
+import { mirrorLink } from '../../shell/links.ts';
 import { Button } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
 import { REGISTRY_ADMIN } from '../../ui/data/permissions.ts';
@@ -14,6 +15,8 @@ export function StoreNotice({ onRestored }: { readonly onRestored: () => void })
   const { data, refresh } = useQuery<RegistryStatus>('schemas/status');
   const [isRestoring, setRestoring] = useState(false);
   if (!data?.readOnlyReason) return null;
+  if (data.mirror !== undefined)
+    return <Notice action={<a href={mirrorLink(data.mirror)}>Open mirror</a>}>{data.readOnlyReason}</Notice>;
   const restore = async (): Promise<void> => {
     await api.post('schemas/restore');
     toast('Restored the schemas');

@@ -1,14 +1,17 @@
 /** Detects hanging transactions (KIP-664). */
 import { ErrorCode } from '../../base/errors.ts';
-import { partitionKey } from '../../base/partition-key.ts';
+import { partitionKey, topicsOf } from '../../base/partition-key.ts';
+import { DESCRIBE_CONFIGS } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
 import type { Admin } from './admin.ts';
 import { withAllTransactionsVisible } from './coordinator-visibility.ts';
+import { topicMirrorOf, topicMirrorRequest } from './topic-mirror.ts';
 import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts';
 
 /** The default of `transaction.max.timeout.ms`, after which a coordinator has ended its transaction. */
 const MAX_TIMEOUT_MS = 15 * 60_000;
+const FIRST_MAPPED_ID = 2 ** 52;
 
 export interface HangingSearch {
   readonly hanging: PartitionProducer[];
@@ -47,7 +50,7 @@ export async function findHangingTransactions(
 }
 
 /**
- * Returns the open transactions that no coordinator tracks.
+ * Returns the open transactions that no coordinator tracks. Those of a mirror topic belong to its source.
  * @param onDenied may tolerate a missing ACL, given the producers for which no transactional ID is visible
  * @throws ClientError, also if an ACL or an offline coordinator may hide one of them
  */
@@ -59,7 +62,7 @@ export async function filterUntracked(
     throw error;
   },
 ): Promise<PartitionProducer[]> {
-  const { suspects, unlisted } = await findSuspects(transactions, open);
+  const { suspects, unlisted } = await findSuspects(transactions, await withoutMirrored(admin, open));
   if (suspects.length === 0) return [];
   const confirmed = await withAllTransactionsVisible(
     admin,
@@ -67,6 +70,17 @@ export async function filterUntracked(
     (error) => onDenied(error, unlisted),
   );
   return confirmed.suspects;
+}
+
+async function withoutMirrored(admin: Admin, open: readonly PartitionProducer[]): Promise<PartitionProducer[]> {
+  const mirrored = new Set<string>();
+  // Only a mapped producer ID can be mirrored, so other transactions need no DescribeConfigs permission.
+  for (const topic of topicsOf(open.filter(({ producerId }) => producerId >= FIRST_MAPPED_ID))) {
+    const mirror = topicMirrorOf(await admin.request(DESCRIBE_CONFIGS, () => topicMirrorRequest(topic)));
+    if (mirror instanceof ClientError) throw mirror;
+    if (mirror !== null) mirrored.add(topic);
+  }
+  return open.filter(({ topic }) => !mirrored.has(topic));
 }
 
 async function findSuspects(

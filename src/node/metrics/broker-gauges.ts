@@ -1,11 +1,13 @@
 import type { MetadataCache } from '../../broker/cluster/metadata-cache.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
+import { MIRROR_CONFIG } from '../../config/topic-config.ts';
 import type { Network } from '../../io/network.ts';
 import { DISABLED_CLEANER_GAUGES } from '../../log/cleaner/log-cleaner.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { RequestServer } from '../../server/request-server.ts';
 import type { RequestHandling } from '../startup/request-handling.ts';
 import type { Gauges, QuorumGauges } from './metric.ts';
@@ -82,15 +84,17 @@ export function brokerGauges(sources: GaugeSources): Gauges {
 
 /**
  * Counts the logs that this broker leads and whose earliest open transaction has had no write for too long.
+ * A mirror topic's transactions have the source's timestamps, and only the source can end them.
  */
 function countLateTransactions(sources: GaugeSources, logs: Iterable<PartitionLog>): number {
-  const { topics } = sources.metadataCache.image;
+  const { topics, configs } = sources.metadataCache.image;
   const lateBeforeMs = sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS;
   let count = 0;
-  for (const { topicId, partition, earliestTransactionMs } of logs)
+  for (const { topic, topicId, partition, earliestTransactionMs } of logs)
     if (
       earliestTransactionMs < lateBeforeMs &&
-      topics.partition(topicId, partition)?.leader === sources.nodeId
+      topics.partition(topicId, partition)?.leader === sources.nodeId &&
+      !configs.of(ConfigResourceType.TOPIC, topic).has(MIRROR_CONFIG)
     )
       count++;
   return count;

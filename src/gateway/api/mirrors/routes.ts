@@ -59,7 +59,6 @@ export const MIRROR_ROUTES: readonly Route[] = [
       if (topic !== undefined && topics.length === 0)
         throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Mirror ${mirror} has no topic ${topic}`);
       const matches = topics
-        .sort((a, b) => (a.name < b.name ? -1 : 1))
         .flatMap(toPartitions)
         .filter((each) => (state ?? each.state) === each.state);
       return { partitions: matches.slice(offset, offset + limit), total: matches.length };

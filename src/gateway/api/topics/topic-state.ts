@@ -13,6 +13,8 @@ import {
   toOngoingReassignments,
 } from '../../../client/admin/reassignments.ts';
 import { type TieredSizes, TieringReport } from '../../../client/admin/tiering-report.ts';
+import { topicMirrorOf, topicMirrorRequest } from '../../../client/admin/topic-mirror.ts';
+import { DESCRIBE_CONFIGS } from '../../../client/apis.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import { holdsBrokerState } from '../../../client/metadata-cache.ts';
@@ -50,11 +52,13 @@ export async function describeTopic(admin: BestEffortAdmin, name: string): Promi
   const topic = requireTopic(metadata, name);
   const indexes = topic.partitions.map(({ partitionIndex }) => partitionIndex);
   const all = indexes.map((partition) => ({ topic: name, partition }));
-  const [state, starts, ends] = await Promise.all([
+  const [state, starts, ends, configs] = await Promise.all([
     fetchReplicaState(admin, metadata, [{ topic: name, partitions: indexes }]),
     admin.listOffsets(metadata, all, OffsetSpec.EARLIEST),
     admin.listOffsets(metadata, all, OffsetSpec.LATEST),
+    admin.send('any', DESCRIBE_CONFIGS, () => topicMirrorRequest(name)),
   ]);
+  const mirror = configs instanceof ClientError ? null : topicMirrorOf(configs);
   const partitions = describePartitions(topic, state).map((entry) => {
     const key = partitionKeyOf({ topic: name, partition: entry.partition });
     return {
@@ -66,6 +70,7 @@ export async function describeTopic(admin: BestEffortAdmin, name: string): Promi
   return {
     ...summarize(topic, partitions, state),
     topicId: topic.topicId,
+    ...(typeof mirror === 'string' && { mirror }),
     partitions: partitions.sort((a, b) => a.partition - b.partition),
     brokers: metadata.brokers.map(({ nodeId, rack }) => ({ id: nodeId, rack })).sort((a, b) => a.id - b.id),
     warnings: toWarnings([...starts.failures, ...ends.failures, ...state.failures]),

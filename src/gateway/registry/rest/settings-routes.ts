@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import { registryError } from '../errors.ts';
 import { COMPATIBILITY_LEVELS, Config, type Mode } from '../state/records.ts';
-import type { RegistryState } from '../state/registry-state.ts';
 import { deleteConfig, deleteMode, ownConfig, ownMode, updateConfig, updateMode } from '../state/settings.ts';
 import {
   contextOf,
@@ -31,7 +30,8 @@ export const SETTINGS_ROUTES: readonly RestRoute[] = ['', '/:subject'].flatMap((
 ]);
 
 async function getConfig(call: Call): Promise<Config> {
-  const { state, scope } = await readScope(call);
+  const scope = await readScope(call);
+  const state = await call.reader.catchUp();
   const effective = state.effectiveConfig(scope);
   if (call.flag('defaultToGlobal')) return effective;
   const config = ownConfig(state, scope);
@@ -66,11 +66,13 @@ async function removeConfig(call: Call): Promise<Config> {
 }
 
 async function getMode(call: Call): Promise<object> {
-  const { state, scope } = await readScope(call);
+  const scope = await readScope(call);
+  const state = await call.reader.catchUpLocally();
+  const { readOnlyReason: reason, image } = call.reader;
+  if (image.mirror !== null) return { mode: 'READONLY', reason, mirror: image.mirror.name };
   const mode = call.flag('defaultToGlobal') ? state.effectiveMode(scope) : ownMode(state, scope);
   if (mode === undefined)
     throw registryError('MODE_NOT_FOUND', `Subject '${scope}' does not have subject-level mode configured`);
-  const reason = call.reader.readOnlyReason;
   return reason === null ? { mode } : { mode: 'READONLY', reason };
 }
 
@@ -95,10 +97,10 @@ async function removeMode(call: Call): Promise<object> {
 }
 
 /** Every user may read the settings of a context, because its subjects inherit them. */
-async function readScope(call: Call): Promise<{ state: RegistryState; scope: Scope }> {
+async function readScope(call: Call): Promise<Scope> {
   const { scope } = call;
   if (scope !== null && !isContextScope(scope)) await call.require('DESCRIBE', [scope]);
-  return { state: await call.reader.catchUp(), scope };
+  return scope;
 }
 
 async function alterScope(call: Call): Promise<Scope> {

@@ -1,6 +1,7 @@
 /** Single attempts to read and write the schemas topic's only partition. Every method throws ClientError. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { FETCH, PRODUCE } from '../../../client/apis.ts';
+import { topicMirrorOf, topicMirrorRequest } from '../../../client/admin/topic-mirror.ts';
+import { DESCRIBE_CONFIGS, FETCH, PRODUCE } from '../../../client/apis.ts';
 import type { Call } from '../../../client/call.ts';
 import { ClientError, type Done, responseError, toPromise } from '../../../client/client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from '../../../client/cluster.ts';
@@ -64,6 +65,13 @@ export class SchemasPartition {
 
   invalidateMetadata(): void {
     this.#isMetadataStale = true;
+  }
+
+  /** Returns the mirror that writes the topic, according to the leader, which enforces it. */
+  async mirror(): Promise<string | null> {
+    const mirror = topicMirrorOf(await this.#send(DESCRIBE_CONFIGS, () => topicMirrorRequest(this.#topic)));
+    if (mirror instanceof ClientError) throw mirror;
+    return mirror;
   }
 
   /** Unlike Fetch, ListOffsets fails while a new leader's high watermark may still lag (KIP-207). */

@@ -9,6 +9,7 @@ import {
   describeConfigs,
   ResourceType,
 } from '../../../client/admin/configs.ts';
+import { describeMirrors } from '../../../client/admin/mirror-admin.ts';
 import { describeQuorum } from '../../../client/admin/quorum-admin.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
@@ -85,7 +86,7 @@ export class SchemasTopic {
   }
 
   /** @throws RegistryError if the topic could lose or reorder schemas */
-  async prepare({ partitions }: TopicInfo): Promise<void> {
+  async prepare({ partitions }: TopicInfo, isMirror: boolean): Promise<void> {
     const topic = this.#name;
     if (partitions.length !== 1)
       throw registryError(
@@ -100,7 +101,7 @@ export class SchemasTopic {
       const message = `Topic ${topic} has cleanup.policy=${policy}, which deletes schemas. Set it to compact.`;
       throw registryError('STORE_ERROR', message);
     }
-    if (this.#isReadOnly) return;
+    if (this.#isReadOnly || isMirror) return;
     const overrides = new Map(
       result?.configs.filter(({ isDefault }) => !isDefault).map(({ name, value }) => [name, value]),
     );
@@ -128,6 +129,18 @@ export class SchemasTopic {
       const error = await this.#tryAlter(configs);
       if (error !== null && (error.retriable || error.reason === 'CLOSED')) throw error;
       if (missing.delete(configs) && error !== null) this.#logMissing(configs, error.message);
+    }
+  }
+
+  /** Whether the mirror has completed the initial copy, or null if this client may not describe it. */
+  async isCopiedBy(mirror: string): Promise<boolean | null> {
+    try {
+      const [described] = await describeMirrors(this.#admin, mirror);
+      const partition = described?.topics.find(({ name }) => name === this.#name)?.partitions[0];
+      return (partition?.synced ?? partition?.progress?.syncedMs ?? null) !== null;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      return error.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ? null : false;
     }
   }
 

@@ -36,6 +36,8 @@ export class StoreImage {
   nextSequence = 0;
   skipped = 0;
   isLoaded = false;
+  /** Set while the topic is a mirror topic. `isCopied` is false during its initial copy. */
+  mirror: { readonly name: string; readonly isCopied: boolean } | null = null;
   readonly #logger: Logger;
   #lastRecordOffset: number;
   #maxTimestampMs = -1;

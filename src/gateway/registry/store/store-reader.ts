@@ -10,6 +10,7 @@ import { encodeKey, type LogPosition } from '../state/records.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { Lifetime } from './lifetime.ts';
 import { lostChanges, lostVersions } from './repair.ts';
+import { SchemasMirror } from './schemas-mirror.ts';
 import type { SchemasPartition } from './schemas-partition.ts';
 import type { SchemasTopic } from './schemas-topic.ts';
 import { StoreImage } from './store-image.ts';
@@ -42,6 +43,7 @@ export class StoreReader {
   readonly #logger: Logger;
   readonly #partition: SchemasPartition;
   readonly #topic: SchemasTopic;
+  readonly #mirror: SchemasMirror;
   readonly #lifetime: Lifetime;
   #image: StoreImage;
   #loss: Loss | null = null;
@@ -60,6 +62,7 @@ export class StoreReader {
     this.#logger = options.logger.child({ topic: options.topic });
     this.#partition = partition;
     this.#topic = topic;
+    this.#mirror = new SchemasMirror(lifetime.clock, topic, partition);
     this.#lifetime = lifetime;
     this.#image = new StoreImage(null, 0, this.#logger);
   }
@@ -79,8 +82,14 @@ export class StoreReader {
     return this.#image;
   }
 
-  /** Why the registry is read-only after a loss, or null if there is none. */
+  /** Why the registry is read-only, or null if there is neither a mirror nor a loss. */
   get readOnlyReason(): string | null {
+    const { mirror } = this.#image;
+    if (mirror !== null)
+      return (
+        `The registry is read-only because mirror ${mirror.name} copies ${this.#options.topic}. ` +
+        "Use the source's registry, or promote the topic."
+      );
     if (this.#loss === null) return this.#describeUnknownKeys();
     return (
       `The registry is read-only because changes are missing from ${this.#options.topic}: ` +
@@ -99,9 +108,21 @@ export class StoreReader {
 
   /**
    * Returns the state once it includes every write that was acknowledged before the call.
-   * @throws RegistryError
+   * @throws RegistryError, also during a mirror's initial copy, because clients cache what they do not find
    */
   async catchUp(timeoutMs: number = STORE_TIMEOUT_MS): Promise<RegistryState> {
+    const state = await this.catchUpLocally(timeoutMs);
+    const { mirror } = this.#image;
+    if (mirror === null || mirror.isCopied) return state;
+    throw registryError(
+      'UNAVAILABLE',
+      `Mirror ${mirror.name} has not completed the initial copy of ${this.#options.topic}. ` +
+        `See "odradek mirror status ${mirror.name}".`,
+    );
+  }
+
+  /** Like `catchUp`, but accepts an incomplete copy. */
+  async catchUpLocally(timeoutMs: number = STORE_TIMEOUT_MS): Promise<RegistryState> {
     const lifetime = this.#lifetime;
     const deadlineMs = lifetime.clock.monotonicMs() + timeoutMs;
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadlineMs - lifetime.clock.monotonicMs()) {
@@ -168,10 +189,18 @@ export class StoreReader {
     } else {
       if (topic.topicId !== this.#image.topicId) {
         this.#startOver(null, 0, 'the topic was recreated');
-        await this.#topic.prepare(topic);
+        await this.#topic.prepare(topic, (await this.#partition.mirror()) !== null);
         this.#image = new StoreImage(topic.topicId, await this.#partition.offset('EARLIEST'), this.#logger);
       }
-      await this.#fetchToEnd(this.#image);
+      const image = this.#image;
+      const mirror = await this.#mirror.check(image);
+      // The mirror has replaced the configs that writes need with those of its source.
+      if (image.mirror !== null && mirror === null) await this.#topic.prepare(topic, false);
+      image.mirror ??= mirror && { ...mirror, isCopied: false };
+      // The IDs in mirrored records refer to the source's schemas, not to those of a deleted topic.
+      if (mirror !== null) this.#loss = null;
+      await this.#fetchToEnd(image);
+      image.mirror = mirror;
     }
     this.#image.isLoaded = true;
     if (this.#loss !== null) this.#assessLoss(this.#loss);
@@ -181,8 +210,8 @@ export class StoreReader {
   }
 
   #describeUnknownKeys(): string | null {
-    const { unknownKeys } = this.#image;
-    if (unknownKeys.size === 0) return null;
+    const { unknownKeys, mirror } = this.#image;
+    if (unknownKeys.size === 0 || mirror !== null) return null;
     const names = [...unknownKeys.values()]
       .slice(0, MAX_LISTED_KEYS)
       .map((key) => (key.type === 'SCHEMA' ? `version ${key.version} of ${key.subject}` : encodeKey(key)));
@@ -226,7 +255,8 @@ export class StoreReader {
   }
 
   #startOver(topicId: Uuid | null, startOffset: number, reason: string): void {
-    if (this.#image.topicId !== null) {
+    // A mirror copies a deleted topic again, but only if no ID reservation has been written to its successor.
+    if (this.#image.topicId !== null && this.#image.mirror === null) {
       this.#logger.warn('Reloading the schemas topic', { event: 'registry.reloading', reason });
       this.#loss = { retained: this.#loss?.retained ?? this.#image, reason, comparedOffset: null };
       const { state } = this.#image;

@@ -100,6 +100,7 @@ export class StoreWriter {
   async restore(): Promise<Restoration> {
     const reader = this.#reader;
     const retained = await reader.catchUp();
+    if (reader.image.mirror !== null) throw registryError('OPERATION_NOT_PERMITTED', reader.readOnlyReason ?? '');
     const restoredVersions = lostVersions(retained, reader.image.state).length;
     const restoredChanges = lostChanges(retained, reader.image).length;
     for (let isDone = false; !isDone; )
@@ -174,6 +175,7 @@ export class StoreWriter {
   /** Yields the records that must precede any other write. */
   *#repairs(): Generator<StoreRecord> {
     const { image, earlierMaxIds } = this.#reader;
+    if (image.mirror !== null) return;
     for (const key of image.staleKeys.values()) yield currentRecord(image.state, key);
     yield* idReservations(earlierMaxIds, image.state);
     if (image.unknownKeys.size > 0) yield* idReservations(image.unknownMaxIds, image.state);
