@@ -18,7 +18,9 @@ export function MirrorActions({ mirror, topic, onChange }: ActionsProps): VNode 
   const [dialog, setDialog] = useState<Action | null>(null);
   const mirrored = (topic ? [topic] : mirror.topics).filter(({ isWritable }) => !isWritable);
   const canPause = !mirror.isPaused && !topic?.isPaused && !topic?.isWritable;
-  const canResume = mirror.isPaused ? !topic : mirrored.some((each) => each.isPaused || countIn(each, 'stopped') > 0);
+  const canResume = mirror.isPaused
+    ? !topic
+    : mirrored.some((each) => each.isPaused || countIn(each, 'stopped') > 0);
   const props = { mirror: mirror.name, topic: topic?.name, onChange, onClose: (): void => setDialog(null) };
   const button = (action: Action, label: string): VNode => (
     <Button mutating requires={onCluster('ALTER')} onClick={() => setDialog(action)}>

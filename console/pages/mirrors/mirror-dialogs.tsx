@@ -25,7 +25,8 @@ const CUTOVERS = {
   promote: {
     label: 'Promote',
     started: 'Started the promotion of',
-    effect: 'Stop the clients of the source first. If it receives records meanwhile, the promotion is rolled back.',
+    effect:
+      'Stop the clients of the source first. If it receives records meanwhile, the promotion is rolled back.',
   },
   failover: {
     label: 'Fail over',
@@ -37,7 +38,12 @@ const CUTOVERS = {
 export function PauseDialog(props: DialogProps): VNode {
   const { mirror, topic, onClose } = props;
   return (
-    <FormDialog title={`Pause ${topic ?? mirror}`} submitLabel="Pause" onSubmit={() => change(props, 'pause', {}, 'Paused')} onClose={onClose}>
+    <FormDialog
+      title={`Pause ${topic ?? mirror}`}
+      submitLabel="Pause"
+      onSubmit={() => change(props, 'pause', {}, 'Paused')}
+      onClose={onClose}
+    >
       <p>Topics stay read-only. Resume before the source deletes records that have not been copied.</p>
     </FormDialog>
   );
@@ -48,7 +54,9 @@ export function ResumeDialog(props: DialogProps): VNode {
   const [acceptLoss, setAcceptLoss] = useState(false);
   const stopped = useQuery<MirrorPartitions>(partitionsPath(props, 'stopped'));
   const losses = (stopped.data?.partitions ?? []).flatMap(({ topic: name, partition, loss }) =>
-    loss === null ? [] : `${name}:${partition} offsets ${formatInt(loss.startOffset)} to ${formatInt(BigInt(loss.endOffset) - 1n)}`,
+    loss === null
+      ? []
+      : `${name}:${partition} offsets ${formatInt(loss.startOffset)} to ${formatInt(BigInt(loss.endOffset) - 1n)}`,
   );
   return (
     <FormDialog
@@ -64,7 +72,11 @@ export function ResumeDialog(props: DialogProps): VNode {
           losses.length > 0 && (
             <>
               <CodeBlock label="Affected offsets">{losses.join('\n')}</CodeBlock>
-              <Checkbox label="Accept that records in these ranges stay missing" checked={acceptLoss} onChange={setAcceptLoss} />
+              <Checkbox
+                label="Accept that records in these ranges stay missing"
+                checked={acceptLoss}
+                onChange={setAcceptLoss}
+              />
             </>
           )
         }
@@ -79,20 +91,31 @@ export function CutoverDialog(props: DialogProps & Pick<CutoverRequest, 'mode'>)
   const name = topic ?? mirror;
   const [typed, setTyped] = useState('');
   const [attempt, setAttempt] = useState(0);
-  const preview = useQuery<Cutover>(`${mode} ${attempt}`, { load: () => post(props, 'cutover/preview', { mode }) });
+  const preview = useQuery<Cutover>(`${mode} ${attempt}`, {
+    load: () => post(props, 'cutover/preview', { mode }),
+  });
   const isReady = preview.data?.problems.every(({ severity }) => severity !== 'blocker') ?? false;
   const start = async (): Promise<void> => {
     await change(props, 'cutover', { mode }, started);
     if (mode === 'failover') setQueryParams({ tab: 'failover', q: null, sort: null });
   };
   return (
-    <FormDialog title={`${label} ${name}`} submitLabel={label} wide danger={mode === 'failover'} canSubmit={isReady && typed === name} onSubmit={start} onClose={onClose}>
+    <FormDialog
+      title={`${label} ${name}`}
+      submitLabel={label}
+      wide
+      danger={mode === 'failover'}
+      canSubmit={isReady && typed === name}
+      onSubmit={start}
+      onClose={onClose}
+    >
       <p>Copying ends permanently, and clients can write here. {effect}</p>
       <QueryView query={preview}>
         {({ topics, problems }) => (
           <>
             <p>
-              {formatCount(topics.length, 'topic')}: <LinkList names={topics} linkTo={(each) => mirrorLink(mirror, each)} />
+              {formatCount(topics.length, 'topic')}:{' '}
+              <LinkList names={topics} linkTo={(each) => mirrorLink(mirror, each)} />
             </p>
             <Problems problems={problems} />
             {isReady ? (

@@ -30,7 +30,8 @@ export function MirrorPage({ params: { mirror: name = '', topic: topicName } }: 
       From {mirror.sourceKind} <code>{mirror.source}</code>
       {topic && (
         <>
-          {' '}· <a href={topicLink(topic.name)}>Open topic</a>
+          {' '}
+          · <a href={topicLink(topic.name)}>Open topic</a>
         </>
       )}
     </>
@@ -45,7 +46,11 @@ export function MirrorPage({ params: { mirror: name = '', topic: topicName } }: 
     >
       <QueryView query={query}>
         {(loaded) =>
-          shown ? <MirrorView mirror={loaded} topic={topic} /> : <EmptyState title="The mirror has no such topic" />
+          shown ? (
+            <MirrorView mirror={loaded} topic={topic} />
+          ) : (
+            <EmptyState title="The mirror has no such topic" />
+          )
         }
       </QueryView>
     </Page>
@@ -66,8 +71,16 @@ function MirrorView({ mirror, topic }: ViewProps): VNode {
         <Stats>
           {isMirrored && (
             <>
-              <Stat label="Lag" value={orUnknown(lagRecords, formatInt)} hint="Records, as of the last contact" />
-              <Stat label="Time lag" value={orUnknown(lagMs, formatDuration)} hint="Since everything was copied" />
+              <Stat
+                label="Lag"
+                value={orUnknown(lagRecords, formatInt)}
+                hint="Records, as of the last contact"
+              />
+              <Stat
+                label="Time lag"
+                value={orUnknown(lagMs, formatDuration)}
+                hint="Since everything was copied"
+              />
               <Stat
                 label="Group offsets copied"
                 value={orUnknown(groupsSyncedMs, formatAgo)}
@@ -75,8 +88,16 @@ function MirrorView({ mirror, topic }: ViewProps): VNode {
               />
             </>
           )}
-          {isBucket && <Stat label="Backup saved" value={orUnknown(backupMs, formatAgo)} hint="Configs and group offsets" />}
-          {isBucket && topic && <Stat label="Newest record" value={orUnknown(topic.newestRecordMs, formatAgo)} />}
+          {isBucket && (
+            <Stat
+              label="Backup saved"
+              value={orUnknown(backupMs, formatAgo)}
+              hint="Configs and group offsets"
+            />
+          )}
+          {isBucket && topic && (
+            <Stat label="Newest record" value={orUnknown(topic.newestRecordMs, formatAgo)} />
+          )}
         </Stats>
       )}
       <Tabs label="Mirror" tabs={tabsOf({ mirror, topic })} />
@@ -88,18 +109,30 @@ function tabsOf({ mirror, topic }: ViewProps): Tab[] {
   const scope = { mirror: mirror.name, topic: topic?.name };
   const totals = topic ?? mirror;
   const tabs: Tab[] = [
-    { id: 'partitions', label: 'Partitions', count: totals.partitionCount, render: () => <PartitionsTable {...scope} /> },
+    {
+      id: 'partitions',
+      label: 'Partitions',
+      count: totals.partitionCount,
+      render: () => <PartitionsTable {...scope} />,
+    },
   ];
   if (countIn(totals, 'failed-over') > 0)
     tabs.push({ id: 'failover', label: 'Failover report', render: () => <FailoverReport {...scope} /> });
   if (topic) return tabs;
   const settings = (): VNode => (
     <Card>
-      <Properties items={[['Source cluster ID', mirror.sourceClusterId], ...Object.entries(mirror.settings)]} />
+      <Properties
+        items={[['Source cluster ID', mirror.sourceClusterId], ...Object.entries(mirror.settings)]}
+      />
     </Card>
   );
   return [
-    { id: 'topics', label: 'Topics', count: mirror.topicCount, render: () => <TopicsTable mirror={mirror} /> },
+    {
+      id: 'topics',
+      label: 'Topics',
+      count: mirror.topicCount,
+      render: () => <TopicsTable mirror={mirror} />,
+    },
     ...tabs,
     { id: 'settings', label: 'Settings', render: settings },
   ];

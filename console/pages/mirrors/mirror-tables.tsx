@@ -1,6 +1,12 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { MirrorDetail, MirrorPartition, MirrorPartitions, MirrorState, MirrorTopic } from '../../../src/gateway/api/mirrors/model.ts';
+import type {
+  MirrorDetail,
+  MirrorPartition,
+  MirrorPartitions,
+  MirrorState,
+  MirrorTopic,
+} from '../../../src/gateway/api/mirrors/model.ts';
 import { mirrorLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useQuery } from '../../ui/data/query.ts';
@@ -8,7 +14,14 @@ import { formatAgo, formatInt, formatTime } from '../../ui/format.ts';
 import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
-import { LAG_COLUMNS, numberColumn, REFRESH, StateBadges, stateRank, TOTALS_COLUMNS } from './mirror-status.tsx';
+import {
+  LAG_COLUMNS,
+  numberColumn,
+  REFRESH,
+  StateBadges,
+  stateRank,
+  TOTALS_COLUMNS,
+} from './mirror-status.tsx';
 
 export interface Scope {
   readonly mirror: string;
@@ -29,7 +42,12 @@ const NEWEST_RECORD: Column<MirrorTopic> = {
   width: '170px',
   cell: (row) => formatAgo(row.newestRecordMs),
 };
-const NAME: Column<MirrorPartition> = { id: 'name', header: 'Partition', cell: partitionName, sort: partitionName };
+const NAME: Column<MirrorPartition> = {
+  id: 'name',
+  header: 'Partition',
+  cell: partitionName,
+  sort: partitionName,
+};
 const COPIED = numberColumn<MirrorPartition>('end', 'Copied to', (row) => row.endOffset);
 const SKIPPED = numberColumn<MirrorPartition>('skipped', 'Skipped', (row) => row.skippedOffsets);
 
@@ -50,7 +68,13 @@ const PARTITION_COLUMNS: readonly Column<MirrorPartition>[] = [
 
 const FAILOVER_COLUMNS: readonly Column<MirrorPartition>[] = [
   NAME,
-  { id: 'synced', header: 'Complete as of', width: '190px', cell: (row) => formatTime(row.syncedMs), sort: (row) => row.syncedMs },
+  {
+    id: 'synced',
+    header: 'Complete as of',
+    width: '190px',
+    cell: (row) => formatTime(row.syncedMs),
+    sort: (row) => row.syncedMs,
+  },
   COPIED,
   SKIPPED,
   {
@@ -62,7 +86,11 @@ const FAILOVER_COLUMNS: readonly Column<MirrorPartition>[] = [
     sort: ({ failover }) => Number(failover?.missingOffsets ?? Infinity),
   },
   {
-    ...numberColumn('aborted', 'Aborted transactions', (row) => row.failover?.abortedTransactionCount ?? null),
+    ...numberColumn(
+      'aborted',
+      'Aborted transactions',
+      (row) => row.failover?.abortedTransactionCount ?? null,
+    ),
     width: '200px',
   },
 ];
@@ -74,7 +102,12 @@ export function partitionsPath({ mirror, topic }: Scope, state?: MirrorState): s
 export function TopicsTable({ mirror }: { readonly mirror: MirrorDetail }): VNode {
   const columns = useMemo(
     (): Column<MirrorTopic>[] => [
-      { id: 'name', header: 'Topic', cell: ({ name }) => <a href={mirrorLink(mirror.name, name)}>{name}</a>, sort: ({ name }) => name },
+      {
+        id: 'name',
+        header: 'Topic',
+        cell: ({ name }) => <a href={mirrorLink(mirror.name, name)}>{name}</a>,
+        sort: ({ name }) => name,
+      },
       ...TOTALS_COLUMNS,
       ...(mirror.sourceKind === 'bucket' ? [NEWEST_RECORD] : []),
     ],
@@ -101,10 +134,14 @@ export function FailoverReport(scope: Scope): VNode {
   return (
     <>
       <p class="muted">
-        Records that the source received after the last contact are also missing. The source may have committed
-        an aborted transaction, and other partitions may have its commit.
+        Records that the source received after the last contact are also missing. The source may have
+        committed an aborted transaction, and other partitions may have its commit.
       </p>
-      <Partitions path={partitionsPath(scope, 'failed-over')} columns={FAILOVER_COLUMNS} defaultSort="-missing" />
+      <Partitions
+        path={partitionsPath(scope, 'failed-over')}
+        columns={FAILOVER_COLUMNS}
+        defaultSort="-missing"
+      />
     </>
   );
 }
@@ -122,10 +159,18 @@ function Partitions({ path, ...table }: PartitionsProps): VNode {
         <>
           {total > partitions.length && (
             <Notice tone="warning">
-              Showing {formatInt(partitions.length)} of {formatInt(total)} partitions. Open a topic to see its own.
+              Showing {formatInt(partitions.length)} of {formatInt(total)} partitions. Open a topic to see its
+              own.
             </Notice>
           )}
-          <Table {...table} label="Mirror partitions" rows={partitions} rowKey={partitionName} filter={PARTITION_FILTER} detail={describeDetail} />
+          <Table
+            {...table}
+            label="Mirror partitions"
+            rows={partitions}
+            rowKey={partitionName}
+            filter={PARTITION_FILTER}
+            detail={describeDetail}
+          />
         </>
       )}
     </QueryView>

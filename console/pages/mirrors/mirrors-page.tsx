@@ -9,7 +9,12 @@ import { Table } from '../../ui/table/table.tsx';
 import { numberColumn, REFRESH, TOTALS_COLUMNS } from './mirror-status.tsx';
 
 const COLUMNS: readonly Column<MirrorSummary>[] = [
-  { id: 'name', header: 'Name', cell: ({ name }) => <a href={mirrorLink(name)}>{name}</a>, sort: ({ name }) => name },
+  {
+    id: 'name',
+    header: 'Name',
+    cell: ({ name }) => <a href={mirrorLink(name)}>{name}</a>,
+    sort: ({ name }) => name,
+  },
   { id: 'source', header: 'Source', mono: true, cell: (row) => row.source },
   ...TOTALS_COLUMNS,
   numberColumn('problems', 'Problems', (row) => row.problemCount),
@@ -26,7 +31,14 @@ export function MirrorsPage(): VNode {
     <Page title="Mirrors" description="A mirror copies another cluster or a bucket, with the same offsets.">
       <QueryView query={query}>
         {({ mirrors }) => (
-          <Table label="Mirrors" rows={mirrors} columns={COLUMNS} rowKey={(row) => row.name} defaultSort="name" empty={empty} />
+          <Table
+            label="Mirrors"
+            rows={mirrors}
+            columns={COLUMNS}
+            rowKey={(row) => row.name}
+            defaultSort="name"
+            empty={empty}
+          />
         )}
       </QueryView>
     </Page>

@@ -25,11 +25,22 @@ const DEAD_LETTER_WRITERS: Readonly<Record<DeadLetterPrefix, string>> = {
   'kafka_original-': 'Spring Kafka',
 };
 
-export function ReplayButtons({ topic, isMirror }: { readonly topic: string; readonly isMirror: boolean }): VNode {
+export function ReplayButtons({
+  topic,
+  isMirror,
+}: {
+  readonly topic: string;
+  readonly isMirror: boolean;
+}): VNode {
   const [, setDialog] = useQueryParam('dialog');
   return (
     <>
-      <Button mutating disabled={isMirror} requires={onTopic('WRITE', topic)} onClick={() => setDialog('import')}>
+      <Button
+        mutating
+        disabled={isMirror}
+        requires={onTopic('WRITE', topic)}
+        onClick={() => setDialog('import')}
+      >
         Import
       </Button>
       <Button mutating requires={onTopic('READ', topic)} onClick={() => setDialog('copy')}>

@@ -75,7 +75,13 @@ export function PartitionsTab({ topic, onChange }: Omit<TopicDialogProps, 'onClo
   const props = { topic, onChange, onClose: () => setDialog(null) };
   const toolbar = (
     <>
-      <Button icon="plus" mutating disabled={!!topic.mirror} requires={onTopic('ALTER', topic.name)} onClick={() => setDialog('add')}>
+      <Button
+        icon="plus"
+        mutating
+        disabled={!!topic.mirror}
+        requires={onTopic('ALTER', topic.name)}
+        onClick={() => setDialog('add')}
+      >
         Add partitions
       </Button>
       <Button mutating requires={onCluster('ALTER')} onClick={() => setDialog('reassign')}>

@@ -43,12 +43,17 @@ export function TopicPage({ params }: PageProps): VNode {
       <CopyButton text={name} label="Copy topic name" />
       <TopicHealth topic={topic} />
       {topic.isInternal && <Badge>Internal</Badge>}
-{topic.mirror && <Badge tone="info">Read-only</Badge>}
+      {topic.mirror && <Badge tone="info">Read-only</Badge>}
     </>
   );
   const actions = topic && (
     <>
-      <Button mutating disabled={!!topic.mirror} requires={onTopic('DELETE', name)} onClick={() => setDialog('records')}>
+      <Button
+        mutating
+        disabled={!!topic.mirror}
+        requires={onTopic('DELETE', name)}
+        onClick={() => setDialog('records')}
+      >
         Delete records
       </Button>
       <Button icon="trash" mutating requires={onTopic('DELETE', name)} onClick={() => setDialog('topic')}>
@@ -74,7 +79,7 @@ export function TopicPage({ params }: PageProps): VNode {
         {(loaded) => (
           <>
             <Warnings warnings={loaded.warnings} />
-<MirrorNotice {...loaded} />
+            <MirrorNotice {...loaded} />
             {(severity(loaded) > 1 || loaded.isInternal) && (
               <RelatedFindings
                 concerns={({ code, topics }) =>
@@ -98,7 +103,8 @@ function MirrorNotice({ mirror, name }: TopicDetail): VNode | null {
   if (mirror === undefined) return null;
   return (
     <Notice>
-      Mirror <a href={mirrorLink(mirror, name)}>{mirror}</a> copies this topic. It is read-only until it is promoted, and is copied again if you delete it.
+      Mirror <a href={mirrorLink(mirror, name)}>{mirror}</a> copies this topic. It is read-only until it is
+      promoted, and is copied again if you delete it.
     </Notice>
   );
 }
@@ -114,7 +120,11 @@ function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
     },
     { id: 'configs', label: 'Configuration', render: () => <TopicConfigsTab topic={topic.name} /> },
     { id: 'groups', label: 'Groups', render: () => <TopicGroups topic={topic.name} /> },
-    { id: 'transactions', label: 'Transactions', render: () => <TopicTransactions topic={topic.name} isMirror={!!topic.mirror} /> },
+    {
+      id: 'transactions',
+      label: 'Transactions',
+      render: () => <TopicTransactions topic={topic.name} isMirror={!!topic.mirror} />,
+    },
   ];
 }
 

@@ -44,7 +44,13 @@ const COLUMNS: readonly Column<OpenTransaction>[] = [
 const MIRROR_COLUMNS = COLUMNS.filter(({ id }) => id !== 'id');
 
 /** The Transactions tab of a topic. */
-export function TopicTransactions({ topic, isMirror }: { readonly topic: string; readonly isMirror: boolean }): VNode {
+export function TopicTransactions({
+  topic,
+  isMirror,
+}: {
+  readonly topic: string;
+  readonly isMirror: boolean;
+}): VNode {
   const query = useQuery<OpenTransactions>(`${topicPath(topic)}/transactions`, { refreshMs: REFRESH_MS });
   return (
     <QueryView query={query}>

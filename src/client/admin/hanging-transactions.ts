@@ -72,7 +72,10 @@ export async function filterUntracked(
   return confirmed.suspects;
 }
 
-async function withoutMirrored(admin: Admin, open: readonly PartitionProducer[]): Promise<PartitionProducer[]> {
+async function withoutMirrored(
+  admin: Admin,
+  open: readonly PartitionProducer[],
+): Promise<PartitionProducer[]> {
   const mirrored = new Set<string>();
   // Only a mapped producer ID can be mirrored, so other transactions need no DescribeConfigs permission.
   for (const topic of topicsOf(open.filter(({ producerId }) => producerId >= FIRST_MAPPED_ID))) {

@@ -67,7 +67,8 @@ export function mirrorFindings(status: MirroringStatus, nodeId: number, wallMs: 
       const cause = problem?.slice(0, MAX_CAUSE_LENGTH) ?? `${formatMinutes(lagMs)} behind`;
       add(mirror, { ...check, message: `${check.message} ${formatSomePartitions(affected)} (${cause})` });
     }
-  for (const sync of status.syncs()) for (const finding of syncFindings(sync, wallMs)) add(sync.mirror, finding);
+  for (const sync of status.syncs())
+    for (const finding of syncFindings(sync, wallMs)) add(sync.mirror, finding);
   return findings;
 }
 

@@ -17,7 +17,8 @@ const CHECKS: readonly Check[] = [
   corruptReplicaFindings,
   diskFindings,
   memoryFindings,
-  ({ mirrors }, { config, ports }) => (mirrors ? mirrorFindings(mirrors, config.nodeId, ports.clock.wallMs()) : []),
+  ({ mirrors }, { config, ports }) =>
+    mirrors ? mirrorFindings(mirrors, config.nodeId, ports.clock.wallMs()) : [],
   missingStoreFindings,
   quarantinedTaskFindings,
   ({ tiering }, { config, ports }) =>

@@ -33,7 +33,9 @@ export class MetricsPage {
     const scrape = yield* this.#sampler.sample();
     const pushed = yield* pushedFamilies(scrape.telemetry?.clients ?? []);
     const sections = Object.values(FAMILIES).filter(
-      (section) => (section !== TIERING_FAMILIES || scrape.tiering !== null) && (section !== MIRROR_FAMILIES || scrape.mirrors !== null),
+      (section) =>
+        (section !== TIERING_FAMILIES || scrape.tiering !== null) &&
+        (section !== MIRROR_FAMILIES || scrape.mirrors !== null),
     );
     return yield* renderFamilies([...sections.flat(), ...pushed], scrape, this.#maxSeries, this.#commonLabel);
   }

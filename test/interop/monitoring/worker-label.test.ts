@@ -23,6 +23,8 @@ const BROKERS = [ONE, TWO_0, TWO_1];
 const DISK = 'path="/worker7"';
 const DIRECTORIES = [`${ONE},${DISK}`, `${TWO_0},${DISK}`, `${TWO_1},path="/worker7/worker1"`];
 const DISKS = [`${ONE},${DISK}`, `${TWO},${DISK}`];
+const BAD = 'mirror="bad"';
+const GOOD = 'mirror="good"';
 const EVALUATION_TIME = '20m';
 
 /** In promtool's notation, with a sample every 5 seconds. */
@@ -51,6 +53,26 @@ const SERIES: readonly [name: string, labelSets: readonly string[], values: stri
   ['odradek_remote_failing_replicas', [`${TWO_0},reason="store"`], '0x220 2x20'],
   ['odradek_remote_upload_overdue_seconds', [`${ONE},topic="a"`, `${ONE},topic="b"`], '0+5x240'],
   ['odradek_remote_upload_overdue_seconds', [`${TWO_0},topic="a"`], '600x240'],
+  ['odradek_mirror_partitions', BROKERS.map((broker) => `${broker},${BAD},state="stopped"`), '1x240'],
+  ['odradek_mirror_partitions', [`${ONE},${BAD},state="retrying"`], '1x220 0x20'],
+  [
+    'odradek_mirror_partitions',
+    [`${ONE},${BAD},state="starting"`, `${ONE},${GOOD},state="retrying"`],
+    '0x220 1x20',
+  ],
+  ['odradek_mirror_lag_seconds', [`${ONE},${BAD},topic="a"`, `${TWO_1},${BAD},topic="b"`], '0+5x240'],
+  ['odradek_mirror_lag_seconds', [`${ONE},${GOOD}`, `${TWO_1},${GOOD}`], '600x240'],
+  ['odradek_mirror_lag_records', [`${ONE},${BAD}`, `${ONE},${GOOD}`, `${TWO_1},${GOOD}`], '4x240'],
+  ['odradek_mirror_unknown_lag_partitions', [`${TWO_1},${BAD}`], '1x240'],
+  ['odradek_mirror_unknown_lag_partitions', [`${TWO_1},${GOOD}`], '0x240'],
+  [
+    'odradek_mirror_problems',
+    [`${ONE},${BAD},severity="blocker"`, `${ONE},${GOOD},severity="warning"`],
+    '1x240',
+  ],
+  ['odradek_mirror_group_sync_age_seconds', [`${ONE},${BAD}`], '0+5x240'],
+  ['odradek_mirror_group_sync_age_seconds', [`${ONE},${GOOD}`], '5x240'],
+  ['odradek_backup_overdue_seconds', [ONE], '0+5x240'],
   ['odradek_remote_cache_used_bytes', BROKERS, '7x240'],
   [
     'kafka_server_brokertopicmetrics_remotecopylagbytes',
@@ -72,6 +94,12 @@ const FIRING: Readonly<Record<string, readonly string[]>> = {
   OdradekRemoteStorageFailing: [TWO_1],
   OdradekRemoteSegmentsMissing: [ONE],
   OdradekRemoteUploadsOverdue: [ONE],
+  OdradekMirrorStopped: [BAD],
+  OdradekMirrorFailing: [BAD],
+  OdradekMirrorLagging: [BAD],
+  OdradekMirrorBlocked: [BAD],
+  OdradekMirrorGroupOffsetsStale: [BAD],
+  OdradekBackupOverdue: [''],
 };
 
 /** The result of each panel's first query. */
@@ -84,6 +112,7 @@ const PANELS: Readonly<Record<string, Samples>> = {
   'Time until certificate expiry': { [ONE]: 300, [TWO]: 300 },
   'Remote cache size': { [ONE]: 7, [TWO]: 14 },
   'Upload lag': { 'topic="a"': 8 },
+  'Mirror lag': { [GOOD]: 8 },
   'Running workers': { [ONE]: 1, [TWO]: 1, 'instance="starting"': 0 },
   'Worker restarts': { [ONE]: 0, [TWO_0]: 2, [TWO_1]: 3, [RECOVERING]: 0, [FROZEN]: 0 },
 };
@@ -103,7 +132,7 @@ test("alerts and panels report a node's shared resources once, and a worker's ow
     ),
     promql_expr_test: [
       expectation(
-        'count by (alertname, instance, worker, path) (ALERTS{alertstate="firing"})',
+        'count by (alertname, instance, worker, path, mirror) (ALERTS{alertstate="firing"})',
         Object.fromEntries(firing),
       ),
       ...Object.entries(PANELS).map(([title, samples]) =>

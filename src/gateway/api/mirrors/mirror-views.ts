@@ -93,7 +93,10 @@ function toFailover(seal: MirrorSeal): MirrorPartition['failover'] {
   };
 }
 
-function stateOf({ phase }: MirrorTopicDescription, { stop, progress }: MirrorPartitionDescription): MirrorState {
+function stateOf(
+  { phase }: MirrorTopicDescription,
+  { stop, progress }: MirrorPartitionDescription,
+): MirrorState {
   if (phase !== 'mirroring') return phase;
   if (stop !== null) return 'stopped';
   const state = progress?.state ?? 'unknown';
@@ -125,7 +128,12 @@ function problemsOf({ topics, sync }: MirrorDescription): MirrorProblem[] {
   );
 }
 
-function topicProblems({ name: topic, partitions, phase, rollbackReason }: MirrorTopicDescription): MirrorProblem[] {
+function topicProblems({
+  name: topic,
+  partitions,
+  phase,
+  rollbackReason,
+}: MirrorTopicDescription): MirrorProblem[] {
   const affected = partitions.filter((each) => problemOf(each) !== null);
   const problems: MirrorProblem[] = [];
   for (const [code, [first, ...others]] of Map.groupBy(affected, ({ stop }) => stop?.cause ?? 'retrying')) {

@@ -61,7 +61,7 @@ export const MirrorTopic = MirrorTotals.extend({
   name: z.string(),
   isWritable: z.boolean(),
   isPaused: z.boolean(),
-  newestRecordMs: TimeMs.describe("The timestamp of the newest record in a bucket"),
+  newestRecordMs: TimeMs.describe('The timestamp of the newest record in a bucket'),
 });
 export type MirrorTopic = z.infer<typeof MirrorTopic>;
 

@@ -55,12 +55,12 @@ export const MIRROR_ROUTES: readonly Route[] = [
     query: MirrorPartitionsQuery,
     response: MirrorPartitions,
     async handle({ caller, params: { mirror }, query: { topic, state, offset, limit } }) {
-      const topics = (await describeMirror(caller, mirror)).topics.filter(({ name }) => (topic ?? name) === name);
+      const topics = (await describeMirror(caller, mirror)).topics.filter(
+        ({ name }) => (topic ?? name) === name,
+      );
       if (topic !== undefined && topics.length === 0)
         throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Mirror ${mirror} has no topic ${topic}`);
-      const matches = topics
-        .flatMap(toPartitions)
-        .filter((each) => (state ?? each.state) === each.state);
+      const matches = topics.flatMap(toPartitions).filter((each) => (state ?? each.state) === each.state);
       return { partitions: matches.slice(offset, offset + limit), total: matches.length };
     },
   }),
@@ -124,11 +124,19 @@ async function requestCutover(
   request: CutoverRequest,
   isPreview: boolean,
 ): Promise<Cutover> {
-  const { topics, problems } = await cutOver(admin, { mirror, mode: request.mode, topics: request.topics ?? null, isPreview });
+  const { topics, problems } = await cutOver(admin, {
+    mirror,
+    mode: request.mode,
+    topics: request.topics ?? null,
+    isPreview,
+  });
   const blockers = problems.filter(({ severity }) => severity === 'blocker');
   if (!isPreview && blockers.length > 0) {
     const messages = blockers.slice(0, MAX_LISTED_BLOCKERS).map(({ message }) => message);
     throw new ApiError(409, 'CUTOVER_BLOCKED', messages.join(' '));
   }
-  return { topics: [...topics], problems: [...blockers, ...problems.filter(({ severity }) => severity !== 'blocker')] };
+  return {
+    topics: [...topics],
+    problems: [...blockers, ...problems.filter(({ severity }) => severity !== 'blocker')],
+  };
 }

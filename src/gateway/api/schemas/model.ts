@@ -171,7 +171,10 @@ export const SubjectTopic = z.object({ topic: z.string().nullable() });
 export type SubjectTopic = z.infer<typeof SubjectTopic>;
 
 export const RegistryStatus = z.object({
-  readOnlyReason: z.string().nullable().describe('Set if the registry has lost its topic, or a mirror copies it'),
+  readOnlyReason: z
+    .string()
+    .nullable()
+    .describe('Set if the registry has lost its topic, or a mirror copies it'),
   mirror: z.string().optional(),
 });
 export type RegistryStatus = z.infer<typeof RegistryStatus>;

@@ -205,7 +205,10 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     summary: 'Check whether the registry has made itself read-only',
     response: RegistryStatus,
     async handle({ registry }) {
-      const { reason = null, mirror } = await required(registry).request<{ reason?: string; mirror?: string }>('GET', '/mode');
+      const { reason = null, mirror } = await required(registry).request<{
+        reason?: string;
+        mirror?: string;
+      }>('GET', '/mode');
       return { readOnlyReason: reason, mirror };
     },
   }),

@@ -100,7 +100,8 @@ export class StoreWriter {
   async restore(): Promise<Restoration> {
     const reader = this.#reader;
     const retained = await reader.catchUp();
-    if (reader.image.mirror !== null) throw registryError('OPERATION_NOT_PERMITTED', reader.readOnlyReason ?? '');
+    if (reader.image.mirror !== null)
+      throw registryError('OPERATION_NOT_PERMITTED', reader.readOnlyReason ?? '');
     const restoredVersions = lostVersions(retained, reader.image.state).length;
     const restoredChanges = lostChanges(retained, reader.image).length;
     for (let isDone = false; !isDone; )

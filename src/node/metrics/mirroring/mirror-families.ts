@@ -25,7 +25,8 @@ export const MIRROR_FAMILIES: readonly MirrorFamily[] = [
     labels: ['mirror'],
     overflow: 'sum',
     *series({ mirrors }) {
-      for (const [mirror, { unknownLag }] of mirrors?.partitions ?? []) yield { labels: [mirror], value: unknownLag };
+      for (const [mirror, { unknownLag }] of mirrors?.partitions ?? [])
+        yield { labels: [mirror], value: unknownLag };
     },
   },
   // The controller limits the number of mirrors. An overflow series would hide the label that alerts select.
@@ -47,7 +48,10 @@ export const MIRROR_FAMILIES: readonly MirrorFamily[] = [
     *series({ mirrors }) {
       for (const { mirror, problems } of mirrors?.syncs ?? [])
         for (const label of ['blocker', 'warning'])
-          yield { labels: [mirror, label], value: problems.filter(({ severity }) => severity === label).length };
+          yield {
+            labels: [mirror, label],
+            value: problems.filter(({ severity }) => severity === label).length,
+          };
     },
   },
   {
@@ -58,12 +62,25 @@ export const MIRROR_FAMILIES: readonly MirrorFamily[] = [
     overflow: 'drop',
     series: ({ mirrors }) => (mirrors === null ? [] : seriesByKey(mirrors.copiedBytes)),
   },
-  age('topic_sync', "Time since topics and configs were copied. Absent until this broker has done so.", 'topicsSyncedMs'),
-  age('group_sync', "Time since group offsets were copied. Absent until this broker has done so.", 'groupsSyncedMs'),
+  age(
+    'topic_sync',
+    'Time since topics and configs were copied. Absent until this broker has done so.',
+    'topicsSyncedMs',
+  ),
+  age(
+    'group_sync',
+    'Time since group offsets were copied. Absent until this broker has done so.',
+    'groupsSyncedMs',
+  ),
   age('backup', 'Age of the configs and group offsets in the bucket that a mirror restores.', 'backupMs'),
 ];
 
-function perTopic(name: string, help: string, overflow: 'sum' | 'max', read: (lag: TopicLag) => number | null): MirrorFamily {
+function perTopic(
+  name: string,
+  help: string,
+  overflow: 'sum' | 'max',
+  read: (lag: TopicLag) => number | null,
+): MirrorFamily {
   return {
     kind: 'gauge',
     name: `odradek_mirror_${name}`,
@@ -79,7 +96,11 @@ function perTopic(name: string, help: string, overflow: 'sum' | 'max', read: (la
   };
 }
 
-function age(name: string, help: string, field: 'topicsSyncedMs' | 'groupsSyncedMs' | 'backupMs'): MirrorFamily {
+function age(
+  name: string,
+  help: string,
+  field: 'topicsSyncedMs' | 'groupsSyncedMs' | 'backupMs',
+): MirrorFamily {
   return {
     kind: 'gauge',
     name: `odradek_mirror_${name}_age_seconds`,

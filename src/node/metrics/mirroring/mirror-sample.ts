@@ -40,7 +40,9 @@ export function* sampleMirrors(status: MirroringStatus, wallMs: number): Steps<M
     if (++visited % PARTITIONS_PER_STEP === 0) yield;
   }
   const { copiedBytes } = status;
-  return visited + syncs.length + copiedBytes.size === 0 ? null : { wallMs, topics, partitions, syncs, copiedBytes };
+  return visited + syncs.length + copiedBytes.size === 0
+    ? null
+    : { wallMs, topics, partitions, syncs, copiedBytes };
 }
 
 function noPartitions(): PartitionCounts {

@@ -4,6 +4,7 @@ import { CLIENT_WORKFLOWS } from './clients.ts';
 import { FIND_RECORD_WORKFLOWS } from './find-records.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { GUIDANCE_WORKFLOWS } from './guidance.ts';
+import { MIRROR_WORKFLOWS } from './mirrors.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { QUOTA_WORKFLOWS } from './quotas.ts';
 import { RECORD_WORKFLOWS } from './records.ts';
@@ -33,5 +34,6 @@ export const WORKFLOWS: readonly Workflow[] = [
   ...RECORD_WORKFLOWS,
   ...REPLAY_WORKFLOWS,
   ...SCHEMA_WORKFLOWS,
+  ...MIRROR_WORKFLOWS,
   ...GUIDANCE_WORKFLOWS,
 ];
