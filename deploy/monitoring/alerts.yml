@@ -199,10 +199,10 @@ groups:
         annotations:
           summary: 'Mirror {{ $labels.mirror }} last copied all group offsets {{ $value | humanizeDuration }} ago.'
       - alert: OdradekBackupOverdue
-        expr: min by (job) (odradek_backup_overdue_seconds) > 900
+        expr: odradek_backup_age_seconds > 3 * odradek_backup_interval_seconds + 900
         labels: { severity: warning }
         annotations:
-          summary: 'The backup of configs, group offsets and compacted topics is {{ $value | humanizeDuration }} overdue. Run odradek cluster health.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} has completed no backup for {{ $value | humanizeDuration }}. Run odradek cluster health.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

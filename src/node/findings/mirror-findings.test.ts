@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mirroringStatus } from '../testing/mirroring-status.ts';
-import { mirrorFindings } from './mirror-findings.ts';
+import { backupFindings, mirrorFindings } from './mirror-findings.ts';
 
 const HOUR_MS = 3_600_000;
 const PROBLEM = { code: 'topic-exists', topic: 'b', message: 'b exists' };
@@ -39,5 +39,21 @@ test('each partition is reported once, and only a stop is an error', () => {
       'warning mirror_blocked: Mirror prod on broker 7 has 1 blocker (b exists).',
       'warning mirror_group_offsets_stale: Mirror prod on broker 7 last copied all group offsets 60 minutes ago.',
     ],
+  );
+});
+
+test('a backup is reported if it fails, or is overdue for its interval', () => {
+  const status = {
+    intervalMs: HOUR_MS,
+    ageMs: 3 * HOUR_MS,
+    failureCount: 1,
+    uploadedBytes: 0,
+    problem: null,
+  };
+  assert.deepEqual(
+    [{}, { ageMs: 4 * HOUR_MS }, { problem: { message: 'denied', sinceMs: 0 } }].map(
+      (change) => backupFindings({ ...status, ...change }, 7)[0]?.code,
+    ),
+    [undefined, 'backup_overdue', 'backup_failing'],
   );
 });

@@ -1,6 +1,7 @@
 /** Only a stop is an error: this cluster is not unhealthy because its source is slow or down. */
 import { pluralize } from '../../base/units.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
+import type { BackupStatus } from '../../mirroring/bucket/backup-status.ts';
 import type { MirroringStatus } from '../../mirroring/mirroring-status.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { MirrorProgress, MirrorSyncStatus } from '../../protocol/mirrors/mirror-status.ts';
@@ -9,6 +10,8 @@ import type { MirrorProgress, MirrorSyncStatus } from '../../protocol/mirrors/mi
 const MAX_LAG_MS = 15 * 60_000;
 /** Shorter retries are normal when a leader of the source changes. */
 const MIN_FAILURE_MS = 60_000;
+/** As in the alert OdradekBackupOverdue. */
+const MAX_BACKUP_INTERVALS = 3;
 const MAX_CAUSE_LENGTH = 500;
 
 interface PartitionCheck extends Finding {
@@ -70,6 +73,17 @@ export function mirrorFindings(status: MirroringStatus, nodeId: number, wallMs: 
   for (const sync of status.syncs())
     for (const finding of syncFindings(sync, wallMs)) add(sync.mirror, finding);
   return findings;
+}
+
+export function backupFindings({ problem, ageMs, intervalMs }: BackupStatus, nodeId: number): Finding[] {
+  if (problem === null && ageMs <= MAX_BACKUP_INTERVALS * intervalMs + MAX_LAG_MS) return [];
+  const [code, message] =
+    problem === null
+      ? ['backup_overdue', `has completed no backup for ${formatMinutes(ageMs)}`]
+      : ['backup_failing', `cannot complete its backup (${problem.message.slice(0, MAX_CAUSE_LENGTH)})`];
+  const action =
+    'Check the remote store. A restore would get older configs, group offsets and compacted topics.';
+  return [{ severity: 'warning', code, message: `Broker ${nodeId} ${message}.`, action }];
 }
 
 function* syncFindings({ problems, groupsSyncedMs }: MirrorSyncStatus, wallMs: number): Generator<Finding> {

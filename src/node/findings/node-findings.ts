@@ -6,7 +6,7 @@ import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
-import { mirrorFindings } from './mirror-findings.ts';
+import { backupFindings, mirrorFindings } from './mirror-findings.ts';
 import { missingStoreFindings, tieringFindings } from './tiering-findings.ts';
 import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
@@ -14,6 +14,7 @@ import { unenforcedMachineFindings } from './unenforced-machines.ts';
 type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
 
 const CHECKS: readonly Check[] = [
+  ({ backup }, { config }) => (backup ? backupFindings(backup.status, config.nodeId) : []),
   corruptReplicaFindings,
   diskFindings,
   memoryFindings,

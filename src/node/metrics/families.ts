@@ -6,6 +6,7 @@ import { GROUP_FAMILIES } from './group-families.ts';
 import { KAFKA_FAMILIES } from './kafka-families.ts';
 import { LAG_FAMILIES } from './lag/lag-families.ts';
 import type { Metric } from './metric.ts';
+import { BACKUP_FAMILIES } from './mirroring/backup-families.ts';
 import { MIRROR_FAMILIES } from './mirroring/mirror-families.ts';
 import { NODE_METRICS } from './node-metrics.ts';
 import { QUORUM_METRICS } from './quorum-metrics.ts';
@@ -35,6 +36,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
   'Tiered storage': TIERING_FAMILIES,
+  Backup: BACKUP_FAMILIES,
   Mirrors: MIRROR_FAMILIES,
   'Consumer groups': LAG_FAMILIES,
   'Share groups and streams groups': GROUP_FAMILIES,

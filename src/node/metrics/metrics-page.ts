@@ -1,6 +1,7 @@
 import { runSteps, type StepClock, type Steps, type StepsCallback } from '../../base/steps.ts';
 import { renderFamilies } from './exposition.ts';
 import { FAMILIES } from './families.ts';
+import { BACKUP_FAMILIES } from './mirroring/backup-families.ts';
 import { MIRROR_FAMILIES } from './mirroring/mirror-families.ts';
 import type { ScrapeSampler } from './scrape-sampler.ts';
 import { pushedFamilies } from './telemetry-families.ts';
@@ -35,6 +36,7 @@ export class MetricsPage {
     const sections = Object.values(FAMILIES).filter(
       (section) =>
         (section !== TIERING_FAMILIES || scrape.tiering !== null) &&
+        (section !== BACKUP_FAMILIES || scrape.backup !== null) &&
         (section !== MIRROR_FAMILIES || scrape.mirrors !== null),
     );
     return yield* renderFamilies([...sections.flat(), ...pushed], scrape, this.#maxSeries, this.#commonLabel);

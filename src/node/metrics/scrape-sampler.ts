@@ -91,7 +91,8 @@ export class ScrapeSampler {
       raftAppendRate: 1000 * this.#raftAppends.update(elapsedMs, quorum?.appendedRecords ?? 0),
       raftFetchRate: 1000 * this.#raftFetches.update(elapsedMs, quorum?.fetchedRecords ?? 0),
       tiering: parts.tiering && (yield* sampleTiering(parts.tiering)),
-      mirrors: parts.mirrors && (yield* sampleMirrors(parts.mirrors, ports.clock.wallMs())),
+      backup: parts.backup?.status ?? null,
+      mirrors: parts.mirrors ? yield* sampleMirrors(parts.mirrors, ports.clock.wallMs()) : null,
       topics: yield* sampleTopics({
         nodeId,
         partitions: parts.partitions,

@@ -1,6 +1,7 @@
 import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { TelemetrySample } from '../../broker/api/telemetry/client-telemetry.ts';
 import type { ProcessUsage } from '../../io/process-usage.ts';
+import type { BackupStatus } from '../../mirroring/bucket/backup-status.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { Family, Series } from './exposition.ts';
 import type { GroupSample } from './group-sample.ts';
@@ -33,6 +34,7 @@ export interface Scrape {
   readonly topics: TopicSample;
   /** Null unless tiered storage is enabled. */
   readonly tiering: TieringSample | null;
+  readonly backup: BackupStatus | null;
   readonly mirrors: MirrorSample | null;
   readonly lag: LagSample;
   /** Both null until the node serves as a broker. */

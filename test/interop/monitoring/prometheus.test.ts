@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
 import { encodePoints } from '../../../src/broker/api/telemetry/testing/payloads.ts';
+import { Broker } from '../../../src/index.ts';
 import { FAMILIES } from '../../../src/node/metrics/families.ts';
 import { cliOf, prepareCluster, REPLICATED } from '../../cluster/odradek-cluster.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -34,6 +35,7 @@ test('Prometheus monitors a cluster with the shipped dashboard and alerts', asyn
   if (tools === null || toolOrSkip(t, 'prometheus') === null || toolOrSkip(t, 'kcat') === null) return;
   expectErrors('quorum.unavailable');
   const { cluster, adminAddresses, saslAddress, tlsAddress } = await startCluster(t);
+  const source = await startMirrors(t, cluster);
   const prometheus = await Prometheus.start(t, adminAddresses);
   const stopLoad = await startLoad(t, cluster);
   const valuesOf = async (query: string) =>
@@ -104,6 +106,12 @@ test('Prometheus monitors a cluster with the shipped dashboard and alerts', asyn
     }
   });
 
+  await t.test("the loss of a mirror's source fires alerts", async () => {
+    await source.close();
+    await alertFires('OdradekMirrorFailing', { mirror: 'prod' });
+    await alertFires('OdradekMirrorBlocked', { mirror: 'prod' });
+  });
+
   await t.test('a killed broker fires alerts', async () => {
     await cluster.node(3).process.kill();
     await alertFires('OdradekNodeDown', { instance: adminAddresses[2] });
@@ -161,6 +169,28 @@ async function startCluster(t: TestContext) {
     'remote.storage.enable=true',
   ]);
   return { cluster, adminAddresses, saslAddress, tlsAddress };
+}
+
+/** Mirrors one topic from another broker, which it returns, and one from that broker's backup. */
+async function startMirrors(t: TestContext, cluster: NodeCluster): Promise<Broker> {
+  const store = temporaryDirectory('backup');
+  const source = await Broker.start({
+    topics: { live: {}, saved: { configs: { 'cleanup.policy': 'compact' } } },
+    settings: {
+      'odradek.remote.storage': store.path,
+      'odradek.remote.backup.interval.ms': 1000,
+      'rlmm.config.remote.log.metadata.topic.num.partitions': 1,
+    },
+  });
+  t.after(() => source.close().finally(store.remove));
+  for (const topic of ['live', 'saved']) await source.produce(topic, { key: 'a', value: 'b' });
+  const cli = cliOf(cluster, 1);
+  await cli.text(['mirror', 'create', 'prod', '--source', source.bootstrapServers, '--topic', 'live']);
+  const bucket = ['--source', store.path, '--topic', 'saved'];
+  await retryUntilPasses(() => cli.text(['mirror', 'check', ...bucket]), WAIT);
+  await cli.text(['mirror', 'create', 'restore', ...bucket]);
+  for (const mirror of ['prod', 'restore']) await cli.text(['mirror', 'status', mirror, '--wait']);
+  return source;
 }
 
 /** Starts a producer and the group `billing`. Returns a function that stops them. */

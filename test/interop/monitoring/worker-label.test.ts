@@ -72,7 +72,9 @@ const SERIES: readonly [name: string, labelSets: readonly string[], values: stri
   ],
   ['odradek_mirror_group_sync_age_seconds', [`${ONE},${BAD}`], '0+5x240'],
   ['odradek_mirror_group_sync_age_seconds', [`${ONE},${GOOD}`], '5x240'],
-  ['odradek_backup_overdue_seconds', [ONE], '0+5x240'],
+  ['odradek_backup_age_seconds', [ONE, TWO_1], '0+5x240'],
+  ['odradek_backup_interval_seconds', [ONE], '60x240'],
+  ['odradek_backup_interval_seconds', [TWO_1], '600x240'],
   ['odradek_remote_cache_used_bytes', BROKERS, '7x240'],
   [
     'kafka_server_brokertopicmetrics_remotecopylagbytes',
@@ -99,7 +101,7 @@ const FIRING: Readonly<Record<string, readonly string[]>> = {
   OdradekMirrorLagging: [BAD],
   OdradekMirrorBlocked: [BAD],
   OdradekMirrorGroupOffsetsStale: [BAD],
-  OdradekBackupOverdue: [''],
+  OdradekBackupOverdue: [ONE],
 };
 
 /** The result of each panel's first query. */
