@@ -122,7 +122,9 @@ const brokerQuotas = Object.fromEntries(
 
 const tables: Record<string, [string, Row][]> = {
   'broker-configs.tsv': ownRows(kafkaBrokerConfigs),
-  'topic-configs.tsv': ownRows<TopicConfigDefinition>(topicConfigs, topicColumns),
+  'topic-configs.tsv': ownRows<TopicConfigDefinition>(topicConfigs, topicColumns).filter(
+    ([key]) => !key.includes('odradek.'),
+  ),
   'group-configs.tsv': ownRows<GroupConfigDefinition>(dynamicGroupConfigs, groupColumns),
   'client-quota-configs.tsv': [
     ...ownRows(clientQuotaConfigs, () => ({ entity: 'user,client-id' })),

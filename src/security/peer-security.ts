@@ -15,6 +15,8 @@ export interface SaslClient {
    * synchronously.
    */
   prepare?(done: (error: Error | null) => void): void;
+  /** Masks credentials in a failure message, which may come from the server. */
+  redact?(message: string): string;
   initialResponse(): Buffer;
   /**
    * Responds to a challenge, which may be empty. Reports an error if the server fails to prove its identity.

@@ -71,7 +71,7 @@ export function authenticateWithSasl(
           : done(
               new ClientError(
                 'MALFORMED_RESPONSE',
-                `cannot authenticate with ${channel.address}: ${error.message}`,
+                `cannot authenticate with ${channel.address}: ${saslClient.redact?.(error.message) ?? error.message}`,
               ),
             );
       return saslClient.prepare === undefined ? begin() : saslClient.prepare(begin);
@@ -94,8 +94,10 @@ function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSes
   const { saslClient, channel, errorPrefix, version, stepsLeft } = exchange;
   channel.send(SASL_AUTHENTICATE, { authBytes }, version, (response) => {
     if (response instanceof ClientError) return done(response);
-    if (response.errorCode !== ErrorCode.NONE)
-      return done(responseError(errorPrefix, response.errorCode as ErrorCode, response.errorMessage));
+    if (response.errorCode !== ErrorCode.NONE) {
+      const detail = saslClient.redact?.(response.errorMessage ?? '') ?? response.errorMessage;
+      return done(responseError(errorPrefix, response.errorCode as ErrorCode, detail));
+    }
     const lifetimeMs = Number(response.sessionLifetimeMs);
     return saslClient.evaluateChallenge(Buffer.from(response.authBytes), (next) => {
       // Null means that the mechanism is complete. A lifetime of 0 means that the session does not expire.

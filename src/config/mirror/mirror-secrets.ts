@@ -15,9 +15,9 @@ const REFERENCE = /^\$\{([^}:]+):[^}]+\}$/;
 /** Both match the names of properties and of JAAS options. */
 const SECRET = /password|passphrase|secret|token$|^ssl\.keystore\.key$|^user_/i;
 const PUBLIC_CREDENTIAL = /^(username|clientId)$|\.(client\.id|key\.id|certificates|certificate\.chain)$/;
-const EXAMPLE_DIRECTORY = '/etc/odradek/mirrors';
+const EXAMPLE_DIRECTORY = '/etc/odradek/mirror';
 
-/** @throws BrokerError `CONFIG_INVALID` if a secret is inline or a reference is misplaced */
+/** @throws BrokerError `CONFIG_INVALID` if a secret bypasses the providers or a reference is misplaced */
 export function checkSecrets(settings: RawSettings): void {
   const replacements: string[] = [];
   const keys: string[] = [];
@@ -25,7 +25,7 @@ export function checkSecrets(settings: RawSettings): void {
     const isReference = REFERENCE.test(text.trim());
     if (isSecret && !isReference && text.trim() !== '') {
       keys.push(name);
-      return `\${file:${EXAMPLE_DIRECTORY}/source.properties:${name}}`;
+      return `\${file:${EXAMPLE_DIRECTORY}/secrets.properties:${name}}`;
     }
     if (!text.includes('${') || (isReference && (isSecret || PUBLIC_CREDENTIAL.test(name)))) return text;
     throw configError([
@@ -34,6 +34,8 @@ export function checkSecrets(settings: RawSettings): void {
     ]);
   };
   for (const [name, text] of Object.entries(settings)) {
+    if (readsOAuthFile(name, text))
+      throw configError([`${name} cannot name a file in a mirror; use an OAuth client ID and secret`]);
     const keyCount = keys.length;
     const replacement =
       name === JAAS_CONFIG && !REFERENCE.test(text.trim())
@@ -45,7 +47,7 @@ export function checkSecrets(settings: RawSettings): void {
   throw configError([
     'A mirror cannot store a secret in the cluster metadata. Use a config provider reference instead:',
     ...replacements,
-    `On every broker, create ${EXAMPLE_DIRECTORY}/source.properties:`,
+    `On every broker, create ${EXAMPLE_DIRECTORY}/secrets.properties:`,
     ...keys.map((key) => `  ${key}=...`),
     ...providerInstructions('file', 'File'),
   ]);
@@ -64,6 +66,12 @@ export function hideSecrets(settings: RawSettings): RawSettings {
   return Object.fromEntries(
     Object.entries(settings).map(([name, text]) => [name, isSensitive(name) ? '[hidden]' : text]),
   );
+}
+
+/** Such a setting could send any file of a broker to any address, regardless of `allowed.paths`. */
+function readsOAuthFile(name: string, text: string): boolean {
+  if (!name.startsWith('sasl.oauthbearer.')) return false;
+  return name.endsWith('.file') || URL.parse(text.trim())?.protocol === 'file:';
 }
 
 function isSensitive(name: string): boolean {

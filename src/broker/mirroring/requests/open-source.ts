@@ -3,12 +3,13 @@ import { BrokerError } from '../../../base/broker-error.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { bucketSource } from '../../../config/mirror/bucket-settings.ts';
 import { resolveSecrets } from '../../../config/mirror/mirror-secrets.ts';
-import { configError, listOf, redactSecrets } from '../../../config/settings.ts';
+import { configError, listOf, redactSecrets, type Settings } from '../../../config/settings.ts';
 import type { OpenObjectStore } from '../../../io/object-store.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { MirrorDefinition } from '../../../protocol/mirrors/mirror-state.ts';
 import { clientSecurity } from '../../../security/client-security.ts';
 import type { SourceAccess } from '../mirror-context.ts';
+import type { PeerSecurity } from '../../../security/peer-security.ts';
 
 export interface SourcePorts extends SecurityPorts {
   readonly openObjectStore?: OpenObjectStore;
@@ -29,19 +30,28 @@ export function openSource(
     const { store, keyPrefix } = bucketSource(settings, config);
     return { kind: 'bucket', store: ports.openObjectStore(store), keyPrefix };
   }
+  const timeout = settings.get('request.timeout.ms');
+  const options = {
+    bootstrap: listOf(settings, 'bootstrap.servers'),
+    clientId: settings.get('client.id')?.text ?? `odradek-mirror-${definition.name}`,
+    ...(timeout !== undefined && { requestTimeoutMs: Number(timeout.text) }),
+    security: sourceSecurity(ports, settings),
+    dryRun: true,
+  };
+  return { kind: 'cluster', options };
+}
+
+function sourceSecurity(ports: SecurityPorts, settings: Settings): PeerSecurity {
   const properties = new Map([...settings].map(([name, { text }]) => [name, text]));
-  const timeout = properties.get('request.timeout.ms');
+  const redact = (message: string): string => redactSecrets(settings, message);
   try {
-    const options = {
-      bootstrap: listOf(settings, 'bootstrap.servers'),
-      clientId: properties.get('client.id') ?? `odradek-mirror-${definition.name}`,
-      ...(timeout !== undefined && { requestTimeoutMs: Number(timeout) }),
-      // A certificate that the source rejects appears as a connection failure in the mirror's status.
-      security: clientSecurity(ports, properties, () => undefined),
-      dryRun: true,
+    // A certificate that the source rejects appears as a connection failure in the mirror's status.
+    const { tls, createSaslClient } = clientSecurity(ports, properties, () => undefined);
+    return {
+      tls,
+      createSaslClient: createSaslClient && (() => Object.assign(createSaslClient(), { redact })),
     };
-    return { kind: 'cluster', options };
   } catch (error) {
-    throw error instanceof BrokerError ? configError([redactSecrets(settings, error.message)]) : error;
+    throw error instanceof BrokerError ? configError([redact(error.message)]) : error;
   }
 }
