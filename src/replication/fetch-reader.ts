@@ -139,14 +139,14 @@ export class FetchReader {
     result.lengthBytes = remote.range.lengthBytes;
   }
 
-  /** A follower refetches a gap, unless it is below the high watermark of a compacted log. */
+  /** A follower refetches a gap, unless it is below the high watermark of a compacted log or in a mirror. */
   #offsetCheck(
     log: PartitionLog,
     fetchOffset: number,
     isolation: ReadIsolation,
   ): ReadOptions['checkOffsets'] {
     if (isolation !== 'log-end') return 'untrusted';
-    if (fetchOffset >= this.#bounds.highWatermark) return undefined;
+    if (fetchOffset >= this.#bounds.highWatermark) return log.config.mirror === null ? undefined : 'first';
     return log.expectsGaps ? 'first' : 'untrusted';
   }
 

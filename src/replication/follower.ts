@@ -346,7 +346,8 @@ export class Follower {
     const { magic, baseOffset, endOffset, sizeBytes } = new BatchView().moveTo(records, 0);
     if (magic !== CURRENT_MAGIC || sizeBytes < BATCH_HEADER_BYTES) return false;
     if (sizeBytes + BATCH_HEADER_BYTES <= records.length) return readInt64(records, sizeBytes) < endOffset;
-    return !this.#log.expectsGaps || baseOffset > highWatermark;
+    // Only a mirror appends gaps, and its leader has checked this one.
+    return this.#log.config.mirror === null && (!this.#log.expectsGaps || baseOffset > highWatermark);
   }
 
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {

@@ -142,8 +142,8 @@ export class CopySession implements RecordSink {
     );
     if (!isProven && logEndOffset > sharedOffset) {
       const last = yield* readLastBatch(replica);
-      if (last === null) return this.interrupt('Cannot read the last batch of the local log');
-      if (last.magic === CURRENT_MAGIC && last.recordCount > 0) this.#unconfirmed = last;
+      if (last === 'unreadable') return this.interrupt('Cannot read the last batch of the local log');
+      if (last?.magic === CURRENT_MAGIC && last.recordCount > 0) this.#unconfirmed = last;
     }
     while (replica.state.startOffset === null) {
       const nowMs = replica.host.clock.wallMs();
@@ -200,10 +200,7 @@ export class CopySession implements RecordSink {
         `The source's batch at offset ${baseOffset} overlaps the end of this copy.`,
       );
     if (followsGap && offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
-    if (followsGap && !this.#checkTombstones(baseOffset, offsets)) return;
-    const isHugeGap = endOffset - nextOffset > MAX_APPEND_OFFSETS;
-    if (yield* this.#pad(isHugeGap ? baseOffset : Math.min(baseOffset, nextOffset)))
-      yield* this.#copy(records, offsets);
+    if (yield* this.#pad(Math.min(baseOffset, nextOffset))) yield* this.#copy(records, offsets);
   }
 
   /** Returns the records that follow the local batch. */
@@ -227,7 +224,6 @@ export class CopySession implements RecordSink {
       leaderEpoch,
       epochs: state.epochs,
       salt: host.definition.salt,
-      compute: host.compute,
     });
     if (copied === null || copied.bytes.length === 0) return this.#onCorruptHeader();
     if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
@@ -263,7 +259,10 @@ export class CopySession implements RecordSink {
     return false;
   }
 
-  /** Extends the log to `endOffset` without records. Returns false if the write cannot continue. */
+  /**
+   * Extends the log over skipped offsets with empty batches, which replicate like any others. Returns false
+   * if the write cannot continue.
+   */
   *#pad(endOffset: number): Steps<boolean> {
     const replica = this.#replica;
     const { state, leaderEpoch } = replica;
@@ -277,8 +276,7 @@ export class CopySession implements RecordSink {
     )
       return false;
     // The skipped offsets may include the markers of the open transactions.
-    const skippedCount = Math.min(endOffset, this.#nextOffset) - startOffset;
-    let failure = yield* replica.abort(replica.openProducers().slice(0, skippedCount));
+    let failure = yield* replica.abort(replica.openProducers().slice(0, endOffset - startOffset));
     while (failure === null && replica.log.logEndOffset < endOffset) {
       const offset = replica.log.logEndOffset;
       const batchEnd = Math.min(endOffset, offset + MAX_APPEND_OFFSETS);

@@ -1,5 +1,4 @@
 /** Turns the source's batches into batches of the local log. */
-import type { Compute } from '../../io/compute.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
 import type { SourceEpoch } from '../../protocol/mirrors/mirror-state.ts';
 import {
@@ -11,7 +10,6 @@ import {
   FIRST_IMPORTED_PRODUCER_ID,
   REGISTRY_PRODUCER_ID,
 } from '../../records/batch.ts';
-import { buildEmptyBatch } from '../../records/builder.ts';
 import { fromHalves } from '../../records/int64.ts';
 import { MAX_EPOCHS_PER_APPEND, sourceEpochOf, withEpoch } from './source-epochs.ts';
 
@@ -24,11 +22,10 @@ export interface CopyTarget {
   readonly leaderEpoch: number;
   readonly epochs: readonly SourceEpoch[];
   readonly salt: number;
-  readonly compute: Compute;
 }
 
 export interface CopiedBatches {
-  /** Starts at the target's end offset, and has no offset gaps. May be empty. */
+  /** May be empty. */
   readonly bytes: Buffer;
   /** The target's array, unless entries must be recorded before the append. */
   readonly epochs: readonly SourceEpoch[];
@@ -42,12 +39,11 @@ export function convertBatches(
   highWatermark: number,
   target: CopyTarget,
 ): CopiedBatches | null {
-  const { leaderEpoch, salt, compute } = target;
+  const { leaderEpoch, salt } = target;
   const records = confirmedBatches(fetched, true);
   const view = new BatchView();
-  const parts: Buffer[] = [];
   let { endOffset: nextOffset, epochs } = target;
-  let [position, partStart, newEpochs, sparseEndOffset] = [0, 0, 0, -1];
+  let [position, newEpochs, sparseEndOffset] = [0, 0, -1];
   while (position + BATCH_HEADER_BYTES <= records.length) {
     const {
       magic,
@@ -67,14 +63,7 @@ export function convertBatches(
       (!followsGap || sourceEpochOf(epochs, leaderEpoch, baseOffset - 1) === epoch);
     if (!isRecorded && ++newEpochs > MAX_EPOCHS_PER_APPEND) break;
     if (!isRecorded) epochs = withEpoch(epochs, [leaderEpoch, nextOffset, epoch]);
-    if (followsGap) {
-      parts.push(
-        records.subarray(partStart, position),
-        buildEmptyBatch(nextOffset, baseOffset, leaderEpoch, compute),
-      );
-      partStart = position;
-      sparseEndOffset = baseOffset;
-    }
+    if (followsGap) sparseEndOffset = baseOffset;
     if (view.recordCount < endOffset - baseOffset) sparseEndOffset = endOffset;
     records.writeInt32BE(leaderEpoch, position + BatchField.partitionLeaderEpoch);
     if (view.hasProducerId && view.producerId !== REGISTRY_PRODUCER_ID)
@@ -82,8 +71,7 @@ export function convertBatches(
     nextOffset = endOffset;
     position += sizeBytes;
   }
-  const rest = records.subarray(partStart, position);
-  return { bytes: parts.length === 0 ? rest : Buffer.concat([...parts, rest]), epochs, sparseEndOffset };
+  return { bytes: records.subarray(0, position), epochs, sparseEndOffset };
 }
 
 /**
