@@ -145,6 +145,7 @@ function drawClusterFaults(
 function drawTieringSettings(minIsr: number, random: Random): Record<string, string> {
   return {
     'odradek.remote.storage': 's3://bucket/prefix',
+    'odradek.remote.backup.interval.ms': '0',
     'odradek.remote.cache.bytes': random.pick(['4096', '20000', '100000000']),
     'remote.log.manager.task.interval.ms': random.pick(['100', '200']),
     'remote.log.manager.task.retry.backoff.ms': '50',

@@ -23,6 +23,7 @@ export async function startTiered(replicas: number[], configs: Settings = {}, se
     controllers: [9],
     settings: {
       'odradek.remote.storage': 's3://bucket/prefix',
+      'odradek.remote.backup.interval.ms': '0',
       'rlmm.config.remote.log.metadata.topic.num.partitions': '2',
       'rlmm.config.remote.log.metadata.topic.replication.factor': String(brokers.length),
       'rlmm.config.remote.log.metadata.topic.min.isr': '1',

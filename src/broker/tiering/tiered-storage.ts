@@ -120,7 +120,7 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
         compute,
         partitions: this.#produceClient,
         consumer: this.#consumer,
-        createTopic: () => this.#createMetadataTopic(),
+        createTopic: () => this.createMetadataTopic(),
       }),
       pools: {
         copier: new TaskPool(clock, () => config().get('remote.log.manager.copier.thread.pool.size')),
@@ -220,7 +220,8 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
     return log.config.tiering !== null || this.#context.catalog.get(log)?.isEmpty === false;
   }
 
-  #createMetadataTopic(): ErrorCode {
+  /** Returns the error of the previous attempt. */
+  createMetadataTopic(): ErrorCode {
     if (this.#isCreatingTopic) return this.#creationError;
     this.#isCreatingTopic = true;
     const { partitionCount, replicationFactor, minIsr, retentionMs } = this.#options.settings.metadataTopic;
@@ -279,6 +280,11 @@ export class TieredStorage implements TieringStatus, MetadataPublisher {
   #statusOf(partition: Partition): TieredReplicaStatus | null {
     const { log } = partition;
     return (log && this.#replicas.get(partition)?.status(this.remoteReads.problemOf(log))) ?? null;
+  }
+
+  /** The backup shares the store and the upload limit. */
+  get uploads(): Pick<TieringContext, 'store' | 'keyPrefix' | 'copyQuota' | 'config'> {
+    return this.#context;
   }
 
   get cache(): RemoteCacheStatus {

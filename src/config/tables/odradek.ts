@@ -168,6 +168,14 @@ export const odradekConfigs = {
       'Memory that the node divides among requests, connections, producers, groups and caches. -1 selects ' +
       "the container's limit, or the machine's memory.",
   }),
+  'odradek.remote.backup.interval.ms': int({
+    default: 300_000,
+    rule: orExactly(0, atLeast(100)),
+    importance: 'MEDIUM',
+    doc:
+      'With tiered storage, how often to back up topic configs, ACLs, group offsets and compacted topics to ' +
+      'the store; 0 disables the backup. Use the same value on all brokers.',
+  }),
   'odradek.remote.cache.bytes': long({
     default: -1,
     rule: orExactly(-1, atLeast(1)),

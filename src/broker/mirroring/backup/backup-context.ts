@@ -1,0 +1,23 @@
+import type { ErrorCode } from '../../../base/errors.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import type { BucketOptions } from '../../../mirroring/bucket/bucket-view.ts';
+import type { CopyQuota } from '../../../tiering/tasks/copy-quota.ts';
+import type { MetadataCache } from '../../cluster/metadata-cache.ts';
+import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
+import type { Partitions } from '../../replicas/partitions.ts';
+
+export interface BackupContext extends BucketOptions {
+  readonly clusterId: string;
+  readonly intervalMs: number;
+  /** Includes the dynamic configs. */
+  readonly config: () => BrokerConfig;
+  readonly logger: Logger;
+  readonly copyQuota: CopyQuota;
+  readonly metadataCache: MetadataCache;
+  readonly partitions: Partitions;
+  readonly groups: GroupCoordinator;
+  readonly hasRecentHeartbeat: () => boolean;
+  /** Returns the error of the previous attempt. */
+  readonly createMetadataTopic: () => ErrorCode;
+}

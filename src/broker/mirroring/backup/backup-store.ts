@@ -1,0 +1,107 @@
+import type { Steps } from '../../../base/steps.ts';
+import { completeStore, listAll } from '../../../io/object-store-steps.ts';
+import { encodeDocument, encodeLines } from '../../../mirroring/bucket/backup-documents.ts';
+import {
+  COPIES_DIRECTORY,
+  formatVersion,
+  parseDocumentKey,
+  parseVersion,
+  STATE_DIRECTORY,
+} from '../../../mirroring/bucket/backup-keys.ts';
+import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
+import type { BackupContext } from './backup-context.ts';
+
+/**
+ * Writes the objects of one backup. A document is replaced by writing a higher key and then deleting the
+ * lower ones, so neither a crash nor a delayed request can lose its latest version.
+ */
+export class BackupStore {
+  readonly backupId: string;
+  readonly copiesDirectory: string;
+  /** The keys of each document in ascending order, as of the last listing and this instance's changes. */
+  readonly documents = new Map<string, string[]>();
+  readonly #context: BackupContext;
+  readonly #directory: string;
+  readonly #onUploaded: (bytes: number) => void;
+  readonly #saved = new Map<string, { readonly key: string; readonly digest: string }>();
+  #sequence = 0;
+
+  constructor(context: BackupContext, backupId: string, onUploaded: (bytes: number) => void) {
+    this.#context = context;
+    this.backupId = backupId;
+    this.#onUploaded = onUploaded;
+    this.#directory = `${context.keyPrefix}${STATE_DIRECTORY}${backupId}/`;
+    this.copiesDirectory = `${context.keyPrefix}${COPIES_DIRECTORY}${backupId}/`;
+  }
+
+  directoryOf(name: string): string {
+    return `${this.#directory}${name}/`;
+  }
+
+  /** Lists all documents, or only one. */
+  *refresh(only?: string): Steps<void> {
+    const { store, keyPrefix } = this.#context;
+    const keys = yield* listAll(store, only === undefined ? this.#directory : this.directoryOf(only));
+    if (only === undefined) this.documents.clear();
+    else this.documents.delete(only);
+    for (const key of keys) {
+      const name = parseDocumentKey(keyPrefix, key)?.name;
+      if (name === undefined) continue;
+      this.documents.set(name, [...(this.documents.get(name) ?? []), key]);
+      this.#sequence = Math.max(this.#sequence, parseVersion(key)?.sequence ?? 0);
+      yield;
+    }
+    if (only !== undefined) return;
+    for (const name of this.#saved.keys()) if (!this.documents.has(name)) this.#saved.delete(name);
+  }
+
+  newestKey(name: string): string | undefined {
+    return this.documents.get(name)?.at(-1);
+  }
+
+  nextVersion(rank: number): string {
+    const { ports, config, metadataCache } = this.#context;
+    this.#sequence = Math.max(this.#sequence + 1, ports.clock.wallMs());
+    return formatVersion({
+      rank,
+      sequence: this.#sequence,
+      brokerId: config().nodeId,
+      metadataOffset: metadataCache.image.provenance.offset,
+    });
+  }
+
+  /** Uploads nothing if the header and the rows are unchanged. */
+  *save(
+    name: string,
+    rank: number,
+    document: { readonly savedMs: number; readonly header?: object; readonly rows: Iterable<unknown> },
+  ): Steps<void> {
+    const { compute } = this.#context.ports;
+    const newest = this.newestKey(name) ?? '';
+    if ((parseVersion(newest)?.rank ?? 0) > rank)
+      throw new TieringError('store', `${newest} is newer than this broker's state`);
+    const lines = yield* encodeLines(document.header ?? {}, document.rows);
+    const digest = `${lines.length}/${compute.crc32c(lines, 0, lines.length)}`;
+    const saved = this.#saved.get(name);
+    const keys = this.documents.get(name) ?? [];
+    if (saved?.key !== newest || saved.digest !== digest) {
+      // A failed upload may still arrive, and must then be superseded.
+      this.#saved.delete(name);
+      const key = `${this.directoryOf(name)}${this.nextVersion(rank)}.jsonl.gz`;
+      yield* this.put(key, yield* encodeDocument(compute, document.savedMs, lines));
+      this.#saved.set(name, { key, digest });
+      keys.push(key);
+      this.documents.set(name, keys);
+    }
+    yield* this.delete(keys.splice(0, keys.length - 1));
+  }
+
+  *put(key: string, bytes: Buffer): Steps<void> {
+    yield* completeStore((done) => this.#context.store.put(key, bytes, done));
+    this.#onUploaded(bytes.length);
+  }
+
+  *delete(keys: readonly string[]): Steps<void> {
+    for (const key of keys) yield* completeStore((done) => this.#context.store.delete(key, done));
+  }
+}

@@ -1,0 +1,140 @@
+/** Backs up everything but records. Broker configs, credentials and mirror definitions are never uploaded. */
+import type { Steps } from '../../../base/steps.ts';
+import { topicConfigs } from '../../../config/tables/topic.ts';
+import { isTopicConfig, topicConfigValue } from '../../../config/topic-config.ts';
+import { isOfDeletedTopic } from '../../../coordinator/group/offsets/offset-and-metadata.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { GROUP_METADATA_TOPIC, isBrokerOwnedTopic } from '../../../metadata/topics/internal-topics.ts';
+import type { ACLS, GROUPS, OFFSETS, RowOf, TOPICS } from '../../../mirroring/bucket/backup-documents.ts';
+import type { Partition } from '../../../replication/partition.ts';
+import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
+import type { BackupContext } from './backup-context.ts';
+import type { BackupStore } from './backup-store.ts';
+import { BackupCleanup } from './backup-cleanup.ts';
+
+export class StateBackup {
+  readonly #context: BackupContext;
+  readonly #store: BackupStore;
+  readonly #cleanup: BackupCleanup;
+
+  constructor(context: BackupContext, store: BackupStore) {
+    this.#context = context;
+    this.#store = store;
+    this.#cleanup = new BackupCleanup(context, store);
+  }
+
+  *run(): Steps<void> {
+    const { ports, config, metadataCache, partitions } = this.#context;
+    const store = this.#store;
+    const savedMs = ports.clock.wallMs();
+    const { nodeId } = config();
+    const { image } = metadataCache;
+    const confirmed: string[] = [];
+    let failure: TieringError | null = null;
+    for (const shard of partitions.ofTopic(GROUP_METADATA_TOPIC)?.values() ?? []) {
+      if (!shard.isLeader) continue;
+      const outcome = yield* attempt(this.#saveGroups(shard, savedMs));
+      if (!(outcome instanceof TieringError)) confirmed.push(outcome);
+      else if (outcome.kind === 'local') failure = outcome;
+      else throw outcome;
+    }
+    yield* store.save(`offsets.${nodeId}`, 0, { savedMs, rows: offsetRows(partitions.all()) });
+    const isFirstBroker = ![...image.cluster.brokers.keys()].some(
+      (id) => id < nodeId && image.cluster.isUnfenced(id),
+    );
+    if (isFirstBroker) {
+      yield* this.#saveMetadata(image, savedMs);
+      confirmed.push('topics');
+    }
+    yield* store.save(`heartbeat.${nodeId}`, 0, { savedMs, header: { savedMs }, rows: confirmed });
+    if (isFirstBroker) yield* this.#cleanup.run(image);
+    if (failure !== null) throw failure;
+  }
+
+  /** The topics come last, because a restore ignores a backup without them. */
+  *#saveMetadata(image: MetadataImage, savedMs: number): Steps<void> {
+    const defaults: Record<string, string> = {};
+    for (const name of Object.keys(topicConfigs).filter(isTopicConfig)) {
+      const { text } = topicConfigValue(this.#context.config(), new Map(), name);
+      if (text !== null) defaults[name] = text;
+    }
+    const header = {
+      defaults,
+      groupShardCount: image.topics.byName(GROUP_METADATA_TOPIC)?.partitionCount ?? 0,
+    };
+    yield* this.#store.save('acls', image.provenance.offset, { savedMs, rows: aclRows(image) });
+    yield* this.#store.save('topics', image.provenance.offset, { savedMs, header, rows: topicRows(image) });
+  }
+
+  /** Returns the document's name. */
+  *#saveGroups({ partition, leaderEpoch, log }: Partition, savedMs: number): Steps<string> {
+    const { groups, metadataCache } = this.#context;
+    const name = `groups.${partition}`;
+    // An empty log has either never had offsets, or lost them with its disk.
+    if (log?.logEndOffset === 0 && this.#store.documents.has(name)) return name;
+    const [committed] = groups.readAll(({ state: { context, offsets } }) =>
+      context.partition === partition ? context.committed(offsets.byGroup) : null,
+    ).results;
+    if (!committed) throw new TieringError('local', `${GROUP_METADATA_TOPIC}-${partition} is not loaded`);
+    const known = metadataCache.image.topics;
+    function* rows(): Iterable<RowOf<typeof GROUPS>> {
+      for (const [groupId, topics] of committed ?? [])
+        for (const [topic, offsets] of topics) {
+          const topicId = known.byName(topic)?.id;
+          for (const [index, offset] of offsets)
+            if (topicId !== undefined && !isOfDeletedTopic(offset, topicId))
+              yield {
+                groupId,
+                topicId,
+                partition: index,
+                offset: offset.committedOffset,
+                metadata: offset.metadata,
+              };
+        }
+    }
+    yield* this.#store.save(name, leaderEpoch, { savedMs, rows: rows() });
+    return name;
+  }
+}
+
+function* topicRows(image: MetadataImage): Iterable<RowOf<typeof TOPICS>> {
+  for (const topic of image.topics.all()) {
+    const { name, id: topicId, partitionCount } = topic;
+    if (isBrokerOwnedTopic(name)) continue;
+    const { replicas = [], removingReplicas = [] } = topic.partition(0) ?? {};
+    const entries = [...image.configs.of(ConfigResourceType.TOPIC, name)];
+    const configs = Object.fromEntries(entries.filter(([config]) => isTopicConfig(config)));
+    yield {
+      name,
+      topicId,
+      partitionCount,
+      replicationFactor: replicas.length - removingReplicas.length,
+      configs,
+    };
+  }
+}
+
+function* aclRows(image: MetadataImage): Iterable<RowOf<typeof ACLS>> {
+  for (const { value } of image.acls.records.values()) {
+    const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = value;
+    yield {
+      resourceType,
+      resourceName,
+      resourcePatternType: patternType,
+      principal,
+      host,
+      operation,
+      permissionType,
+    };
+  }
+}
+
+function* offsetRows(replicas: Iterable<Partition>): Iterable<RowOf<typeof OFFSETS>> {
+  for (const { topic, topicId, partition, log } of replicas) {
+    if (log === null || log.logEndOffset === 0 || isBrokerOwnedTopic(topic)) continue;
+    const { logStartOffset, highWatermark, config } = log;
+    const isUploaded = config.tiering !== null || config.cleanupPolicy.includes('compact');
+    yield { topicId, partition, leaderEpoch: log.latestEpoch, logStartOffset, highWatermark, isUploaded };
+  }
+}
