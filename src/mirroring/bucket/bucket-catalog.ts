@@ -66,6 +66,12 @@ export class BucketCatalog implements SourceCatalog {
     return this.#run(this.#readAcls());
   }
 
+  /** The size of a topic that the last call of `topics` returned. Overlapping segments count twice. */
+  sizeBytes(topic: string): number {
+    const extents = this.#topics.get(topic)?.logs.flatMap((log) => log.extents) ?? [];
+    return extents.reduce((sum, { segment }) => sum + segment.sizeBytes, 0);
+  }
+
   close(): void {
     this.#options.store.close();
   }

@@ -1,4 +1,4 @@
-import { runSteps, type Steps } from '../../base/steps.ts';
+import { awaitResult, runSteps, type Steps, type Wait } from '../../base/steps.ts';
 import type { TaskPool } from '../../tiering/tasks/task-pool.ts';
 import type { RecordSink, SourceOffsets } from '../record-source.ts';
 import { SourceError } from '../source-catalog.ts';
@@ -8,6 +8,8 @@ import { OldFormatError, SegmentReader, type VerifiedBatch } from './segment-rea
 import type { Extent, StoredLog } from './stored-log.ts';
 
 const MAX_WRITE_BYTES = 1 << 20;
+/** A write waits for replication. If that stalls, the download is dropped to let other partitions proceed. */
+const MAX_WRITE_WAIT_MS = 2000;
 
 export interface RestoreContext extends BucketOptions {
   /** A task holds one download in memory. */
@@ -140,25 +142,46 @@ export class PartitionRestore {
     const { downloads } = this.#context;
     const reader = new SegmentReader(this.#context, segment);
     yield* downloads.run(reader.open(this.#offset));
-    while (this.#isActive() && !reader.isAtEnd && this.#offset < endOffset)
-      yield* downloads.run(this.#copyChunk(log, reader, endOffset));
+    while (this.#isActive() && !reader.isAtEnd && this.#offset < endOffset) {
+      const stalledWrite = yield* downloads.run(this.#copyChunk(log, reader, endOffset));
+      if (stalledWrite !== null) return yield stalledWrite;
+    }
     this.#scannedOffset = endOffset;
   }
 
-  *#copyChunk(log: StoredLog, reader: SegmentReader, endOffset: number): Steps<void> {
-    if (!this.#isActive()) return;
-    const sink = this.#sink;
-    const batches = (yield* reader.read(yield* this.#context.admit(reader))).filter(
-      (batch) => batch.endOffset <= endOffset,
-    );
+  *#copyChunk(log: StoredLog, reader: SegmentReader, endOffset: number): Steps<Wait | null> {
+    if (!this.#isActive()) return null;
+    const downloaded = yield* reader.read(yield* this.#context.admit(reader));
+    const batches = downloaded.filter((batch) => batch.endOffset <= endOffset);
     for (let first = 0; this.#isActive(); ) {
-      while ((batches[first]?.endOffset ?? Infinity) <= sink.fetchOffset) first++;
-      if (first === batches.length) return;
+      while ((batches[first]?.endOffset ?? Infinity) <= this.#sink.fetchOffset) first++;
+      if (first === batches.length) break;
       // A copy, because the sink may also modify the batches that it does not append.
-      const records = concatenate(batches, first);
-      yield (resume) => sink.write(records, offsetsOf(log), resume);
+      const stalledWrite = yield* this.#write(concatenate(batches, first), offsetsOf(log));
+      if (stalledWrite !== null) return stalledWrite;
       yield;
     }
+    return null;
+  }
+
+  /** Returns null once the write has completed, or else a wait for its completion. */
+  *#write(records: Buffer, offsets: SourceOffsets): Steps<Wait | null> {
+    const { clock } = this.#context.ports;
+    const write = { isDone: false, onDone: (): void => undefined };
+    this.#sink.write(records, offsets, () => {
+      write.isDone = true;
+      write.onDone();
+    });
+    if (write.isDone) return null;
+    return yield* awaitResult<Wait | null>((done) => {
+      const timer = clock.schedule(clock.monotonicMs() + MAX_WRITE_WAIT_MS, () =>
+        done((resume) => (write.onDone = resume)),
+      );
+      write.onDone = () => {
+        clock.cancel(timer);
+        done(null);
+      };
+    });
   }
 }
 

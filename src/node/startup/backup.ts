@@ -5,13 +5,13 @@ import type { NodeParts } from '../node-parts.ts';
 /** Call once the broker serves requests. Returns null if tiered storage or the backup is disabled. */
 export function startBackup(
   context: NodeContext,
-  { tiering, partitions, apis }: NodeParts,
+  { tiering, partitions, apis, clusterId }: NodeParts,
   hasRecentHeartbeat: () => boolean,
 ): Backup | null {
   const intervalMs = context.config.get('odradek.remote.backup.interval.ms');
   if (tiering === null || partitions === null || apis === null || intervalMs === 0) return null;
   const { store, keyPrefix, copyQuota, config } = tiering.uploads;
-  const { ports, logger, metadataCache, storage } = context;
+  const { ports, logger, metadataCache } = context;
   return new Backup({
     intervalMs,
     store,
@@ -23,7 +23,7 @@ export function startBackup(
     metadataCache,
     partitions,
     hasRecentHeartbeat,
-    clusterId: storage.clusterId,
+    clusterId,
     groups: apis.coordinators.groups,
     createMetadataTopic: () => tiering.createMetadataTopic(),
   });

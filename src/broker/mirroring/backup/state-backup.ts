@@ -1,8 +1,12 @@
 /** Backs up everything but records. Broker configs, credentials and mirror definitions are never uploaded. */
-import type { Steps } from '../../../base/steps.ts';
+import { awaitResult, type Steps } from '../../../base/steps.ts';
 import { topicConfigs } from '../../../config/tables/topic.ts';
 import { isTopicConfig, topicConfigValue } from '../../../config/topic-config.ts';
-import { isOfDeletedTopic } from '../../../coordinator/group/offsets/offset-and-metadata.ts';
+import {
+  isOfDeletedTopic,
+  type OffsetAndMetadata,
+} from '../../../coordinator/group/offsets/offset-and-metadata.ts';
+import { responseResult } from '../../../coordinator/runtime/coordinator-result.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { GROUP_METADATA_TOPIC, isBrokerOwnedTopic } from '../../../metadata/topics/internal-topics.ts';
@@ -12,6 +16,9 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupCleanup } from './backup-cleanup.ts';
+
+type Entries<Key, Value> = Iterable<readonly [Key, Value]>;
+type CommittedOffsets = Entries<string, Entries<string, Entries<number, OffsetAndMetadata>>>;
 
 export class StateBackup {
   readonly #context: BackupContext;
@@ -73,10 +80,18 @@ export class StateBackup {
     const name = `groups.${partition}`;
     // An empty log has either never had offsets, or lost them with its disk.
     if (log?.logEndOffset === 0 && this.#store.documents.has(name)) return name;
-    const [committed] = groups.readAll(({ state: { context, offsets } }) =>
-      context.partition === partition ? context.committed(offsets.byGroup) : null,
-    ).results;
-    if (!committed) throw new TieringError('local', `${GROUP_METADATA_TOPIC}-${partition} is not loaded`);
+    const committed = yield* awaitResult<CommittedOffsets | null>((done) =>
+      groups.writeToPartition(
+        partition,
+        ({ state }) => responseResult(state.context.committed(state.offsets.byGroup)),
+        (_errorCode, offsets) => done(offsets),
+      ),
+    );
+    if (committed === null)
+      throw new TieringError(
+        'local',
+        `the coordinator of ${GROUP_METADATA_TOPIC}-${partition} is not available`,
+      );
     const known = metadataCache.image.topics;
     function* rows(): Iterable<RowOf<typeof GROUPS>> {
       for (const [groupId, topics] of committed ?? [])
