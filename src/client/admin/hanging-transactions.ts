@@ -1,6 +1,7 @@
 /** Detects hanging transactions (KIP-664). */
 import { ErrorCode } from '../../base/errors.ts';
 import { partitionKey, topicsOf } from '../../base/partition-key.ts';
+import { FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import { DESCRIBE_CONFIGS } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
@@ -11,7 +12,6 @@ import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts
 
 /** The default of `transaction.max.timeout.ms`, after which a coordinator has ended its transaction. */
 const MAX_TIMEOUT_MS = 15 * 60_000;
-const FIRST_MAPPED_ID = 2 ** 52;
 
 export interface HangingSearch {
   readonly hanging: PartitionProducer[];
@@ -78,7 +78,7 @@ async function withoutMirrored(
 ): Promise<PartitionProducer[]> {
   const mirrored = new Set<string>();
   // Only a mapped producer ID can be mirrored, so other transactions need no DescribeConfigs permission.
-  for (const topic of topicsOf(open.filter(({ producerId }) => producerId >= FIRST_MAPPED_ID))) {
+  for (const topic of topicsOf(open.filter(({ producerId }) => producerId >= FIRST_IMPORTED_PRODUCER_ID))) {
     const mirror = topicMirrorOf(await admin.request(DESCRIBE_CONFIGS, () => topicMirrorRequest(topic)));
     if (mirror instanceof ClientError) throw mirror;
     if (mirror !== null) mirrored.add(topic);

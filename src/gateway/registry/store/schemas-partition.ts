@@ -8,16 +8,16 @@ import { type ClientOptions, type ClientPorts, Cluster } from '../../../client/c
 import { type DecodedRecords, decodeFetched } from '../../../client/consumer/fetch-decoder.ts';
 import { listOffsets, OffsetSpec } from '../../../client/list-offsets.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
-import { addToSequence, BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
+import {
+  addToSequence,
+  BATCH_HEADER_BYTES,
+  BatchView,
+  REGISTRY_PRODUCER_ID,
+} from '../../../records/batch.ts';
 import { buildBatch } from '../../../records/builder.ts';
 import type { RecordView } from '../../../records/reader.ts';
 import type { StoreRecord } from '../state/records.ts';
 
-/**
- * All instances write as this one idempotent producer, so the leader accepts only one batch per sequence
- * number (ADR 47). Controllers allocate IDs upwards from 0 and never reach it.
- */
-export const REGISTRY_PRODUCER_ID = 0x000f_5343_4845_4d41;
 /** Short, so that an unresponsive leader is abandoned soon after it has been replaced. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
 const MAX_FETCH_BYTES = 1024 * 1024;
