@@ -8,6 +8,7 @@ const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
   ['user', 'users'],
   ['quota', 'quotas'],
   ['schema', 'schemas'],
+  ['mirrors', 'mirror'],
   ['config', 'configs'],
   ['transaction', 'transactions'],
   ['version', '--version'],

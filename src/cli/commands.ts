@@ -23,6 +23,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./replay/command.ts')).replayCommand(),
   },
   {
+    name: 'mirror',
+    summary: 'Mirror a Kafka cluster or restore a bucket, and cut over',
+    load: async () => (await import('./mirror/command.ts')).mirrorCommand(),
+  },
+  {
     name: 'groups',
     summary: 'List, describe and delete groups, and reset offsets',
     load: async () => (await import('./groups/command.ts')).groupsCommand(),

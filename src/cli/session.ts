@@ -20,7 +20,7 @@ import { resolveConnection } from './profile/connection.ts';
 
 /** Clients and output helpers for a command that connects to a cluster. */
 export interface Session {
-  readonly ports: ClientPorts & Pick<Ports, 'secrets'>;
+  readonly ports: ClientPorts & Pick<Ports, 'secrets' | 'openObjectStore'>;
   /** For any additional clients that the command creates. */
   readonly clientOptions: ClientOptions & { readonly timeoutMs: number };
   /** Whether the session is connected to controllers, which do not serve topic metadata. */

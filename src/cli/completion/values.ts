@@ -5,7 +5,9 @@ import type { ClientPorts } from '../../client/cluster.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { describeBrokers } from '../../client/admin/cluster-description.ts';
 import { ResourceType } from '../../client/admin/configs.ts';
+import { describeMirrors } from '../../client/admin/mirror-admin.ts';
 import { describeQuorum } from '../../client/admin/quorum-admin.ts';
+import { mirrorConfigs } from '../../config/mirror/setting-definitions.ts';
 import { createPorts } from '../../io/node/ports.ts';
 import { supportedReleases } from '../../metadata/features/releases.ts';
 import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
@@ -29,6 +31,7 @@ export const FIXED_VALUES: Readonly<Record<string, readonly string[]>> = {
   '--log-format': ['human', 'json', 'auto'],
   '--log-level': ['debug', 'info', 'warn', 'error'],
   '--release-version': supportedReleases(),
+  '--retention': ['source', 'local'],
 };
 
 const SCHEMA_PLACEHOLDERS: readonly string[] = ['subject', 'schema-type', 'compatibility', 'registry-mode'];
@@ -50,6 +53,9 @@ export async function completeValue(context: ValueContext): Promise<readonly Can
   if (SCHEMA_PLACEHOLDERS.includes(placeholder))
     return asCandidates(await (await import('./schema-values.ts')).schemaValues(context, LOOKUP_TIMEOUT_MS));
   if (placeholder === 'shell') return asCandidates(SHELLS);
+  if (placeholder === 'mirror') return await mirrorCandidates(context);
+  if (command.parent?.name() === 'mirror' && (option === '--set' || option === '--unset'))
+    return asCandidates(Object.keys(mirrorConfigs).map((name) => (option === '--set' ? `${name}=` : name)));
   if (option !== null && /^--(\w+-)?config$|^--set$/.test(option)) return configCandidates(context);
   if (placeholder.startsWith('topic')) return await topicCandidates(context);
   if (placeholder.startsWith('group')) return await groupCandidates(context);
@@ -115,6 +121,12 @@ async function groupCandidates(context: ValueContext): Promise<Candidate[]> {
     const listed = await new GroupAdmin(ports, options).listGroups();
     return listed.map(({ groupId }) => groupId);
   });
+}
+
+async function mirrorCandidates(context: ValueContext): Promise<Candidate[]> {
+  return await fetchCandidates(context, async (ports, options) =>
+    (await describeMirrors(new Admin(ports, options), null)).map(({ name }) => name),
+  );
 }
 
 /** Returns the node IDs that are valid arguments for an `odradek cluster` subcommand. */

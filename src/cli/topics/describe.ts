@@ -6,6 +6,7 @@ import { responseError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { EligibleReplicas } from '../../client/admin/replica-states.ts';
+import { MIRROR_CONFIG } from '../../config/topic-config.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
@@ -133,6 +134,8 @@ function printTopic(session: Session, topic: DescribedTopic, isFirst: boolean): 
   session.out(
     `${name}  ${pluralize(partitions.length, 'partition')}, replication factor ${replicationFactor}${kind}, id ${topicId}`,
   );
+  const mirror = topic.configs[MIRROR_CONFIG];
+  if (mirror) session.out(`  Read-only until it is promoted; see "odradek mirror status ${mirror}".`);
   for (const [config, value] of Object.entries(topic.configs)) session.out(`  ${config}=${value ?? ''}`);
   const isTiered = partitions.some(({ tiering }) => tiering !== undefined);
   const rows = partitions.map((partition) => [

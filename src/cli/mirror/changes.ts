@@ -1,0 +1,142 @@
+/** Implements `odradek mirror create`, `alter`, `pause`, `resume` and `delete`. */
+import { BrokerError } from '../../base/broker-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { pluralize } from '../../base/units.ts';
+import { changeMirror } from '../../client/admin/mirror-admin.ts';
+import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
+import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
+import { someNames } from '../../mirroring/catalog/problems.ts';
+import { asClientError } from '../../mirroring/catalog/source-client.ts';
+import type { OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
+import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
+import { confirm, type Session, withSession } from '../session.ts';
+import { describeMirror, parseTopics, Poller, selectTopics, type TopicFlags } from './mirror-session.ts';
+import { formatRange, printLines } from './output.ts';
+import { hasSource, type SettingFlags, settingsFromFlags } from './settings.ts';
+
+/** These parts of a client's file apply only on this machine. Brokers use their own config providers. */
+const LOCAL_PROPERTY = /^(config\.providers|schema\.registry\.|basic\.auth\.)/;
+
+export async function createMirror(mirror: string, flags: ConnectionFlags & SettingFlags): Promise<void> {
+  const settings = storedSettings(flags);
+  if (!hasSource(settings))
+    throw new UsageError('--source is required; --bootstrap-server is the destination');
+  const { source } = parseMirrorSettings(settings);
+  await withSession(flags, async (session) => {
+    // The broker pins the cluster ID, because this machine may lack the secrets or a route to the source.
+    await apply(
+      session,
+      { type: 'create', mirror, sourceClusterId: flags.backup ?? '', settings },
+      `Created mirror ${mirror} of ${source.location}.`,
+    );
+    await awaitVisible(session, mirror);
+  });
+}
+
+export async function alterMirror(
+  mirror: string,
+  flags: ConnectionFlags & SettingFlags & { readonly unset?: string },
+): Promise<void> {
+  const removed = flags.unset?.split(',').map((name) => name.trim()) ?? [];
+  const settings: Record<string, string | null> = storedSettings(flags);
+  for (const name of new Set(removed)) {
+    if (name in settings) throw new UsageError(`${name} is both set and unset`);
+    settings[name] = null;
+  }
+  if (Object.keys(settings).length === 0)
+    throw new UsageError('nothing to alter; specify a setting or --unset');
+  await withSession(flags, async (session) => {
+    const current = (await describeMirror(session, mirror)).settings;
+    const unknown = removed.find((name) => !(name in current));
+    if (unknown !== undefined)
+      throw new UsageError(
+        `cannot unset ${unknown}; mirror ${mirror} sets ${Object.keys(current).join(', ')}`,
+      );
+    await apply(session, { type: 'alter', mirror, settings }, `Altered mirror ${mirror}.`);
+  });
+}
+
+export async function pauseMirror(mirror: string, flags: TopicFlags): Promise<void> {
+  const topics = parseTopics(flags);
+  await withSession(flags, (session) =>
+    apply(session, { type: 'pause', mirror, topics }, `Paused ${subjectOf(mirror, topics)}.`),
+  );
+}
+
+export async function resumeMirror(
+  mirror: string,
+  flags: TopicFlags & ConfirmationFlags & { readonly acceptLoss?: boolean },
+): Promise<void> {
+  const topics = parseTopics(flags);
+  await withSession(flags, async (session) => {
+    const described = await describeMirror(session, mirror);
+    const losses = selectTopics(described, topics).flatMap(({ name, partitions }) =>
+      partitions.flatMap(({ partition, stop }) =>
+        stop?.loss ? `${name}-${partition}: ${formatRange(stop.loss)} (${stop.cause})` : [],
+      ),
+    );
+    const acceptsLoss = flags.acceptLoss === true && losses.length > 0;
+    printLines(session.note, losses);
+    if (acceptsLoss && !(await confirm(flags, `Accept the loss in ${pluralize(losses.length, 'partition')}`)))
+      return;
+    if (!acceptsLoss && losses.length > 0)
+      session.note('Without --accept-loss, these partitions stop again if the cause remains.');
+    if (described.isPaused && topics !== null)
+      session.note('The mirror itself stays paused; resume it without --topic.');
+    await apply(
+      session,
+      { type: 'resume', mirror, topics, acceptsLoss },
+      `Resumed ${subjectOf(mirror, topics)}.`,
+    );
+  });
+}
+
+export function deleteMirror(
+  mirror: string,
+  flags: ConnectionFlags & ConfirmationFlags & { readonly deleteTopics?: boolean },
+): Promise<void> {
+  return withSession(flags, async (session) => {
+    const { topics } = await describeMirror(session, mirror);
+    const readOnly = topics.filter(({ phase }) => !isWritablePhase(phase)).map(({ name }) => name);
+    const listed = `${pluralize(readOnly.length, 'read-only topic')} (${someNames(readOnly)})`;
+    const deletesTopics = flags.deleteTopics ?? false;
+    if (readOnly.length > 0 && !deletesTopics)
+      throw new BrokerError(
+        'MIRROR_IN_USE',
+        `mirror ${mirror} has ${listed}; run promote or failover first, or use --delete-topics`,
+      );
+    const subject = `mirror ${mirror}${readOnly.length > 0 ? ` and ${listed}` : ''}`;
+    if (await confirm(flags, `Delete ${subject}`))
+      await apply(session, { type: 'delete', mirror, deletesTopics }, `Deleted ${subject}.`);
+  });
+}
+
+function storedSettings(flags: SettingFlags): Record<string, string> {
+  const entries = Object.entries(settingsFromFlags(flags));
+  const settings = Object.fromEntries(entries.filter(([name]) => !LOCAL_PROPERTY.test(name)));
+  checkSecrets(settings);
+  return settings;
+}
+
+async function apply(session: Session, command: OperatorCommand, message: string): Promise<void> {
+  await changeMirror(session.admin, command);
+  session.out(
+    session.json ? JSON.stringify({ mirror: command.mirror, action: command.type }, null, 2) : message,
+  );
+}
+
+/** The broker's metadata can lag behind the controller's response. */
+async function awaitVisible(session: Session, mirror: string): Promise<void> {
+  const isUnknown = (): Promise<boolean> =>
+    describeMirror(session, mirror).then(
+      () => false,
+      (error) => asClientError(error).errorCode === ErrorCode.RESOURCE_NOT_FOUND,
+    );
+  const poller = new Poller(session);
+  while (await isUnknown()) if (!(await poller.next())) return;
+}
+
+function subjectOf(mirror: string, topics: readonly string[] | null): string {
+  return `${topics === null ? '' : `${someNames(topics)} of `}mirror ${mirror}`;
+}

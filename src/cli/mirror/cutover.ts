@@ -1,0 +1,195 @@
+/** Implements `odradek mirror promote` and `failover`. The brokers run a cutover; this begins and watches it. */
+import { BrokerError } from '../../base/broker-error.ts';
+import { pluralize } from '../../base/units.ts';
+import { cutOver } from '../../client/admin/mirror-admin.ts';
+import { blocker, isBlocker, passesByWaiting, someNames } from '../../mirroring/catalog/problems.ts';
+import { asClientError } from '../../mirroring/catalog/source-client.ts';
+import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import type {
+  CutoverRequest,
+  CutoverResult,
+  MirrorDescription,
+  MirrorProblem,
+  MirrorTopicDescription,
+} from '../../protocol/mirrors/mirror-status.ts';
+import type { ConfirmationFlags } from '../command-options.ts';
+import { showProgress } from '../output/progress.ts';
+import { confirm, type Session, withSession } from '../session.ts';
+import { cutoverReport, failoverLines } from './cutover-report.ts';
+import { describeMirror, parseTopics, Poller, selectTopics, type TopicFlags } from './mirror-session.ts';
+import { printLines, problemLines } from './output.ts';
+import { REMOTE_STORAGE } from './settings.ts';
+
+export interface CutoverFlags extends TopicFlags, ConfirmationFlags {
+  readonly dryRun?: boolean;
+}
+
+interface Outcome {
+  readonly status: 'ready' | 'completed' | keyof typeof FAILURES;
+  readonly topics: readonly MirrorTopicDescription[];
+  readonly problems: readonly MirrorProblem[];
+}
+
+const FAILURES = {
+  blocked: 'is blocked',
+  'rolled-back': 'was rolled back, and mirroring continues',
+  superseded: 'did not complete for all topics',
+  pending: 'was not confirmed within --timeout and may still complete; run the command again to wait for it',
+} as const;
+
+export async function runCutover(
+  mode: CutoverRequest['mode'],
+  mirror: string,
+  flags: CutoverFlags,
+): Promise<void> {
+  const request = { mirror, mode, topics: parseTopics(flags), isPreview: flags.dryRun ?? false };
+  // A preview is a request of the API that also changes mirrors, which a dry-run client must not send.
+  await withSession({ ...flags, dryRun: false }, async (session) => {
+    if (!request.isPreview && !(await confirmCutover(session, request, flags))) return;
+    const before = await describeMirror(session, mirror);
+    const result = await begin(session, request);
+    const outcome = result.isStarted
+      ? await awaitCompletion(session, request, before, result)
+      : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
+    printOutcome(session, request, before, outcome);
+    if (outcome.status === 'ready' || outcome.status === 'completed') return;
+    throw new BrokerError(
+      'CUTOVER_FAILED',
+      `the ${mode === 'promote' ? 'promotion' : mode} ${FAILURES[outcome.status]}`,
+    );
+  });
+}
+
+async function confirmCutover(
+  session: Session,
+  request: CutoverRequest,
+  flags: CutoverFlags,
+): Promise<boolean> {
+  if (flags.yes === true) return true;
+  const mirror = await describeMirror(session, request.mirror);
+  const topics = selectTopics(mirror, request.topics).filter(({ phase }) => !isWritablePhase(phase));
+  if (request.mode === 'promote')
+    return await confirm(flags, `Stop mirroring ${listed(topics)} and allow writes`);
+  printLines(session.note, lossLines(session, mirror, topics));
+  return await confirm(flags, `Fail over ${listed(topics)} and give up the records that are not copied`);
+}
+
+/** Repeats the request while all of its blockers can pass by themselves. */
+async function begin(session: Session, request: CutoverRequest): Promise<CutoverResult> {
+  if (request.isPreview) return await cutOver(session.admin, request);
+  const poller = new Poller(session);
+  const reported = new Set<string>();
+  for (;;) {
+    const result = await cutOver(session.admin, request).catch((error: unknown) => {
+      const { retriable, message } = asClientError(error);
+      if (!retriable) throw error;
+      return { topics: [], isStarted: false, problems: [blocker('outcome-unknown', null, message)] };
+    });
+    const blockers = result.problems.filter(isBlocker);
+    if (result.isStarted || !blockers.every(passesByWaiting) || !(await poller.next())) return result;
+    for (const { code, message } of blockers) {
+      if (!reported.has(code)) printLines(session.note, [`Waiting: ${message}`]);
+      reported.add(code);
+    }
+  }
+}
+
+function statusOf({ problems }: CutoverResult): Outcome['status'] {
+  if (problems.some(({ code }) => code === 'outcome-unknown')) return 'pending';
+  return problems.some(isBlocker) ? 'blocked' : 'ready';
+}
+
+async function awaitCompletion(
+  session: Session,
+  request: CutoverRequest,
+  before: MirrorDescription,
+  result: CutoverResult,
+): Promise<Outcome> {
+  const generations = new Map(before.topics.map(({ topicId, generation }) => [topicId, generation]));
+  // A broker with stale metadata also reports `mirroring`, but with the earlier generation.
+  const isRolledBack = ({ topicId, phase, generation, rollbackReason }: MirrorTopicDescription): boolean =>
+    request.mode === 'promote' &&
+    phase === 'mirroring' &&
+    rollbackReason !== null &&
+    generation > (generations.get(topicId) ?? -1);
+  // If nothing is left to do, the earlier cutovers are reported again.
+  const names = result.topics.length > 0 ? result.topics : before.topics.map(({ name }) => name);
+  const poller = new Poller(session);
+  for (;;) {
+    const mirror = await describeMirror(session, request.mirror);
+    const topics = selectTopics(mirror, names);
+    const end = (status: Outcome['status'], problems: readonly MirrorProblem[]): Outcome => ({
+      status,
+      topics,
+      problems: [...problems, ...result.problems],
+    });
+    const running = topics.filter((topic) => !isWritablePhase(topic.phase) && !isRolledBack(topic));
+    if (running.length > 0) {
+      showProgress(`Waiting for ${pluralize(running.length, 'topic')}`);
+      if (await poller.next()) continue;
+      return end('pending', mirror.sync?.problems.filter(isBlocker) ?? []);
+    }
+    const rollbacks = [...Map.groupBy(topics.filter(isRolledBack), ({ rollbackReason }) => rollbackReason)];
+    if (rollbacks.length > 0)
+      return end(
+        'rolled-back',
+        rollbacks.map(([reason, affected]) =>
+          blocker('cutover-rejected', null, `Rolled back ${listed(affected)}: ${reason}`),
+        ),
+      );
+    if (topics.length < names.length)
+      return end('superseded', [blocker('unknown-topic', null, 'A topic was deleted meanwhile.')]);
+    const failedOver = topics.filter(({ phase }) => phase === 'failed-over');
+    if (request.mode === 'failover' || failedOver.length === 0) return end('completed', []);
+    const message = `A failover has made ${listed(failedOver)} writable. Run failover again to see what may be missing.`;
+    return end('superseded', [blocker('failing-over', null, message)]);
+  }
+}
+
+function printOutcome(
+  session: Session,
+  { mirror, mode }: CutoverRequest,
+  before: MirrorDescription,
+  { status, topics, problems }: Outcome,
+): void {
+  if (session.json) {
+    const names = topics.map(({ name }) => name);
+    session.out(
+      JSON.stringify(
+        { mirror, mode, status, topics: names, problems, ...cutoverReport(before, topics) },
+        null,
+        2,
+      ),
+    );
+    return;
+  }
+  if (mode === 'failover') printLines(session.out, lossLines(session, before, topics));
+  // The table has the final lag and transactions of a failover.
+  const shown = problems.filter(
+    ({ code }) => mode === 'promote' || (code !== 'lag' && code !== 'open-transactions'),
+  );
+  printLines(session.out, problemLines(shown));
+  const [verb, past] = mode === 'promote' ? ['promote', 'Promoted'] : ['fail over', 'Failed over'];
+  if (status === 'ready')
+    session.out(
+      `Would ${verb} ${listed(topics.filter(({ phase }) => !isWritablePhase(phase)))}. No changes were made.`,
+    );
+  if (status === 'completed') session.out(`${past} ${listed(topics)}. Restart the clients on this cluster.`);
+}
+
+function lossLines(
+  session: Session,
+  before: MirrorDescription,
+  topics: readonly MirrorTopicDescription[],
+): Iterable<string> {
+  return failoverLines(
+    cutoverReport(before, topics),
+    REMOTE_STORAGE in before.settings,
+    session.ports.clock.wallMs(),
+  );
+}
+
+function listed(topics: readonly MirrorTopicDescription[]): string {
+  if (topics.length === 0) return 'no topics';
+  return `${pluralize(topics.length, 'topic')} (${someNames(topics.map(({ name }) => name))})`;
+}

@@ -1,0 +1,73 @@
+import { formatBytes, pluralize } from '../../base/units.ts';
+import type { Admin } from '../../client/admin/admin.ts';
+import { describeLogDirs } from '../../client/admin/cluster-description.ts';
+import type { GroupAdmin } from '../../client/admin/group-admin.ts';
+import { describeMirrors } from '../../client/admin/mirror-admin.ts';
+import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
+import { normalizeTopicName } from '../../metadata/topics/topic-names.ts';
+import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import { someNames } from '../catalog/problems.ts';
+import type { SourceReport } from './source-report.ts';
+
+/** Finds the conflicts between a checked source and the cluster that would mirror it. */
+export async function checkDestination(
+  admin: Admin,
+  groups: GroupAdmin,
+  settings: MirrorSettings,
+  report: SourceReport,
+): Promise<void> {
+  const { clusterId, brokers } = await admin.describeCluster();
+  if (settings.source.kind === 'cluster' && clusterId === report.clusterId)
+    return report.block('same-cluster', null, 'The source and the destination have the same cluster ID.');
+  await checkTopicNames(admin, settings, report);
+  const copied = new Set(report.groupIds);
+  const shared = (await groups.listGroups()).map(({ groupId }) => groupId).filter((id) => copied.has(id));
+  if (shared.length > 0)
+    report.warn(
+      'group-exists',
+      null,
+      `These groups exist on both sides, and are copied only while they are inactive on the destination: ${someNames(shared)}.`,
+    );
+  if ((settings.replicationFactor ?? 0) > brokers.length)
+    report.block(
+      'too-few-brokers',
+      null,
+      `The destination has only ${pluralize(brokers.length, 'broker')}. Lower --replication-factor.`,
+    );
+  let [neededBytes, freeBytes] = [0, 0];
+  for (const { name, replicationFactor } of report.topics) {
+    const replicas = Math.min(brokers.length, settings.replicationFactor ?? replicationFactor ?? 1);
+    neededBytes += replicas * (report.sizes.get(name)?.bytes ?? 0);
+  }
+  for (const { nodeId } of brokers)
+    for (const { usableBytes } of await describeLogDirs(admin, nodeId)) freeBytes += usableBytes ?? Infinity;
+  if (neededBytes > freeBytes)
+    report.warn(
+      'disk-space',
+      null,
+      `The replicas need about ${formatBytes(neededBytes)}, but the destination has ${formatBytes(freeBytes)} free.`,
+    );
+}
+
+async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: SourceReport): Promise<void> {
+  const owners = new Map<string, string>();
+  for (const mirror of await describeMirrors(admin, null))
+    for (const { name, phase } of mirror.topics) if (!isWritablePhase(phase)) owners.set(name, mirror.name);
+  const existing = new Map(
+    (await admin.describeTopics(null)).map((topic) => [normalizeTopicName(topic.name), topic]),
+  );
+  for (const { name } of report.topics) {
+    const local = existing.get(normalizeTopicName(name));
+    if (local === undefined) continue;
+    if (owners.has(name))
+      report.block('topic-exists', name, `Mirror ${owners.get(name)} already copies ${name}.`);
+    else if (settings.isFailback && local.name === name)
+      report.warn('topic-exists', name, `${name} is continued only if it ends where it was promoted.`);
+    else
+      report.block(
+        'topic-exists',
+        name,
+        `${local.name} exists on the destination. Delete it, or use --exclude-topic ${name}.`,
+      );
+  }
+}

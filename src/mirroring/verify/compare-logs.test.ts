@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BatchView } from '../../records/batch.ts';
+import { type BatchInput, buildBatch, type RecordInput } from '../../records/builder.ts';
+import { buildControlBatch } from '../../records/control-records.ts';
+import { legacyMessage } from '../../records/testing/legacy-message.ts';
+import { PausableCompute } from '../../records/testing/pausable-compute.ts';
+import { type ComparedLog, compareLogs, type Comparison, emptyResult } from './compare-logs.ts';
+
+const compute = new PausableCompute();
+const COMPACTED = { isCompacted: true };
+
+function batch(record: Partial<RecordInput>, input: Partial<BatchInput> = {}): Buffer {
+  const records = [{ key: Buffer.from('k'), value: Buffer.from('v'), timestampMs: 5, ...record }];
+  return buildBatch({ records, ...input }, compute);
+}
+
+/**
+ * One word per offset: `a=1` is a record, `a=` a tombstone, `.` compacted and `x` deleted by retention.
+ * `7:a=1`, `7:COMMIT` and `7:ABORT` belong to a transaction of producer 7.
+ */
+function log(text: string): ComparedLog {
+  const words = text.split(' ');
+  const batches = words.flatMap((word, baseOffset) => {
+    const [, producer, key = '', value] = /^(?:(\d+):)?([^=]+)(?:=(.*))?$/.exec(word) ?? [];
+    const input = { baseOffset, producerId: Number(producer ?? -1), transactional: producer !== undefined };
+    if (key === 'COMMIT' || key === 'ABORT')
+      return [
+        buildControlBatch(
+          { ...input, timestampMs: 5, records: [{ type: key, coordinatorEpoch: 0 }] },
+          compute,
+        ),
+      ];
+    if (value === undefined) return [];
+    return [batch({ key: Buffer.from(key), value: value === '' ? null : Buffer.from(value) }, input)];
+  });
+  const [logStartOffset, highWatermark] = [words.lastIndexOf('x') + 1, words.length];
+  return {
+    logStartOffset,
+    highWatermark,
+    async read(offset) {
+      if (offset < logStartOffset) return { missingEndOffset: logStartOffset };
+      const next = batches.filter((bytes) => new BatchView().moveTo(bytes, 0).endOffset > offset);
+      // Like a fetch response, this ends within a batch.
+      return { records: Buffer.concat(next).subarray(0, (next[0]?.length ?? 0) + 65), highWatermark };
+    },
+  };
+}
+
+function single(records: Buffer): ComparedLog {
+  return { logStartOffset: 0, highWatermark: 1, read: async () => ({ records, highWatermark: 1 }) };
+}
+
+/** A log that changes after its first read. */
+function changing(before: string, after: string): ComparedLog {
+  let reads = 0;
+  return { ...log(before), read: (offset) => log(reads++ === 0 ? before : after).read(offset) };
+}
+
+async function compare(
+  source: string | ComparedLog,
+  destination: string | ComparedLog,
+  options: Partial<Comparison> = {},
+): Promise<string> {
+  const result = emptyResult();
+  const comparison = {
+    compute,
+    source: typeof source === 'string' ? log(source) : source,
+    destination: typeof destination === 'string' ? log(destination) : destination,
+    sealOffset: null,
+    isCompacted: false,
+    hasLocalRetention: false,
+    mapProducerId: (id: number) => id,
+    adoptedOffset: 0,
+    maxKeys: 100,
+    ...options,
+  };
+  await compareLogs(comparison, result);
+  return [
+    ...result.differences.map(({ kind, offset }) => `${kind} ${offset}`),
+    ...result.uncompared.map(
+      ({ reason, startOffset, endOffset }) => `${reason} ${startOffset}..${endOffset}`,
+    ),
+  ].join(', ');
+}
+
+test('every field of a record is compared', async () => {
+  const headers = [{ key: 'h', value: null }];
+  const cases = [
+    ['', batch({ headers }, { partitionLeaderEpoch: 9 })],
+    ['key 0', batch({ headers, key: null })],
+    ['value 0', batch({ headers, value: Buffer.from('w') })],
+    ['headers 0', batch({ headers: [{ key: 'h', value: Buffer.alloc(0) }] })],
+    ['timestamp 0', batch({ headers, timestampMs: 6 })],
+    ['timestamp-type 0', batch({ headers }, { logAppendTimeMs: 5 })],
+    ['transaction 0', batch({ headers }, { transactional: true, producerId: 1 })],
+  ] as const;
+  for (const [expected, copy] of cases)
+    assert.equal(await compare(single(batch({ headers })), single(copy)), expected);
+});
+
+test('without compaction, both sides must have the same offsets, markers and producers', async () => {
+  assert.equal(await compare('a=1 . a=2', '. a=1 a=2'), 'missing 0, extra 1');
+  assert.equal(await compare('a=1', 'a=1 a=2'), 'extra 1');
+  assert.equal(await compare('1:a=1 1:COMMIT', '1:a=1 1:ABORT'), 'outcome 1');
+  assert.equal(await compare('1:a=1 1:COMMIT', '1:a=1 1:a=1'), 'marker 1');
+  const mapProducerId = (id: number): number => id + 1;
+  assert.equal(await compare('1:a=1 1:COMMIT', '2:a=1 1:COMMIT', { mapProducerId }), 'transaction 1');
+  assert.equal(await compare('5:a=1 1:a=1', '4:a=1 2:a=1', { mapProducerId, adoptedOffset: 1 }), '');
+});
+
+test('compaction on either side explains superseded, deleted and aborted records', async () => {
+  const cases = [
+    ['a=1 . a=2 b=2', '. b=1 a=2 b=2'],
+    ['a=1 a= z=1', '. . z=1'],
+    ['a=1 1:a=2 1:ABORT z=1', 'a=1 . . z=1'],
+    ['1:a=1 1:COMMIT 1:a=2 1:COMMIT', '. . 1:a=2 1:COMMIT'],
+    ['1:a=1 a=2 1:COMMIT', '. a=2 1:COMMIT'],
+  ] as const;
+  for (const [a, b] of cases)
+    for (const maxKeys of [1, 100]) {
+      assert.equal(await compare(a, b, { ...COMPACTED, maxKeys }), '');
+      assert.equal(await compare(b, a, { ...COMPACTED, maxKeys }), '');
+    }
+});
+
+test('compaction does not explain a lost value, a resurrected key or a lost marker', async () => {
+  const long = 'k'.repeat(100);
+  const cases = [
+    ['a=1 a=2 z=1', '. . z=1', 'missing 1'],
+    ['. a=2 z=1', 'a=1 . z=1', 'missing 1'],
+    [`${long}a=1 ${long}b=1`, `. ${long}b=1`, 'missing 0'],
+    ['a=1 1:a=2 1:ABORT', '. 1:a=2 1:ABORT', 'missing 0'],
+    ['a=1 1:a=2', '. 1:a=2', 'missing 0'],
+    ['1:a=1 z=1', '. z=1', 'missing 0'],
+    ['a=1 a= z=1', 'a=1 . z=1', 'resurrected 0'],
+    ['. . z=1', 'a=1 . z=1', 'resurrected 0'],
+    ['a=1 . z=1', 'a=1 a= z=1', 'extra 1'],
+    ['1:a=1 1:ABORT 1:b=1 1:COMMIT', '1:a=1 . 1:b=1 1:COMMIT', 'outcome 1'],
+    ['. . 1:b=1 1:COMMIT', '1:a=1 . 1:b=1 1:COMMIT', 'resurrected 0'],
+    ['. . z=1', '1:a=1 . z=1', 'extra 0'],
+  ] as const;
+  for (const [source, destination, expected] of cases)
+    for (const maxKeys of [1, 100])
+      assert.equal(await compare(source, destination, { ...COMPACTED, maxKeys }), expected, source);
+});
+
+test('a record beyond the compared range explains an absence only on its own side', async () => {
+  assert.equal(await compare('. z=1 a=2', 'a=1 z=1', COMPACTED), 'not-copied-yet 2..3');
+  assert.equal(await compare('. 1:a=2 1:COMMIT', 'a=1 1:a=2', COMPACTED), 'not-copied-yet 2..3');
+  assert.equal(await compare('. z=1 1:ABORT', '1:a=1 z=1', COMPACTED), 'not-copied-yet 2..3');
+  assert.equal(await compare('a=1 z=1 a=2', '. z=1', COMPACTED), 'missing 0, not-copied-yet 2..3');
+  assert.equal(await compare('a=1 z=1', '. z=1 a=2', { ...COMPACTED, sealOffset: 2 }), '');
+});
+
+test('a promoted partition is compared up to its seal', async () => {
+  assert.equal(await compare('a=1 b=1', 'a=1 c=1 d=1', { sealOffset: 1 }), 'after-cutover 1..2');
+  assert.equal(await compare('a=1 b=1', 'a=1', { sealOffset: 2 }), 'missing 1');
+});
+
+test('expired records are reported, and the destination may lead only with its own retention', async () => {
+  assert.equal(await compare('x b=1', 'a=1 b=1'), 'not-on-source 0..1');
+  assert.equal(await compare('a=1 b=1', 'x b=1'), 'missing 0, deleted-on-destination 0..1');
+  assert.equal(await compare('a=1 b=1', 'x b=1', { hasLocalRetention: true }), 'deleted-on-destination 0..1');
+});
+
+test('retention and compaction during the comparison cause no difference', async () => {
+  const all = '1:a=1 1:COMMIT a= z=1';
+  assert.equal(await compare(changing(all, 'x x x z=1'), all), 'not-on-source 1..3');
+  assert.equal(await compare(changing(all, '. . . z=1'), all, COMPACTED), '');
+  assert.equal(await compare(all, changing(all, '. . . z=1'), COMPACTED), '');
+});
+
+test('an unreadable batch fails the comparison, even if both sides have it', async () => {
+  const cases = [
+    [batch({}).fill(9, 66, 67), /invalid CRC/],
+    [batch({}).subarray(0, 65), /incomplete/],
+    [legacyMessage(1, 0), /message format 1/],
+  ] as const;
+  for (const [bytes, error] of cases) await assert.rejects(compare(single(bytes), single(bytes)), error);
+});

@@ -1,0 +1,130 @@
+import { ClientError } from '../../client/client-error.ts';
+import { isCompleteBatch } from '../../client/consumer/fetch-decoder.ts';
+import type { Compute } from '../../io/compute.ts';
+import type { OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
+import { BatchField, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
+import { BatchCursor } from '../../records/batch-cursor.ts';
+import { openBlock, type RecordBlock } from '../../records/reader.ts';
+import { readTransactionMarker } from '../../records/transaction-marker.ts';
+import type { LogReader } from './log-reader.ts';
+
+/** A record or a transaction marker. The buffers are views into its batch. */
+export interface LogEntry {
+  readonly offset: number;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  /** Encoded, so that keys with invalid UTF-8 are compared exactly. */
+  readonly headers: Buffer;
+  readonly timestamp: number | bigint;
+  readonly isLogAppendTime: boolean;
+  /** Null unless the entry belongs to a transaction. */
+  readonly producerId: number | null;
+  readonly type: 'DATA' | 'COMMIT' | 'ABORT' | 'CONTROL';
+}
+
+/** Iterates over a range of a log, holding one chunk and one decompressed batch at a time. */
+export class LogCursor {
+  /** The ranges that retention has deleted or that a bucket lacks, in order. */
+  readonly missing: OffsetRange[] = [];
+  /** As of the last read. */
+  highWatermark = 0;
+  readonly #read: LogReader;
+  readonly #compute: Compute;
+  readonly #endOffset: number;
+  #nextOffset: number;
+  #chunk: Buffer = Buffer.alloc(0);
+  #position = 0;
+  #entries: Iterator<LogEntry, undefined> | null = null;
+
+  constructor(read: LogReader, compute: Compute, range: OffsetRange) {
+    this.#read = read;
+    this.#compute = compute;
+    this.#nextOffset = range.startOffset;
+    this.#endOffset = range.endOffset;
+  }
+
+  /**
+   * Returns null at the end of the range.
+   * @throws the reader's error, or a `ClientError` if a batch is corrupt
+   */
+  async next(): Promise<LogEntry | null> {
+    for (;;) {
+      const entry = this.#entries?.next().value;
+      if (entry !== undefined) return entry.offset < this.#endOffset ? entry : null;
+      if (this.#nextOffset >= this.#endOffset) return null;
+      if (isCompleteBatch(this.#chunk, this.#position)) await this.#openBatch();
+      else await this.#readChunk();
+    }
+  }
+
+  async #readChunk(): Promise<void> {
+    const startOffset = this.#nextOffset;
+    const chunk = await this.#read(startOffset);
+    if ('missingEndOffset' in chunk) {
+      this.#nextOffset = Math.min(chunk.missingEndOffset, this.#endOffset);
+      const previous = this.missing.at(-1)?.endOffset === startOffset ? this.missing.pop() : undefined;
+      this.missing.push({ startOffset: previous?.startOffset ?? startOffset, endOffset: this.#nextOffset });
+      return;
+    }
+    this.highWatermark = chunk.highWatermark;
+    this.#chunk = chunk.records;
+    this.#position = 0;
+    while (this.#nextOffset === startOffset) await this.#openBatch();
+  }
+
+  async #openBatch(): Promise<void> {
+    const [chunk, position, offset] = [this.#chunk, this.#position, this.#nextOffset];
+    const magic = chunk[position + BatchField.magic] ?? CURRENT_MAGIC;
+    if (magic !== CURRENT_MAGIC) throw malformed(offset, `has message format ${magic}`);
+    if (!isCompleteBatch(chunk, position)) throw malformed(offset, 'is incomplete');
+    const batch = new BatchView().moveTo(chunk, position);
+    if (!isCrcValid(this.#compute, chunk, position, batch.sizeBytes))
+      throw malformed(offset, 'has an invalid CRC');
+    this.#position += batch.sizeBytes;
+    if (batch.endOffset <= offset) return;
+    this.#nextOffset = batch.endOffset;
+    const block = await new Promise<RecordBlock>((resolve, reject) =>
+      openBlock(chunk, position, this.#compute, (error, opened) => {
+        if (opened === null) reject(malformed(offset, `cannot be decompressed: ${error?.message}`));
+        else resolve(opened);
+      }),
+    );
+    this.#entries = entriesOf(batch, block, offset);
+  }
+}
+
+export function contains(ranges: readonly OffsetRange[], offset: number): boolean {
+  return ranges.some(({ startOffset, endOffset }) => startOffset <= offset && offset < endOffset);
+}
+
+function* entriesOf(
+  batch: BatchView,
+  block: RecordBlock,
+  startOffset: number,
+): Generator<LogEntry, undefined> {
+  const cursor = new BatchCursor(batch, block.buffer, block.start, block.end);
+  const { isLogAppendTime } = batch;
+  const producerId = batch.isTransactional ? batch.producerId : null;
+  const type = batch.isControl ? (readTransactionMarker(batch)?.type ?? 'CONTROL') : 'DATA';
+  let count = 0;
+  for (; cursor.next(); count++) {
+    const { effectiveOffset: offset, timestamp } = cursor;
+    if (offset < startOffset) continue;
+    const headers = block.buffer.subarray(cursor.headersStart, cursor.recordEnd);
+    yield {
+      offset,
+      key: cursor.key(),
+      value: cursor.value(),
+      headers,
+      timestamp,
+      isLogAppendTime,
+      producerId,
+      type,
+    };
+  }
+  if (cursor.corrupt || count !== batch.recordCount) throw malformed(startOffset, 'has malformed records');
+}
+
+function malformed(offset: number, problem: string): ClientError {
+  return new ClientError('MALFORMED_RECORDS', `the batch at offset ${offset} ${problem}`);
+}

@@ -1,0 +1,77 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { FETCH } from '../../client/apis.ts';
+import { ClientError, type Done, responseError } from '../../client/client-error.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { IsolationLevel, listOffsets, OffsetSpec } from '../../client/list-offsets.ts';
+import { withRetries } from '../../client/retry.ts';
+
+export type LogChunk =
+  /** The first batch is complete and may start below the requested offset. The last may be partial. */
+  | { readonly records: Buffer; readonly highWatermark: number }
+  /** The log no longer has the offsets from the requested one up to this one. */
+  | { readonly missingEndOffset: number };
+
+/** Reads the batches of one partition at an offset below its high watermark. Completes in bounded time. */
+export type LogReader = (offset: number) => Promise<LogChunk>;
+
+export interface ReadLimits {
+  readonly timeoutMs: number;
+  readonly maxBytes: number;
+}
+
+/** Version 12 is the last that identifies topics by name. */
+export const FETCH_BY_NAME: typeof FETCH = { ...FETCH, maxVersion: 12 };
+const FETCH_WAIT_MS = 500;
+
+/** Reads from the partition's leader, including markers and aborted records. Rejects with a `ClientError`. */
+export function clusterReader(cluster: Cluster, target: TopicPartition, limits: ReadLimits): LogReader {
+  return (offset) => {
+    let mustRefresh = cluster.metadata.leader(target.topic, target.partition) < 0;
+    return withRetries(cluster, limits.timeoutMs, (done: Done<LogChunk>) => {
+      const send = (): void => fetchChunk(cluster, { ...target, offset }, limits.maxBytes, done);
+      if (!mustRefresh) send();
+      else cluster.refresh([target.topic], false, (error) => (error === null ? send() : done(error)));
+      mustRefresh = true;
+    });
+  };
+}
+
+function fetchChunk(
+  cluster: Cluster,
+  { topic, partition, offset }: TopicPartition & { readonly offset: number },
+  maxBytes: number,
+  done: Done<LogChunk>,
+): void {
+  const operation = `fetch offset ${offset} of ${topic}-${partition}`;
+  const leader = cluster.metadata.leader(topic, partition);
+  if (leader < 0) return done(responseError(operation, ErrorCode.LEADER_NOT_AVAILABLE));
+  const request = {
+    maxWaitMs: FETCH_WAIT_MS,
+    minBytes: 1,
+    maxBytes,
+    isolationLevel: IsolationLevel.READ_UNCOMMITTED,
+    topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }],
+    forgottenTopicsData: [],
+  };
+  return cluster.send(
+    leader,
+    FETCH_BY_NAME,
+    () => request,
+    {},
+    (response) => {
+      if (response instanceof ClientError) return done(response);
+      const data = response.responses[0]?.partitions[0];
+      const errorCode = data?.errorCode ?? response.errorCode;
+      if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
+        return listOffsets(cluster, [{ topic, partition, timestampMs: OffsetSpec.EARLIEST }], ([start]) => {
+          if (start !== undefined && start.offset > offset) done({ missingEndOffset: start.offset });
+          else done(start?.error ?? responseError(operation, errorCode));
+        });
+      if (errorCode !== ErrorCode.NONE) return done(responseError(operation, errorCode));
+      // A quota, a remote read or a new leader's high watermark can leave a response empty.
+      if (!data?.records?.length) return done(new ClientError('REQUEST_TIMEOUT', `${operation}: timed out`));
+      return done({ records: data.records, highWatermark: data.highWatermark });
+    },
+  );
+}

@@ -1,0 +1,162 @@
+import { isOperationalError } from '../../base/printable.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
+import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
+import type { Compute } from '../../io/compute.ts';
+import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
+import { isBlocker } from '../catalog/problems.ts';
+import { SourceError, type SourceTopic } from '../source-catalog.ts';
+import { type ComparedLog, compareLogs, type ComparisonResult, emptyResult } from './compare-logs.ts';
+import { forEachConcurrently } from './for-each-concurrently.ts';
+import type { ReadableSide } from './readable-side.ts';
+
+export interface VerifyOptions {
+  readonly compute: Compute;
+  readonly mirror: MirrorDescription;
+  readonly settings: MirrorSettings;
+  /** Null selects the mirror's topics, and those of the source that it should have. */
+  readonly topics: readonly string[] | null;
+  readonly source: ReadableSide;
+  readonly destination: ReadableSide;
+  readonly onRead?: (topic: string, partition: number, offset: number) => void;
+}
+
+export interface PartitionVerification extends ComparisonResult {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export interface Verification {
+  readonly verdict: 'identical' | 'different' | 'incomplete';
+  readonly partitions: readonly PartitionVerification[];
+  /** What could not be compared, and why. */
+  readonly errors: readonly string[];
+}
+
+type OpenLog = ComparedLog & { close(): void };
+
+interface TopicPair {
+  readonly state: MirrorTopicDescription;
+  readonly original: SourceTopic;
+  readonly copy: SourceTopic;
+}
+
+/** Each holds one of a `BucketSource`'s downloads, so this must stay below their limit. */
+const MAX_CONCURRENT_PARTITIONS = 4;
+/** About 100 MB, so compacted partitions are compared one at a time. */
+const MAX_KEYS = 250_000;
+const PRODUCER_ID_RANGE = 2 ** 52;
+
+/** @throws SourceError if the topics of either side cannot be listed, or the source is another cluster */
+export async function verifyMirror(options: VerifyOptions): Promise<Verification> {
+  const { mirror, settings, topics } = options;
+  const states = new Map(mirror.topics.map((state) => [state.name, state]));
+  const isSelected = (name: string): boolean =>
+    topics?.includes(name) ?? (states.has(name) || settings.includesTopic(name));
+  const source = await options.source.catalog.topics(isSelected);
+  if (mirror.sourceClusterId !== '' && source.clusterId !== mirror.sourceClusterId)
+    throw new SourceError(
+      `the source has cluster ID ${source.clusterId}, but the mirror copies ${mirror.sourceClusterId}`,
+    );
+  const originals = new Map(source.topics.map((topic) => [topic.name, topic]));
+  const destination = await options.destination.catalog.topics(isSelected);
+  const copies = new Map(destination.topics.map((topic) => [topic.name, topic]));
+  const partitions: PartitionVerification[] = [];
+  const errors = source.problems.filter(isBlocker).map(({ message }) => message);
+  for (const name of [...new Set(topics ?? [...states.keys(), ...originals.keys()])].sort())
+    await collectError(errors, name, () =>
+      verifyTopic(options, pair(states.get(name), originals.get(name), copies.get(name)), partitions, errors),
+    );
+  if (partitions.length === 0 && errors.length === 0) errors.push('The mirror has no topics');
+  if (partitions.some(({ differenceCount }) => differenceCount > 0))
+    return { verdict: 'different', partitions, errors };
+  const isVacuous =
+    partitions.every(({ identicalCount }) => identicalCount === 0) &&
+    partitions.some(({ uncompared }) => uncompared.length > 0);
+  if (isVacuous) errors.push('The source and the destination have no records in common');
+  return { verdict: errors.length > 0 ? 'incomplete' : 'identical', partitions, errors };
+}
+
+function pair(state?: MirrorTopicDescription, original?: SourceTopic, copy?: SourceTopic): TopicPair {
+  if (state === undefined) throw new SourceError('the topic is not mirrored');
+  if (original === undefined) throw new SourceError('the topic is deleted or hidden on the source');
+  if (copy?.topicId !== state.topicId)
+    throw new SourceError('the topic is deleted or hidden on the destination');
+  if (state.sourceTopicId !== ZERO_UUID && state.sourceTopicId !== original.topicId)
+    throw new SourceError('the topic was recreated on the source');
+  return { state, original, copy };
+}
+
+async function verifyTopic(
+  options: VerifyOptions,
+  { state, original, copy }: TopicPair,
+  partitions: PartitionVerification[],
+  errors: string[],
+): Promise<void> {
+  const { compute, mirror, settings } = options;
+  // In this order, because the source must have everything that the destination has.
+  const copies = await openLogs(options, 'destination', copy);
+  const originals = await openLogs(options, 'source', original);
+  const isCompacted = [original, copy].some(({ configs }) =>
+    configs?.get('cleanup.policy')?.includes('compact'),
+  );
+  const indexes = Array.from({ length: original.partitionCount }, (_, partition) => partition);
+  await forEachConcurrently(indexes, isCompacted ? 1 : MAX_CONCURRENT_PARTITIONS, (partition) =>
+    collectError(errors, `${state.name}-${partition}`, async () => {
+      const [source, destination] = [originals.get(partition), copies.get(partition)];
+      const { seal = null, stop = null, startOffset = null } = state.partitions[partition] ?? {};
+      const isWritable = isWritablePhase(state.phase);
+      if (source === undefined) throw new SourceError('the partition is unavailable on the source');
+      if (destination === undefined || (isWritable && seal === null))
+        throw new SourceError('the partition is not mirrored');
+      const result = { topic: state.name, partition, ...emptyResult() };
+      partitions.push(result);
+      const comparison = {
+        compute,
+        source,
+        destination,
+        isCompacted,
+        sealOffset: state.phase === 'mirroring' ? null : (seal?.endOffset ?? null),
+        hasLocalRetention: isWritable || settings.retention === 'local',
+        mapProducerId: (id: number) =>
+          PRODUCER_ID_RANGE + (((id % PRODUCER_ID_RANGE) + mirror.salt) % PRODUCER_ID_RANGE),
+        adoptedOffset: settings.isFailback ? (startOffset ?? Infinity) : 0,
+        maxKeys: MAX_KEYS,
+      };
+      await compareLogs(comparison, result).finally(() => source.close());
+      if (stop !== null && !isWritable) throw new SourceError(`the partition has stopped (${stop.cause})`);
+    }),
+  );
+}
+
+async function openLogs(
+  options: VerifyOptions,
+  side: 'source' | 'destination',
+  topic: SourceTopic,
+): Promise<Map<number, OpenLog>> {
+  const nameSide = (error: Error): never => {
+    throw isOperationalError(error) ? new SourceError(`on the ${side}: ${error.message}`) : error;
+  };
+  const logs = new Map<number, OpenLog>();
+  for (const offsets of await options[side].offsets(topic).catch(nameSide)) {
+    const reader = options[side].reader(topic, offsets.partition);
+    logs.set(offsets.partition, {
+      ...offsets,
+      close: () => reader.close?.(),
+      read(offset) {
+        options.onRead?.(topic.name, offsets.partition, offset);
+        return reader.read(offset).catch(nameSide);
+      },
+    });
+  }
+  return logs;
+}
+
+async function collectError(errors: string[], subject: string, action: () => Promise<void>): Promise<void> {
+  try {
+    await action();
+  } catch (error) {
+    if (!(error instanceof Error) || !isOperationalError(error)) throw error;
+    errors.push(`${subject}: ${error.message}`);
+  }
+}
