@@ -4,6 +4,7 @@ import { IS_FULL } from '../test/harness/rounds.ts';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
+import { MIRRORING_SCENARIO } from './mirroring/mirroring-scenario.ts';
 import { REPLICATION_SCENARIO } from './replication/replication-scenario.ts';
 import { type AnyScenarioName, simulate } from './runner/simulate.ts';
 import { SCENARIOS } from './broker/scenario.ts';
@@ -25,6 +26,7 @@ const scenarios: AnyScenarioName[] = [
   TRANSACTION_SCENARIO,
   SHARE_SCENARIO,
   TIERING_SCENARIO,
+  MIRRORING_SCENARIO,
   AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !SUBSET_SCENARIOS.test(scenario));
 

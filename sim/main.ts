@@ -7,6 +7,7 @@ import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
 import { RACK_LOSS_BROKERS, RACK_LOSS_SCENARIO } from './availability/rack-loss-scenario.ts';
 import { LIMITS_SCENARIO } from './limits/limits-scenario.ts';
+import { MIRRORING_SCENARIO } from './mirroring/mirroring-scenario.ts';
 import { crashTasks, countOperations, type Shard } from './runner/exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
@@ -35,6 +36,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${GROUP_SCENARIOS.join(', ')}: consumer groups ("groups" picks one of the others);
                   ${CLUSTER_SCENARIOS.join(', ')}: cluster metadata;
                   ${LIMITS_SCENARIO}: three brokers with corrupt, lost and hung storage, and total outages;
+                  ${MIRRORING_SCENARIO}: one cluster mirrors another, until a promotion or failover (ignores --nodes);
                   ${REPLICATION_SCENARIO}: producers and consumers on replicated partitions;
                   ${REASSIGNMENT_SCENARIO}: replication with partition reassignments;
                   ${DIRECTORY_SCENARIO}: replication with two log directories per broker, one of which may fail;
@@ -115,6 +117,7 @@ function parseScenario(text: string | undefined): AnyScenarioName | undefined {
     ...GROUP_SCENARIOS,
     ...CLUSTER_SCENARIOS,
     LIMITS_SCENARIO,
+    MIRRORING_SCENARIO,
     ...SCENARIOS_WITH_REPLICATION,
   ] as const;
   const canonical = text === 'damage' ? CORRUPTION_SCENARIO : text;

@@ -5,7 +5,7 @@ import type { CrashKind } from '../core/machine-disk.ts';
 import { MachineDown } from '../virtual/machine-down.ts';
 import { SECOND_DIRECTORY } from '../core/simulated-node.ts';
 import { clearFaults, injectDiskFault } from '../broker/fault-injection.ts';
-import { VirtualInternet } from '../virtual/network.ts';
+import type { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../core/world.ts';
 import { type ClusterIdentity, ClusterNode, initialVoters } from './cluster-node.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
@@ -69,9 +69,8 @@ export class ClusterMachines {
     this.#plan = plan;
     this.#hooks = hooks;
     this.#checkStride = plan.checkStride ?? 1;
-    const { clock } = world;
     const random = (this.#random = world.random.fork());
-    const internet = (this.internet = new VirtualInternet({ clock, random: world.random.fork() }));
+    const internet = (this.internet = world.internet);
     const identity = (this.identity = {
       clusterId: randomUuid(random),
       voters: initialVoters(plan.nodes, () => randomUuid(random)),
@@ -80,6 +79,7 @@ export class ClusterMachines {
     this.#networkFaults = new NetworkFaults(world, internet, { nodes: this.nodes, clients }, random);
     // A broker that has lost its storage exits immediately, and its supervisor restarts it.
     for (const node of this.nodes) node.onStorageLost = () => this.#crash(node, 'kill');
+    world.clusterSteps.push(() => this.#checkNodes());
   }
 
   /** Hosts of all brokers. */
@@ -103,7 +103,7 @@ export class ClusterMachines {
     const { clock } = this.#world;
     const endMs = clock.monotonicMs() + limitMs;
     const isDone = (): boolean => {
-      this.#checkNodes();
+      for (const step of this.#world.clusterSteps) step();
       return this.#world.failure !== null || condition();
     };
     for (;;) {
@@ -312,6 +312,12 @@ export class ClusterMachines {
 
   /** Lifts all faults and waits until every node is up and no broker is fenced. */
   async heal(): Promise<void> {
+    this.liftFaults();
+    await this.expectEventually(() => this.findHealthProblem());
+    this.#world.emit({ kind: 'healed' });
+  }
+
+  liftFaults(): void {
     this.#isHealing = true;
     this.#world.note('heal');
     this.#networkFaults.lift();
@@ -322,8 +328,6 @@ export class ClusterMachines {
       if (node.machine.hadDiskFault && node.machine.state !== 'down') this.#crash(node, 'kill');
       else this.#start(node);
     }
-    await this.expectEventually(() => this.findHealthProblem());
-    this.#world.emit({ kind: 'healed' });
   }
 
   /** Waits until `findProblem` returns null, and fails the run on timeout. */

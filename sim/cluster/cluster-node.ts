@@ -32,7 +32,12 @@ export function hostOf(nodeId: number): string {
 export function initialVoters(nodes: readonly ClusterNodePlan[], directoryId: () => Uuid): InitialVoter[] {
   return nodes
     .filter(({ isController }) => isController)
-    .map(({ id }) => ({ nodeId: id, host: hostOf(id), port: CONTROLLER_PORT, directoryId: directoryId() }));
+    .map(({ id, host = hostOf(id) }) => ({
+      nodeId: id,
+      host,
+      port: CONTROLLER_PORT,
+      directoryId: directoryId(),
+    }));
 }
 
 /** A cluster node running on a dedicated simulated machine. */
@@ -69,7 +74,7 @@ export class ClusterNode {
       world,
       internet,
       {
-        host: hostOf(plan.id),
+        host: plan.host ?? hostOf(plan.id),
         faults: { disk: cluster.plan.faults.disk, shortWrites: 0 },
         taskIntervals: MAINTENANCE_INTERVALS,
         settings: this.#settings,
@@ -174,14 +179,14 @@ export class ClusterNode {
 }
 
 function nodeSettings(
-  { id, isBroker, isController, rack }: ClusterNodePlan,
+  { id, host: ownHost = hostOf(id), isBroker, isController, rack }: ClusterNodePlan,
   { settings, hasDynamicVoters }: ClusterPlan,
   { voters }: ClusterIdentity,
 ): Record<string, string> {
   const roles = [...(isBroker ? ['broker'] : []), ...(isController ? ['controller'] : [])];
   const listeners = [
-    ...(isBroker ? [`PLAINTEXT://${hostOf(id)}:${BROKER_PORT}`] : []),
-    ...(isController ? [`CONTROLLER://${hostOf(id)}:${CONTROLLER_PORT}`] : []),
+    ...(isBroker ? [`PLAINTEXT://${ownHost}:${BROKER_PORT}`] : []),
+    ...(isController ? [`CONTROLLER://${ownHost}:${CONTROLLER_PORT}`] : []),
   ];
   const quorum = hasDynamicVoters
     ? {

@@ -24,6 +24,8 @@ export interface ClusterNodePlan {
   readonly id: number;
   readonly isController: boolean;
   readonly isBroker: boolean;
+  /** Defaults to `hostOf(id)`. */
+  readonly host?: string;
   readonly rack?: string;
 }
 

@@ -19,6 +19,7 @@ import { describeShareEvent } from '../share/share-events.ts';
 import { Trace } from './trace.ts';
 import { describeTransactionEvent } from '../transactions/transaction-events.ts';
 import { VirtualClock } from '../virtual/clock.ts';
+import { VirtualInternet } from '../virtual/network.ts';
 import { VirtualObjectStore } from '../virtual/object-store.ts';
 
 /** The invariant violated by a failed assertion or any other programming error. */
@@ -42,6 +43,10 @@ export class World {
   /** Called with the partition name of each acknowledged record. */
   onAcknowledged: ((partition: string) => void) | null = null;
 
+  /** The upkeep of each cluster, which must run between any two events, whichever cluster drives the clock. */
+  readonly clusterSteps: (() => void)[] = [];
+
+  #internet: VirtualInternet | null = null;
   #objectStore: VirtualObjectStore | null = null;
   readonly #checkInternals: boolean;
   readonly #unwindingPredicates: (() => boolean)[] = [];
@@ -76,6 +81,11 @@ export class World {
       new PartitionIsolationChecker(),
       ...(options.groups === undefined ? [] : groupCheckers(options.groups)),
     ];
+  }
+
+  /** Shared by all clusters. */
+  get internet(): VirtualInternet {
+    return (this.#internet ??= new VirtualInternet({ clock: this.clock, random: this.random.fork() }));
   }
 
   /** Created on first use, so that runs without tiered storage draw nothing for it. */

@@ -35,6 +35,8 @@ export type ReplicatedClusterPlan = Pick<
   | 'requestTimeoutMs'
 > &
   Partial<Pick<ReplicationScenario, 'corruptionEveryMs' | 'bootstrapRecords' | 'checkStride'>> & {
+    /** Distinguishes the client hosts of several clusters. */
+    readonly clientPrefix?: string;
     /** If set, clients must authenticate and a user without ACLs periodically attempts requests. */
     readonly security?: { readonly intruderEveryMs: number };
     /** If set, the run also has a compacted topic. */
@@ -87,7 +89,7 @@ export class ReplicatedCluster {
   /** Creates a client host. */
   createHost(name: string): ClientHost {
     const { brokers, internet } = this.machines;
-    return createClientHost(this.#world, internet, name, {
+    return createClientHost(this.#world, internet, (this.#plan.clientPrefix ?? '') + name, {
       brokers,
       requestTimeoutMs: this.#plan.requestTimeoutMs,
       expectsCorruption: (this.#plan.corruptionEveryMs ?? 0) > 0,

@@ -20,6 +20,9 @@ import { ImageConsistencyChecker } from '../checkers/cluster/image-consistency.t
 import { SingleControllerChecker } from '../checkers/cluster/single-controller.ts';
 import { LimitsRun } from '../limits/limits-run.ts';
 import { drawLimitsScenario, LIMITS_SCENARIO } from '../limits/limits-scenario.ts';
+import { localWriteCheckers } from '../checkers/mirroring/local-writes.ts';
+import { MirroringRun } from '../mirroring/mirroring-run.ts';
+import { drawMirroringScenario, MIRRORING_SCENARIO } from '../mirroring/mirroring-scenario.ts';
 import { guaranteesDurability, durableTopicsOf, topicOf } from '../replication/replication-scenario.ts';
 import { withVariants } from '../replication/cluster-variants.ts';
 import {
@@ -54,6 +57,7 @@ export type AnyScenarioName =
   | ClusterScenarioName
   | ReplicatedScenarioName
   | typeof LIMITS_SCENARIO
+  | typeof MIRRORING_SCENARIO
   | typeof SHARE_SCENARIO
   | typeof TIERING_SCENARIO
   | typeof TRANSACTION_SCENARIO;
@@ -128,6 +132,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
   if (name === SHARE_SCENARIO) return simulateShareGroup(options, random);
   if (name === TIERING_SCENARIO) return simulateTiering(options, random);
+  if (name === MIRRORING_SCENARIO) return simulateMirroring(options, random);
   if (name === LIMITS_SCENARIO) return simulateLimits(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
@@ -314,6 +319,26 @@ async function simulateTiering(options: SimulationOptions, random: Random): Prom
     ...commonResult(world, options.seed, TIERING_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('observed') ?? 0,
+    operations: [],
+  };
+}
+
+/** In the result, `observed` counts the mirrored records. */
+async function simulateMirroring(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const scenario = drawMirroringScenario(random.fork());
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => true,
+    hasRetention: () => true,
+    checkInternals: options.checkInternals ?? true,
+    checkers: localWriteCheckers(),
+  });
+  world.note(`scenario ${JSON.stringify(scenario)}`);
+  await world.run(() => new MirroringRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS));
+  return {
+    ...commonResult(world, options.seed, MIRRORING_SCENARIO),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.coverage['copied record'] ?? 0,
     operations: [],
   };
 }

@@ -48,6 +48,8 @@ export class VirtualInternet implements PipeEnvironment {
   readonly #stalls = new Set<(clientId: string, server: string) => boolean>();
   /** Duration of the DNS lookups that each host makes; 0 by default. */
   readonly lookupDelaysMs = new Map<string, number>();
+  /** Observes everything that a host sends. */
+  onSend: ((from: string, to: string, parts: readonly SendPart[]) => void) | null = null;
 
   constructor(options: VirtualInternetOptions) {
     this.clock = options.clock;
@@ -278,6 +280,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
 
   send(connection: ConnectionId, parts: readonly SendPart[]): number {
     const endpoint = this.#endpoints.get(connection);
+    if (endpoint !== undefined) this.#internet.onSend?.(this.name, endpoint.remote.host, parts);
     if (endpoint !== undefined && !endpoint.closed) return endpoint.send(parts);
     releaseParts(parts);
     return 0;

@@ -1,0 +1,268 @@
+import type { Random } from '../../src/base/random.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { isWritablePhase } from '../../src/protocol/mirrors/mirror-state.ts';
+import type { RecordView } from '../../src/records/reader.ts';
+import {
+  checkCommittedView,
+  findReplicaProblem,
+  SAME_REPLICAS,
+} from '../checkers/mirroring/final-contents.ts';
+import { FIRST_LOCAL_PRODUCER, isLocalRecord } from '../checkers/mirroring/local-writes.ts';
+import type { MirroredClusters, MirroredPartition } from '../checkers/mirroring/mirrored-partition.ts';
+import { watchSourceRequests } from '../checkers/mirroring/read-only-source.ts';
+import { parseRecordKey, type RecordIdentity } from '../core/events.ts';
+import type { World } from '../core/world.ts';
+import { COMPACTED_TOPIC } from '../replication/compacted-topic.ts';
+import { MirrorFaults } from './mirror-faults.ts';
+import { MirrorMonitor } from './mirror-monitor.ts';
+import { MirrorOperator } from './mirror-operator.ts';
+import { MAIN_TOPIC, type MirroringScenario, PLAIN_TOPIC } from './mirroring-scenario.ts';
+import { ObservedCluster } from './observed-cluster.ts';
+import { SourceOperator } from './source-operator.ts';
+import { Workload } from './workload.ts';
+
+const OPERATION_EVERY_MS = 200;
+const WARM_UP_MS = 300;
+const POLL_MS = 50;
+/** The share of a run's events for which the faults continue once the cutover is due. */
+const CUTOVER_SHARE = 0.4;
+const CATCH_UP = 'a mirror catches up after healing';
+const CUTOVER_COMPLETES = 'a cutover completes after healing';
+const USABLE = 'a topic serves new clients after its cutover';
+const COVERED_EVENTS = /"event":"(mirror\.\w+|controller\.unclean\w+)"/;
+
+/**
+ * Simulates a mirror from its creation to its promotion or failover, while both clusters and the links between
+ * them fail. New producers then write to the destination, and a consumer reads it all.
+ */
+export class MirroringRun {
+  readonly #clusters: MirroredClusters;
+  readonly #random: Random;
+  readonly #monitor: MirrorMonitor;
+  readonly #faults: MirrorFaults;
+  readonly #sourceOperator: SourceOperator;
+  readonly #mirrorOperator: MirrorOperator;
+  readonly #sourceLoad: Workload;
+  /** Writes to the destination without waiting for the cutover. */
+  readonly #prematureLoad: Workload;
+  #stage: 'mirroring' | 'settling' | 'cutover' | 'done' = 'mirroring';
+
+  constructor(world: World, scenario: MirroringScenario) {
+    const source = new ObservedCluster(world, scenario.source);
+    const destination = new ObservedCluster(world, scenario.destination);
+    const clusters = (this.#clusters = { world, scenario, source, destination });
+    this.#random = world.random.fork();
+    this.#monitor = new MirrorMonitor(clusters);
+    this.#faults = new MirrorFaults(clusters);
+    this.#sourceOperator = new SourceOperator(clusters);
+    this.#mirrorOperator = new MirrorOperator(clusters, this.#monitor);
+    this.#sourceLoad = new Workload(source, this.#random);
+    this.#prematureLoad = new Workload(destination, this.#random);
+    this.#monitor.onCutover = (partition) => this.#faults.interruptCutover(partition);
+    world.coveredEvents = COVERED_EVENTS;
+    watchSourceRequests(clusters);
+  }
+
+  /** Mirrors for `events` events, and then cuts over. Throws the first violation. */
+  async run(events: number): Promise<void> {
+    const { world, source, destination, scenario } = this.#clusters;
+    await this.#start();
+    source.scheduleFaults();
+    destination.scheduleFaults();
+    this.#faults.schedule();
+    this.#operate();
+    await this.#runEvents(events, () => false);
+    if (scenario.ending === 'settled') await this.#settle();
+    await this.#cutOver(events * CUTOVER_SHARE);
+    const { partitions } = this.#monitor;
+    if (partitions.length === 0) return world.cover('no topic at the failover');
+    await this.#writeLocally(partitions);
+    for (const partition of partitions) await this.#audit(partition);
+  }
+
+  async #start(): Promise<void> {
+    const { world, source, destination } = this.#clusters;
+    const { machines } = destination;
+    await source.machines.start();
+    await machines.start();
+    await source.createTopics(source.createHost('admin'));
+    await this.#expect(() => machines.findHealthProblem());
+    machines.afterEvent = () => world.guard(() => this.#monitor.refresh());
+    this.#monitor.refresh();
+    this.#startSourceLoad();
+    this.#sourceOperator.commitOffsets();
+    await machines.runFor(WARM_UP_MS);
+    if (this.#random.chance(0.5)) this.#sourceOperator.deleteRecords();
+    await this.#complete(this.#mirrorOperator.create(), 'the mirror cannot be created');
+    if (this.#random.chance(0.8)) await machines.runFor(WARM_UP_MS);
+    this.#prematureLoad.addWriter({
+      id: FIRST_LOCAL_PRODUCER + 1,
+      topic: MAIN_TOPIC,
+      partitions: 1,
+      idempotent: true,
+      pauseMs: 700,
+    });
+  }
+
+  #startSourceLoad(): void {
+    const { source, scenario } = this.#clusters;
+    const random = this.#random;
+    for (const [id, { name: topic, partitions }] of scenario.topics.entries())
+      if (topic !== COMPACTED_TOPIC)
+        this.#sourceLoad.addWriter({ id, topic, partitions, idempotent: topic === MAIN_TOPIC, pauseMs: 150 });
+    if (scenario.compaction !== null) this.#sourceLoad.addCompactedWriter(scenario.compaction);
+    const outputs = source.liveLogs.filter(({ topic }) => topic !== PLAIN_TOPIC);
+    for (let i = random.pick([0, 1, 1, 1, 2]); i > 0; i--)
+      this.#sourceLoad.addTransactor(scenario.topics.length + i, outputs, random.pick([150, 400]));
+  }
+
+  #operate(): void {
+    const { world, scenario } = this.#clusters;
+    const operator = this.#mirrorOperator;
+    if (this.#stage === 'done') return;
+    if (this.#stage === 'mirroring') {
+      this.#sourceOperator.operate();
+      operator.operate();
+    } else if (this.#stage === 'settling' || scenario.cutover === 'promote') {
+      this.#sourceOperator.createMissingTopic();
+      operator.unblock();
+    }
+    const remaining = this.#monitor.partitions.filter(({ phase }) => phase === 'mirroring');
+    if (this.#stage === 'cutover' && remaining.length > 0 && operator.isIdle)
+      operator.cutOver(
+        scenario.cutover,
+        this.#random.chance(0.2) ? [this.#random.pick(remaining).copy.topic] : null,
+      );
+    world.clock.schedule(world.clock.monotonicMs() + this.#random.below(2 * OPERATION_EVERY_MS), () =>
+      this.#operate(),
+    );
+  }
+
+  async #settle(): Promise<void> {
+    this.#stage = 'settling';
+    this.#sourceLoad.drain();
+    await this.#heal();
+    await this.#expect(() => this.#sourceLoad.findBusy() ?? this.#monitor.findBacklog(), CATCH_UP);
+  }
+
+  async #cutOver(events: number): Promise<void> {
+    const { world, source, scenario } = this.#clusters;
+    const { cutover, ending } = scenario;
+    const findPending = (): string | null => {
+      const pending = this.#monitor.partitions.find(({ phase }) => !isWritablePhase(phase));
+      if (pending !== undefined) return `${pending.copy.name} is ${pending.phase}`;
+      const [missing] = cutover === 'promote' ? this.#monitor.pendingLogs : [];
+      return missing === undefined ? null : `${missing.name} is not mirrored`;
+    };
+    world.cover(`${cutover} with a ${ending} source`);
+    this.#stage = 'cutover';
+    if (ending !== 'writing') this.#sourceLoad.drain();
+    if (ending === 'lost') this.#destroySource(this.#random.pick(['kill', 'power'] as const));
+    else this.#sourceOperator.commitOffsets();
+    if (ending !== 'settled') {
+      await this.#runEvents(events, () => findPending() === null);
+      if (findPending() === null) world.cover(`${cutover} completed before healing`);
+      if (cutover === 'promote') this.#sourceLoad.drain();
+      await this.#heal();
+    }
+    await this.#expect(
+      () => findPending() ?? (this.#mirrorOperator.isIdle ? null : 'a request is in flight'),
+      CUTOVER_COMPLETES,
+    );
+    this.#stage = 'done';
+    if (source.logs.some(({ truncationOffset }) => truncationOffset < Infinity))
+      world.cover('source truncated');
+  }
+
+  #destroySource(kind: 'kill' | 'power'): void {
+    const { machines } = this.#clusters.source;
+    for (const node of machines.nodes) if (!node.isReplacingDisk) machines.takeDown(node, kind);
+  }
+
+  async #heal(): Promise<void> {
+    const { source, destination, scenario } = this.#clusters;
+    this.#faults.lift();
+    source.machines.liftFaults();
+    destination.machines.liftFaults();
+    await this.#expect(
+      () =>
+        destination.findRecoveryProblem() ??
+        (scenario.ending === 'lost' ? null : source.findRecoveryProblem()),
+    );
+  }
+
+  async #writeLocally(partitions: readonly MirroredPartition[]): Promise<void> {
+    const load = new Workload(this.#clusters.destination, this.#random);
+    const logs = partitions.map(({ copy }) => copy);
+    let id = FIRST_LOCAL_PRODUCER + 2;
+    for (const topic of new Set(logs.map((log) => log.topic))) {
+      const { length } = logs.filter((log) => log.topic === topic);
+      load.addWriter({ id: id++, topic, partitions: length, idempotent: true, pauseMs: 100 });
+    }
+    load.addTransactor(FIRST_LOCAL_PRODUCER, logs, 40);
+    this.#prematureLoad.drain();
+    await this.#expect(() => load.findStalled(), USABLE);
+    load.drain();
+    this.#sourceLoad.drain();
+    await this.#expect(() => load.findBusy() ?? this.#prematureLoad.findBusy(), USABLE);
+  }
+
+  async #audit(partition: MirroredPartition): Promise<void> {
+    const { world, destination } = this.#clusters;
+    const { name, current } = partition.copy;
+    await this.#expect(() => findReplicaProblem(destination, partition), SAME_REPLICAS);
+    await this.#complete(this.#readCommitted(partition), `${name} cannot be read to its end`, USABLE);
+    const records = current.entries
+      .filter((entry) => isLocalRecord(entry) && current.isVisible(entry))
+      .map(({ offset, key }) => ({ offset, record: parseRecordKey(String(key)) as RecordIdentity }));
+    world.emit({ kind: 'audit', partition: name, start: 0, records });
+  }
+
+  async #readCommitted(mirrored: MirroredPartition): Promise<void> {
+    const { name, topic, partition, current } = mirrored.copy;
+    const { ports, options } = this.#clusters.destination.createHost(`auditor-${name}`);
+    const consumer = new Consumer(ports, {
+      ...options,
+      isolationLevel: 'read_committed',
+      offsetReset: 'earliest',
+    });
+    const found: RecordView[] = [];
+    consumer.assign([{ topic, partition, offset: 'earliest' }]);
+    while (consumer.position(topic, partition) < current.endOffset)
+      for (const { records } of await consumer.fetch(POLL_MS)) found.push(...records);
+    consumer.close();
+    checkCommittedView(mirrored, found);
+  }
+
+  async #runEvents(count: number, isDone: () => boolean): Promise<void> {
+    const { world, destination } = this.#clusters;
+    const end = world.clock.eventsRun + count;
+    await destination.machines.drive(() => world.clock.eventsRun >= end || isDone(), Infinity);
+    if (world.failure !== null) throw world.failure;
+  }
+
+  #complete(task: Promise<void>, problem: string, invariant?: string): Promise<void> {
+    let isDone = false;
+    task.then(
+      () => (isDone = true),
+      (error: Error) => this.#clusters.world.fail(error),
+    );
+    return this.#expect(() => (isDone ? null : problem), invariant);
+  }
+
+  /** Polls, because some conditions walk entire logs. */
+  async #expect(findProblem: () => string | null, invariant?: string): Promise<void> {
+    const { world, destination } = this.#clusters;
+    let problem: string | null = null;
+    let nextPollMs = 0;
+    await destination.machines.expectEventually(() => {
+      if (world.clock.monotonicMs() < nextPollMs) return problem;
+      nextPollMs = world.clock.monotonicMs() + POLL_MS;
+      const previous = problem;
+      problem = findProblem();
+      if (problem !== null && problem !== previous) world.note(`waiting: ${problem}`);
+      return problem;
+    }, invariant);
+    if (world.failure !== null) throw world.failure;
+  }
+}
