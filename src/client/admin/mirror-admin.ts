@@ -29,7 +29,10 @@ interface BrokerReport {
   readonly syncs: readonly MirrorSyncStatus[];
 }
 
-/** For `create`, the broker determines `sourceClusterId` if it is empty, and otherwise verifies it. */
+/**
+ * For `create`, the broker determines `sourceClusterId` if it is empty, and otherwise verifies it. For a
+ * bucket, it is the ID of a backup, or `none`.
+ */
 export async function changeMirror(admin: Admin, command: OperatorCommand): Promise<void> {
   // Deletion is idempotent, so it would not report a misspelled name.
   if (command.type === 'delete') {

@@ -24,7 +24,7 @@ function broker(settings: Settings): BrokerConfig {
     readFile: () => Buffer.from(`password=${SECRET}`),
     kindOf: () => 'file' as const,
   };
-  return developmentConfig(settings, { hostName: 'localhost', workingDirectory: '/', providers });
+  return developmentConfig(settings, { hostName: 'localhost', workingDirectory: '/' }, providers);
 }
 
 /** Returns the message, which must not contain the secret. */

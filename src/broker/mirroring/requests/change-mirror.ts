@@ -24,18 +24,29 @@ export interface ChangeServices {
   readonly metadataCache: MetadataCache;
 }
 
+/** As the `sourceClusterId` of a bucket, selects only its segments. */
+const NO_BACKUP = 'none';
+
 /** Registers a callback for when the client disconnects, which includes this broker's shutdown. */
 type OnCancelled = (cancel: () => void) => void;
 
 /** @throws BrokerError `CONFIG_INVALID` */
-export async function applyChange(services: ChangeServices, command: OperatorCommand, onCancelled: OnCancelled): Promise<MirrorResult> {
+export async function applyChange(
+  services: ChangeServices,
+  command: OperatorCommand,
+  onCancelled: OnCancelled,
+): Promise<MirrorResult> {
   if (command.type === 'create')
-    return await submit(services, { ...command, sourceClusterId: await identifySource(services, command, onCancelled) });
+    return await submit(services, {
+      ...command,
+      sourceClusterId: await identifySource(services, command, onCancelled),
+    });
   if (command.type === 'alter' && Object.keys(command.settings).length > 0) {
     const found = await refreshMirror(services, command.mirror);
     if (found.errorCode !== ErrorCode.NONE) return found;
     const definition = mirrorDefinition(services.metadataCache.image.configs, command.mirror);
-    if (definition === null) return emptyResult(ErrorCode.REQUEST_TIMED_OUT, "The broker's metadata is stale.");
+    if (definition === null)
+      return emptyResult(ErrorCode.REQUEST_TIMED_OUT, "The broker's metadata is stale.");
     // The source is not contacted, so that a mirror can be altered during an outage.
     openCatalog(services, command.mirror, alteredSettings(definition.settings, command.settings)).close();
   }
@@ -49,15 +60,16 @@ export function refreshMirror(services: ChangeServices, mirror: string): Promise
 
 async function identifySource(
   services: ChangeServices,
-  { mirror, settings, sourceClusterId: expected }: CommandOf<'create'>,
+  { mirror, settings, sourceClusterId }: CommandOf<'create'>,
   onCancelled: OnCancelled,
 ): Promise<string> {
-  const catalog = openCatalog(services, mirror, settings);
+  const expected = sourceClusterId === NO_BACKUP ? '' : sourceClusterId || undefined;
+  const catalog = openCatalog(services, mirror, settings, expected);
   onCancelled(() => catalog.close());
   try {
     const { clusterId } = await catalog.topics(() => false);
-    if (expected !== '' && clusterId !== expected)
-      throw configError([`The source has cluster ID ${clusterId}, but ${expected} was expected.`]);
+    if (expected !== undefined && clusterId !== expected)
+      throw configError([`The source has cluster ID ${clusterId}, but ${sourceClusterId} was expected.`]);
     if (clusterId === services.clusterId && catalog instanceof ClusterCatalog)
       throw configError([`The source has this cluster's ID, ${clusterId}. A cluster cannot mirror itself.`]);
     return clusterId;
@@ -69,10 +81,22 @@ async function identifySource(
   }
 }
 
-function openCatalog({ config, ports }: ChangeServices, name: string, settings: Readonly<Record<string, string>>): SourceCatalog {
+function openCatalog(
+  { config, ports, metadataCache }: ChangeServices,
+  name: string,
+  settings: Readonly<Record<string, string>>,
+  backupId?: string,
+): SourceCatalog {
   parseMirrorSettings(settings);
   const access = openSource(config, ports, { name, settings });
-  return access.kind === 'cluster' ? new ClusterCatalog(ports, access.options) : new BucketCatalog({ ...access, ports });
+  return access.kind === 'cluster'
+    ? new ClusterCatalog(ports, access.options)
+    : new BucketCatalog({
+        ...access,
+        ports,
+        backupId,
+        isLocalTopic: (id) => metadataCache.image.topics.byId(id) !== undefined,
+      });
 }
 
 function submit({ channel }: ChangeServices, command: OperatorCommand): Promise<MirrorResult> {
