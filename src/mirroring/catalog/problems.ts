@@ -58,8 +58,10 @@ export function isBlocker({ severity }: MirrorProblem): boolean {
 
 /** Puts the blockers first, removes duplicates, and keeps a bounded number for each code. */
 export function summarize(problems: readonly MirrorProblem[]): MirrorProblem[] {
-  const distinct = new Map(problems.map((problem) => [`${problem.topic} ${problem.message}`, problem]));
-  const sorted = [...distinct.values()].sort((a, b) => Number(isBlocker(b)) - Number(isBlocker(a)));
+  const distinct = Map.groupBy(problems, ({ topic, message }) => `${topic} ${message}`);
+  const sorted = [...distinct.values()]
+    .flatMap((same) => same.slice(0, 1))
+    .sort((a, b) => Number(isBlocker(b)) - Number(isBlocker(a)));
   const alike = Map.groupBy(sorted, ({ code, severity }) => `${code} ${severity}`);
   return [...alike.values()].flatMap((all) => all.slice(0, MAX_PROBLEMS_PER_CODE));
 }

@@ -37,6 +37,11 @@ const TIMESTAMP_LIMITS: ReadonlySet<string> = new Set([
   'message.timestamp.after.max.ms',
   'message.timestamp.before.max.ms',
 ]);
+const RESTORED_TIERING_CONFIGS: readonly string[] = [
+  'remote.storage.enable',
+  'local.retention.ms',
+  'local.retention.bytes',
+];
 const UNLIMITED = '9223372036854775807';
 const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
 
@@ -78,6 +83,16 @@ export function configChanges(
     else rejections.push(rejection);
   }
   return { configs, rejections };
+}
+
+/** A restored topic starts out tiered if it was, because its records may not fit on the local disks. */
+export function restoredTiering(
+  source: ReadonlyMap<string, string>,
+  broker: BrokerConfig,
+): Record<string, string> {
+  if (!broker.get('remote.log.storage.system.enable') || source.get('remote.storage.enable') !== 'true')
+    return {};
+  return Object.fromEntries([...source].filter(([name]) => RESTORED_TIERING_CONFIGS.includes(name)));
 }
 
 /** Null if the source does not compact the topic. */

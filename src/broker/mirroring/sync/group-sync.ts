@@ -1,5 +1,5 @@
 import { isBlocker } from '../../../mirroring/catalog/problems.ts';
-import type { SourceGroup } from '../../../mirroring/source-catalog.ts';
+import { SourceError, type SourceGroup } from '../../../mirroring/source-catalog.ts';
 import type {
   MirrorProblem,
   MirrorProgress,
@@ -122,7 +122,11 @@ export class GroupSync {
   /** The topics whose offsets still denote the same records on both sides. `TopicSync` reports the others. */
   async #unchangedTopics(names: readonly string[]): Promise<MirroredTopic[]> {
     const session = this.#session;
-    const { matches } = await session.identify(names.flatMap((name) => this.#followed.get(name) ?? []));
+    const { matches, problems } = await session.identify(
+      names.flatMap((name) => this.#followed.get(name) ?? []),
+    );
+    const failure = problems.find((problem) => problem.topic === null && isBlocker(problem));
+    if (failure !== undefined) throw new SourceError(failure.message);
     return [...matches.keys()].filter(
       (topic) => session.topics.isCurrent(topic) && !session.topics.hasDiverged(topic),
     );

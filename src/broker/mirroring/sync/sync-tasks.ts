@@ -35,7 +35,8 @@ export class SyncTasks {
   get status(): MirrorSyncStatus {
     const problems = [
       ...Array.from(this.#cutovers, (cutover) => cutover.problems),
-      ...this.#problems.values(),
+      this.#problems.get(this.#topics) ?? [],
+      this.#problems.get(this.#groups) ?? [],
     ];
     const mirror = this.#session.context.definition.name;
     return { mirror, ...this.#topics.status, ...this.#groups.status, problems: summarize(problems.flat()) };

@@ -5,7 +5,7 @@ import { describeMirrors } from '../../../client/admin/mirror-admin.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import type { TopicImage } from '../../../metadata/topics/topics-image.ts';
 import { blocker } from '../../../mirroring/catalog/problems.ts';
-import { deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
+import { deleteRetentionMsOf, restoredTiering } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
 import type { TopicAttachment } from '../../../protocol/mirrors/mirror-commands.ts';
 import { isWritablePhase } from '../../../protocol/mirrors/mirror-state.ts';
@@ -34,10 +34,11 @@ export class TopicAttacher {
     if (adoption !== null && 'code' in adoption) return [adoption];
     // With this cluster's defaults, it could lose records that the source retains. The catalog reports it.
     if (source.configs === null) return [];
-    const { configs, problems } = updater.changes(topic, source.configs);
+    const { settings, metadataCache, config } = session.context;
+    const { configs: changes, problems } = updater.changes(topic, source.configs);
+    const configs = { ...(session.isBucket ? restoredTiering(source.configs, config) : {}), ...changes };
     const sourceDeleteRetentionMs = deleteRetentionMsOf(source.configs);
     const attachment = { topic, sourceTopicId, partitionCount, configs, sourceDeleteRetentionMs, adoption };
-    const { settings, metadataCache } = session.context;
     const brokerCount = metadataCache.image.cluster.brokers.size;
     let replicationFactor =
       settings.replicationFactor ?? Math.min(source.replicationFactor ?? -1, brokerCount);

@@ -8,7 +8,8 @@ import { TopicAttacher } from './topic-attachment.ts';
 import { forTopics, TopicUpdater } from './topic-updater.ts';
 
 /** Large sources are polled less often than `sync.interval.ms`, so that polls take a fixed share of the CPU. */
-const LISTING_INTERVAL_MS_PER_ENTRY = 2;
+const LISTING_INTERVAL_MS_PER_PARTITION = 2;
+const LISTING_INTERVAL_MS_PER_ENTRY = 5;
 const CONFIG_INTERVAL_MS_PER_TOPIC = 50;
 
 /** Copies the source's topics, partition counts, configs and ACLs. */
@@ -23,6 +24,7 @@ export class TopicSync {
   readonly #session: SyncSession;
   readonly #updater: TopicUpdater;
   #nextConfigsMs = -Infinity;
+  #aclCount = 0;
   /** The topics that had a problem in the last run, whose configs every run reads. */
   #unsettled: ReadonlySet<string | null> = new Set();
 
@@ -40,8 +42,8 @@ export class TopicSync {
     const listing = await this.#list(new Set(followed.map(({ topic }) => topic)), readsAllConfigs);
     const { matches, problems: listingProblems } = session.match(followed, listing);
     if (session.isOtherCluster(listing)) return [...listingProblems];
-    // ACLs come first, so that a new topic is never readable without its DENY rules.
-    const aclProblems = await syncAcls(session);
+    // ACLs come first, so that a new topic already has its DENY rules.
+    const aclProblems = await this.#syncAcls();
     const attacher = new TopicAttacher(session);
     const added = listing.topics.filter(
       ({ name }) => topics.get(name) === undefined && context.settings.includesTopic(name),
@@ -60,7 +62,8 @@ export class TopicSync {
     if (readsAllConfigs)
       this.#nextConfigsMs = session.nowMs + listing.topics.length * CONFIG_INTERVAL_MS_PER_TOPIC;
     this.minIntervalMs =
-      ((session.cluster?.partitionCount ?? 0) + 2 * listing.topics.length) * LISTING_INTERVAL_MS_PER_ENTRY;
+      (session.cluster?.partitionCount ?? 0) * LISTING_INTERVAL_MS_PER_PARTITION +
+      (listing.topics.length + this.#aclCount) * LISTING_INTERVAL_MS_PER_ENTRY;
     const isComplete = !problems.some(({ code }) => code.endsWith('-unavailable'));
     this.status = {
       topicsSyncedMs: isComplete ? startedMs : this.status.topicsSyncedMs,
@@ -81,17 +84,20 @@ export class TopicSync {
       readsAllConfigs || !followed.has(name) || this.#unsettled.has(name);
     return cluster?.topics(isSelected, needsConfigs) ?? catalog.topics(isSelected);
   }
-}
 
-/** The controller writes only the differences. */
-async function syncAcls(session: SyncSession): Promise<MirrorProblem[]> {
-  const { includesAcl } = session.context.settings;
-  if (includesAcl === null) return [];
-  const all = await session.catalog.acls().catch(asOperationalError);
-  if (all instanceof Error) return [blocker('acls-not-copied', null, all.message)];
-  const acls = all.filter(({ principal }) => includesAcl(principal));
-  const { errorCode, message } = await session.submit({ type: 'set-acls', acls });
-  return errorCode === ErrorCode.NONE
-    ? []
-    : [blocker('acls-not-copied', null, `Cannot copy the ACLs: ${message}`)];
+  /** Ends with the last cutover, so that locking down the old cluster does not lock clients out of this one. */
+  async #syncAcls(): Promise<MirrorProblem[]> {
+    const session = this.#session;
+    const { includesAcl } = session.context.settings;
+    if (includesAcl === null || (!session.topics.isEmpty && session.topics.readOnly().length === 0))
+      return [];
+    const all = await session.catalog.acls().catch(asOperationalError);
+    if (all instanceof Error) return [blocker('acls-not-copied', null, all.message)];
+    this.#aclCount = all.length;
+    const acls = all.filter(({ principal }) => includesAcl(principal));
+    const { errorCode, message } = await session.submit({ type: 'set-acls', acls });
+    return errorCode === ErrorCode.NONE
+      ? []
+      : [blocker('acls-not-copied', null, `Cannot copy the ACLs: ${message}`)];
+  }
 }
