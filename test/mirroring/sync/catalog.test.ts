@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ZERO_UUID } from '../../../src/base/uuid.ts';
+import { AclPattern, createAcls } from '../../../src/client/admin/acls.ts';
+import type { Call } from '../../../src/client/call.ts';
+import { ApiVersionTable } from '../../../src/client/connection/api-version-table.ts';
+import { ClusterCatalog } from '../../../src/mirroring/catalog/cluster-catalog.ts';
+import { SourceError } from '../../../src/mirroring/source-catalog.ts';
+import type { Topology } from '../../harness/cluster/virtual-node.ts';
+import { produce, startCluster, T0 } from '../mirror-fixture.ts';
+import { codesOf, commit, join, WITH_ACLS, withGroups } from './sync-helpers.ts';
+
+const KAFKA_2_1_VERSIONS: Record<string, number> = {
+  Metadata: 7,
+  ListOffsets: 4,
+  OffsetFetch: 5,
+  FindCoordinator: 2,
+  DescribeGroups: 2,
+  ListGroups: 2,
+  DescribeAcls: 1,
+  DescribeConfigs: 2,
+};
+const all = () => true;
+
+async function startSource(topology: Partial<Topology>) {
+  const source = await startCluster(0, topology);
+  await source.createTopic('t', [[1]]);
+  // The two groups belong to different partitions of the offsets topic.
+  for (const groupId of ['g', 'h']) await commit(source, { t: 1 }, groupId);
+  const open = () => new ClusterCatalog(source.clientPorts, source.clientOptions);
+  return { source, catalog: open(), open };
+}
+
+test('the API versions of Kafka 2.1 suffice, also for more groups than one request covers', async (t) => {
+  const { source, catalog } = await startSource({ settings: WITH_ACLS });
+  await produce(source, ['a']);
+  await withGroups(source, (groups) =>
+    Promise.all(
+      Array.from({ length: 120 }, (_, offset) => groups.commitOffsets(`g${offset}`, [{ ...T0, offset }])),
+    ),
+  );
+  await join(source, 't');
+  const latest = await source.wait(catalog.groups(all, true));
+  assert.equal(latest.groups.length, 122);
+  t.mock.method(
+    ApiVersionTable.prototype,
+    'latestUsableVersion',
+    (call: Call<never, unknown>, maxVersion: number) =>
+      KAFKA_2_1_VERSIONS[call.name] ?? Math.min(call.maxVersion, maxVersion),
+  );
+  const { topics } = await source.wait(catalog.topics((name) => name === 't'));
+  assert.deepEqual([topics[0]?.topicId, topics[0]?.configs?.get('cleanup.policy')], [ZERO_UUID, 'delete']);
+  assert.deepEqual(await source.wait(catalog.offsets(topics)), [
+    { ...T0, logStartOffset: 0, highWatermark: 1 },
+  ]);
+  assert.deepEqual(await source.wait(catalog.groups(all, true)), latest);
+  assert.deepEqual((await source.wait(catalog.activeGroups(all))).groups, [
+    { groupId: 'g', assignedTopics: new Set(['t']), isRebalancing: false },
+  ]);
+  assert.deepEqual(await source.wait(catalog.acls()), []);
+});
+
+test('a dead broker makes the groups incomplete, also once the metadata omits it', async () => {
+  const { source, catalog, open } = await startSource({
+    brokers: [1, 2],
+    settings: { 'offsets.topic.replication.factor': '1' },
+  });
+  const { topics } = await source.wait(catalog.topics(all));
+  await assert.rejects(source.wait(catalog.acls()), /SECURITY_DISABLED/);
+  source.node(1).kill();
+  for (const isUnfenced of [true, false]) {
+    await source.waitUntil(
+      'broker 2 has the state',
+      () => source.node(2).image.cluster.isUnfenced(1) === isUnfenced,
+    );
+    const result = await source.wait(open().groups(all));
+    assert.deepEqual([result.groups.length, codesOf(result)], [1, ['offsets-unreadable']]);
+    assert.ok((await source.wait(catalog.topics(all))).topics.every(({ configs }) => configs !== null));
+    await assert.rejects(source.wait(catalog.offsets(topics)), SourceError);
+  }
+  source.node(2).kill();
+  await assert.rejects(source.wait(catalog.topics(all)), SourceError);
+  await assert.rejects(source.wait(catalog.groups(all)), SourceError);
+});
+
+test('missing permissions and share groups are reported', async () => {
+  const { source, catalog } = await startSource({ settings: WITH_ACLS });
+  await withGroups(source, (groups) => groups.shareOffsets.alter('queue', [{ ...T0, offset: 0 }]));
+  const describe = {
+    patternType: AclPattern.LITERAL,
+    principal: 'User:ANONYMOUS',
+    host: '*',
+    operation: 8,
+    permission: 'allow',
+  } as const;
+  await source.wait(
+    createAcls(source.admin, [
+      { ...describe, resourceType: 2, resourceName: 't' },
+      { ...describe, resourceType: 3, resourceName: 'g' },
+      { ...describe, resourceType: 3, resourceName: '*', principal: 'User:other' },
+    ]),
+  );
+  const listing = await source.wait(catalog.topics((name) => name === 't'));
+  assert.deepEqual([listing.topics[0]?.configs, codesOf(listing)], [null, ['configs-unreadable t']]);
+  const result = await source.wait(catalog.groups(all));
+  assert.deepEqual(
+    [result.groups.length, codesOf(result)],
+    [1, ['(groups-hidden)', '(share-group)', 'offsets-denied']],
+  );
+});
