@@ -37,6 +37,7 @@ import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
 import { TRAFFIC_OPTIONS, trafficRows } from './rows/traffic.ts';
 import { transactionRows } from './rows/transactions.ts';
 import { zeroCopyRows } from './rows/zero-copy.ts';
+import { MIRRORING_OPTIONS, mirroringRows } from './mirroring/mirroring.ts';
 import { TIERING_OPTIONS } from './tiering/plan.ts';
 import { tieringRows } from './tiering/tiering.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
@@ -198,6 +199,13 @@ export const BENCHES: readonly Bench[] = [
     measuresWallClock: true,
     options: TIERING_OPTIONS,
     run: tieringRows,
+  },
+  {
+    name: 'mirroring',
+    title: 'Mirroring, compared with replication',
+    measuresWallClock: false,
+    options: MIRRORING_OPTIONS,
+    run: mirroringRows,
   },
   {
     name: 'outages',

@@ -1,6 +1,7 @@
 /** Creates benchmark topics with the built-in client and fills them with the load generator. */
 import { readdirSync } from 'node:fs';
 import { Admin } from '../src/client/admin/admin.ts';
+import type { ClientPorts } from '../src/client/cluster.ts';
 import { createPorts } from '../src/io/node/ports.ts';
 import type { Uuid } from '../src/base/uuid.ts';
 import { eventually } from '../test/harness/wait.ts';
@@ -35,12 +36,12 @@ export async function deleteTopic(
 
 export async function withAdmin<T>(
   broker: Pick<Server, 'port'>,
-  use: (admin: Admin) => Promise<T>,
+  use: (admin: Admin, ports: ClientPorts) => Promise<T>,
 ): Promise<T> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {
-    return await use(admin);
+    return await use(admin, ports);
   } finally {
     admin.close();
     await new Promise<void>((done) => ports.network.shutdown(done));

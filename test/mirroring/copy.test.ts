@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { buildEmptyBatch } from '../../src/records/builder.ts';
+import { PRODUCE } from '../../src/client/apis.ts';
+import { buildBatch, buildEmptyBatch } from '../../src/records/builder.ts';
+import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
 
 const REPLICATED = { brokers: [11, 12, 13] };
@@ -127,17 +129,29 @@ test('clients cannot write or delete, and a transaction that tried to can abort'
   assert.deepEqual(await consume(destination), ['0:a', '1:b']);
 });
 
-test('the first producers of a chain of clusters, which have the same ID, lose nothing', async () => {
+async function produceAsFirstProducer(cluster: VirtualBrokers) {
+  const records = [{ key: null, value: Buffer.from('a'), timestampMs: cluster.clock.wallMs() }];
+  const buffer = buildBatch(
+    { records, producerId: 0, producerEpoch: 0, baseSequence: 0 },
+    cluster.clientPorts.compute,
+  );
+  const topicId = cluster.image.topics.byName('t')?.id ?? assert.fail();
+  const topicData = [{ topicId, partitionData: [{ index: 0, records: buffer }] }];
+  await cluster.runFor(100);
+  await cluster.wait(cluster.admin.request(PRODUCE, () => ({ acks: -1, timeoutMs: 1000, topicData })));
+}
+
+test('producers with the same ID in a chain of clusters lose nothing', async () => {
   const first = await startPair();
   const second = new MirrorFixture(first.destination, await startCluster(2, {}, first.source));
   await first.source.createTopic('t', [[1]]);
   for (const mirror of [first, second]) {
-    await produce(mirror.source, ['a']);
+    await produceAsFirstProducer(mirror.source);
     await mirror.create();
     await mirror.catchUp();
     await mirror.cutOver('promote');
   }
-  await produce(second.destination, ['a']);
+  await produceAsFirstProducer(second.destination);
   assert.deepEqual(await consume(second.destination), ['0:a', '1:a', '2:a']);
   assert.equal(leaderLog(second.destination).producerCount, 3);
 });
@@ -160,7 +174,7 @@ test('a failover aborts and reports the open transaction, and the lag grows unti
   const { seal } = await mirror.partition();
   assert.deepEqual(
     [seal?.endOffset, seal?.sourceEndOffset, seal?.openTransactions],
-    [2, 2, [{ sourceProducerId: 1, firstOffset: 1 }]],
+    [2, 2, [{ sourceProducerId: [...leaderLog(source).producers()].at(-1)?.producerId, firstOffset: 1 }]],
   );
   await produce(destination, ['b']);
   assert.deepEqual(await consume(destination), ['0:a', '3:b']);
