@@ -5,6 +5,7 @@
 export type LogEvent =
   | 'acl.decision'
   | 'acl.decisions_suppressed'
+  | 'backup.failed'
   | 'broker.controlled_shutdown_failed'
   | 'broker.controller_request_failed'
   | 'broker.fenced'

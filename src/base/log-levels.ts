@@ -17,6 +17,7 @@ type AreaOf<Event> = Event extends `${infer Area}.${string}` ? Area : never;
 /** A record, so that the type checker rejects a missing area. */
 const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   acl: true,
+  backup: true,
   broker: true,
   cleaner: true,
   cluster: true,

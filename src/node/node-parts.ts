@@ -1,4 +1,5 @@
 import type { BrokerLifecycle } from '../broker/cluster/broker-lifecycle.ts';
+import type { Backup } from '../broker/mirroring/backup/backup.ts';
 import type { Mirrors } from '../broker/mirroring/mirrors.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
@@ -31,6 +32,8 @@ export class NodeParts {
   moves: ReplicaMoves | null = null;
   /** Null if tiered storage is disabled. */
   tiering: TieredStorage | null = null;
+  /** Null if tiered storage or its backup is disabled. */
+  backup: Backup | null = null;
   mirrors: Mirrors | null = null;
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];

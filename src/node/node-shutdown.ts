@@ -102,8 +102,7 @@ export class NodeShutdown {
   }
 
   async #drain(timeoutMs: number): Promise<void> {
-    this.#parts.mirrors?.close();
-    this.#parts.tiering?.close();
+    this.#stopCopying();
     const server = this.#parts.server;
     if (server === null) return;
     await this.#drainWithTimeout(
@@ -145,9 +144,14 @@ export class NodeShutdown {
     this.#options.timerWheel.cancel(timer);
   }
 
-  #abortServer(): void {
+  #stopCopying(): void {
     this.#parts.mirrors?.close();
+    this.#parts.backup?.close();
     this.#parts.tiering?.close();
+  }
+
+  #abortServer(): void {
+    this.#stopCopying();
     this.#parts.apis?.stopWaiting();
     this.#parts.server?.abort();
   }

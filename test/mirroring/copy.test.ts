@@ -167,6 +167,7 @@ test('a failover aborts and reports the open transaction, and the lag grows unti
   await mirror.create({ 'replication.factor': '3' });
   await mirror.catchUp();
   assert.equal((await mirror.partition()).progress?.lagMs, 0);
+  const sourceProducerId = [...leaderLog(source).producers()].at(-1)?.producerId;
   source.node(1).freeze();
   await source.runFor(20_000);
   assert.equal(Math.floor(((await mirror.partition()).progress?.lagMs ?? 0) / 2000), 10);
@@ -174,7 +175,7 @@ test('a failover aborts and reports the open transaction, and the lag grows unti
   const { seal } = await mirror.partition();
   assert.deepEqual(
     [seal?.endOffset, seal?.sourceEndOffset, seal?.openTransactions],
-    [2, 2, [{ sourceProducerId: [...leaderLog(source).producers()].at(-1)?.producerId, firstOffset: 1 }]],
+    [2, 2, [{ sourceProducerId, firstOffset: 1 }]],
   );
   await produce(destination, ['b']);
   assert.deepEqual(await consume(destination), ['0:a', '3:b']);

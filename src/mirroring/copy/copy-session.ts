@@ -248,7 +248,8 @@ export class CopySession implements RecordSink {
     if (sparseEndOffset < 0 || retentionMs === null || this.#isEmpty) return true;
     if (sparseEndOffset <= state.uncheckedEndOffset) return true;
     const behindMs =
-      host.clock.wallMs() - Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
+      (offsets.compactedMs ?? host.clock.wallMs()) -
+      Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
     if (behindMs <= retentionMs) return true;
     const reason =
       `The source has compacted records after offset ${log.logEndOffset - 1} while this copy was more than ` +

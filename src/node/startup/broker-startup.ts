@@ -9,6 +9,7 @@ import { nodeFindings } from '../findings/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
+import { startBackup } from './backup.ts';
 import { openDataLogs } from './data-logs.ts';
 import { createBrokerLifecycle } from './registration.ts';
 import { createReplicas, type Replicas } from './replicas.ts';
@@ -75,6 +76,7 @@ export class BrokerStartup {
     // Has no effect if loading was already started above.
     partitions.start();
     replicas.tiering?.start();
+    parts.backup = startBackup(this.#context, parts, this.#hasRecentHeartbeat);
     const { groups } = (parts.apis as RequestHandling).coordinators;
     replicas.mirrors.start(groups);
     partitions.onceSettled(() => {
