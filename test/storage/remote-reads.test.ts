@@ -9,6 +9,7 @@ import { ShareCluster } from '../share/share-cluster.ts';
 
 const cluster = await ShareCluster.start({
   'odradek.remote.storage': 's3://bucket/prefix',
+  'odradek.remote.backup.interval.ms': '0',
   'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
   'remote.log.manager.task.interval.ms': '500',
   'errors.deadletterqueue.auto.create.topics.enable': 'true',

@@ -187,7 +187,8 @@ export class PartitionRestore {
 
 /** Objects also vanish when their topic is deleted, so that alone must not delete restored records. */
 function offsetsOf(log: StoredLog): SourceOffsets {
-  return { logStartOffset: log.deletedOffset, highWatermark: log.endOffset };
+  const compaction = log.objects.copy && { compactedMs: log.uploadedMs };
+  return { logStartOffset: log.deletedOffset, highWatermark: log.endOffset, ...compaction };
 }
 
 function concatenate(batches: readonly VerifiedBatch[], first: number): Buffer {

@@ -16,12 +16,13 @@ export const TIERED_TOPIC_CONFIGS = {
   'file.delete.delay.ms': '0',
 } as const;
 
-/** Broker settings with which segments are uploaded and deleted locally within a second. */
+/** Broker settings with which segments are uploaded and deleted locally within a second, without a backup. */
 export function fastTieringSettings(brokerCount: number): Record<string, string> {
   return {
     'rlmm.config.remote.log.metadata.topic.num.partitions': '3',
     'rlmm.config.remote.log.metadata.topic.replication.factor': String(brokerCount),
     'rlmm.config.remote.log.metadata.topic.min.isr': String(Math.ceil(brokerCount / 2)),
+    'odradek.remote.backup.interval.ms': '0',
     'remote.log.manager.task.interval.ms': '250',
     'log.retention.check.interval.ms': '250',
     'log.initial.task.delay.ms': '0',
