@@ -2,24 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZERO_UUID } from '../../../src/base/uuid.ts';
 import { AclPattern, createAcls } from '../../../src/client/admin/acls.ts';
-import type { Call } from '../../../src/client/call.ts';
-import { ApiVersionTable } from '../../../src/client/connection/api-version-table.ts';
 import { ClusterCatalog } from '../../../src/mirroring/catalog/cluster-catalog.ts';
 import { SourceError } from '../../../src/mirroring/source-catalog.ts';
 import type { Topology } from '../../harness/cluster/virtual-node.ts';
 import { produce, startCluster, T0 } from '../mirror-fixture.ts';
-import { codesOf, commit, join, WITH_ACLS, withGroups } from './sync-helpers.ts';
+import { codesOf, commit, join, useOldApiVersions, WITH_ACLS, withGroups } from './sync-helpers.ts';
 
-const KAFKA_2_1_VERSIONS: Record<string, number> = {
-  Metadata: 7,
-  ListOffsets: 4,
-  OffsetFetch: 5,
-  FindCoordinator: 2,
-  DescribeGroups: 2,
-  ListGroups: 2,
-  DescribeAcls: 1,
-  DescribeConfigs: 2,
-};
 const all = () => true;
 
 async function startSource(topology: Partial<Topology>) {
@@ -42,12 +30,7 @@ test('the API versions of Kafka 2.1 suffice, also for more groups than one reque
   await join(source, 't');
   const latest = await source.wait(catalog.groups(all, true));
   assert.equal(latest.groups.length, 122);
-  t.mock.method(
-    ApiVersionTable.prototype,
-    'latestUsableVersion',
-    (call: Call<never, unknown>, maxVersion: number) =>
-      KAFKA_2_1_VERSIONS[call.name] ?? Math.min(call.maxVersion, maxVersion),
-  );
+  useOldApiVersions(t);
   const { topics } = await source.wait(catalog.topics((name) => name === 't'));
   assert.deepEqual([topics[0]?.topicId, topics[0]?.configs?.get('cleanup.policy')], [ZERO_UUID, 'delete']);
   assert.deepEqual(await source.wait(catalog.offsets(topics)), [

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../../src/client/admin/configs.ts';
 import { GroupAdmin } from '../../../src/client/admin/group-admin.ts';
+import type { Call } from '../../../src/client/call.ts';
+import { ApiVersionTable } from '../../../src/client/connection/api-version-table.ts';
 import { GroupMember } from '../../../src/client/consumer/group-member.ts';
 import type { MirrorProblem } from '../../../src/protocol/mirrors/mirror-status.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
@@ -12,6 +15,27 @@ export const WITH_ACLS: Settings = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
 };
+
+const KAFKA_2_1_VERSIONS: Record<string, number> = {
+  Metadata: 7,
+  ListOffsets: 4,
+  OffsetFetch: 5,
+  FindCoordinator: 2,
+  DescribeGroups: 2,
+  ListGroups: 2,
+  DescribeAcls: 1,
+  DescribeConfigs: 2,
+};
+
+/** Makes all clients use the versions of Kafka 2.1 for the APIs that describe a source. */
+export function useOldApiVersions(t: TestContext) {
+  t.mock.method(
+    ApiVersionTable.prototype,
+    'latestUsableVersion',
+    (call: Call<never, unknown>, maxVersion: number) =>
+      KAFKA_2_1_VERSIONS[call.name] ?? Math.min(call.maxVersion, maxVersion),
+  );
+}
 
 /** Mirrors the topics `t` and `u`, with three records each, of which the group `g` has consumed one. */
 export async function startMirroring(destination: Partial<Topology> = {}, settings: Settings = {}) {

@@ -11,6 +11,7 @@ import {
   setConfig,
   startMirroring,
   synchronize,
+  useOldApiVersions,
   WITH_ACLS,
 } from './sync-helpers.ts';
 
@@ -57,6 +58,26 @@ test('nothing follows from a deleted or recreated topic, or from another cluster
   assert.deepEqual([configsOf(destination, 't'), configsOf(destination, 'u')], [{}, {}]);
   assert.deepEqual(await committed(destination), { t: 1, u: 1 });
   assert.equal(destination.image.topics.byName('v'), undefined);
+});
+
+test('nothing follows from a recreated topic without an ID, before or after its partition stops', async (t) => {
+  useOldApiVersions(t);
+  const pair = await startMirroring();
+  const { source, destination } = pair;
+  await synchronize(pair);
+  await source.wait(source.admin.deleteTopics(['t']));
+  await source.runFor(10_000);
+  await source.createTopic('t', [[1]], { 'retention.ms': '5' });
+  await setConfig(source, 'u', 'retention.ms', '-1');
+  await commit(source, { t: 0, u: 2 });
+  await pair.waitUntil('t stops', ({ topics }) => topics[0]?.partitions[0]?.stop !== null);
+  await synchronize(pair);
+  await pair.cutOver('failover');
+  assert.deepEqual(
+    [configsOf(destination, 't'), configsOf(destination, 'u')],
+    [{}, { 'retention.ms': '-1' }],
+  );
+  assert.deepEqual(await committed(destination), { t: 1, u: 2 });
 });
 
 test('of the existing topics, only an empty schemas topic is adopted', async () => {

@@ -22,7 +22,6 @@ export class TopicSync {
   /** The least time between two runs. */
   minIntervalMs = 0;
   readonly #session: SyncSession;
-  readonly #updater: TopicUpdater;
   #nextConfigsMs = -Infinity;
   #aclCount = 0;
   /** The topics that had a problem in the last run, whose configs every run reads. */
@@ -30,7 +29,6 @@ export class TopicSync {
 
   constructor(session: SyncSession) {
     this.#session = session;
-    this.#updater = new TopicUpdater(session);
   }
 
   async run(): Promise<MirrorProblem[]> {
@@ -44,6 +42,7 @@ export class TopicSync {
     if (session.isOtherCluster(listing)) return [...listingProblems];
     // ACLs come first, so that a new topic already has its DENY rules.
     const aclProblems = await this.#syncAcls();
+    const updater = new TopicUpdater(session);
     const attacher = new TopicAttacher(session);
     const added = listing.topics.filter(
       ({ name }) => topics.get(name) === undefined && context.settings.includesTopic(name),
@@ -55,8 +54,8 @@ export class TopicSync {
     const problems = [
       ...listingProblems,
       ...aclProblems,
-      ...(await forTopics(session, added, (source) => attacher.attach(source, this.#updater))),
-      ...(await forTopics(session, candidates, ([topic, source]) => this.#updater.update(topic, source))),
+      ...(await forTopics(session, added, (source) => attacher.attach(source, updater))),
+      ...(await forTopics(session, candidates, ([topic, source]) => updater.update(topic, source))),
     ];
     this.#unsettled = new Set(problems.map(({ topic }) => topic));
     if (readsAllConfigs)

@@ -1,4 +1,5 @@
 import { ErrorCode, isRetriable } from '../../../base/errors.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
 import { DynamicBrokerConfigs } from '../../../config/dynamic/dynamic-broker-configs.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import { effectiveBrokerConfig } from '../../../metadata/configs/effective-broker-config.ts';
@@ -7,15 +8,16 @@ import { blocker, warning } from '../../../mirroring/catalog/problems.ts';
 import { configChanges, deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
-import { fenceOf, type MirroredTopic } from './mirrored-topics.ts';
+import { fenceOf, isDivergence, type MirroredTopic } from './mirrored-topics.ts';
 import type { CommandResult, SyncSession } from './sync-session.ts';
 
 const CONCURRENT_TOPICS = 100;
 
-/** Applies the source's configs and partition counts. */
+/** Applies the source's configs and partition counts. Lives for one pass over the topics. */
 export class TopicUpdater {
   readonly #session: SyncSession;
   readonly #brokerConfigs: DynamicBrokerConfigs;
+  #progress: ReturnType<SyncSession['progress']> | null = null;
 
   constructor(session: SyncSession) {
     this.#session = session;
@@ -45,6 +47,10 @@ export class TopicUpdater {
       partitionCount === localCount && sourceDeleteRetentionMs === topic.sourceDeleteRetentionMs;
     if ((isOtherwiseEqual && Object.keys(configs).length === 0) || session.topics.hasDiverged(topic))
       return problems;
+    if (await this.#mayBeRecreated(topic)) {
+      const message = `Changes to ${topic.topic} are not copied until all its partitions have reached the source.`;
+      return [...problems, blocker('source-unavailable', topic.topic, message)];
+    }
     const command = {
       type: 'update-topic',
       ...fenceOf(topic),
@@ -56,6 +62,17 @@ export class TopicUpdater {
     if (result.errorCode === ErrorCode.INVALID_CONFIG && !isOtherwiseEqual)
       await session.submit({ ...command, configs: {} });
     return [...problems, ...commandProblems(topic.topic, result)];
+  }
+
+  /** Without topic IDs, only the leaders can detect a recreated topic, once they reach the source again. */
+  async #mayBeRecreated(topic: MirroredTopic): Promise<boolean> {
+    if (topic.sourceTopicId !== ZERO_UUID || topic.phase !== 'mirroring') return false;
+    const session = this.#session;
+    this.#progress ??= session.progress(session.topics.readOnly());
+    const reports = (await this.#progress).get(topic.topic) ?? [];
+    return session.topics
+      .partitions(topic)
+      .some(({ stop }, i) => (stop === null ? reports[i]?.state !== 'mirroring' : isDivergence(stop)));
   }
 }
 
