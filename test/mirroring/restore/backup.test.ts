@@ -1,0 +1,238 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Random } from '../../../src/base/random.ts';
+import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs.ts';
+import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
+import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
+import { consume, leaderLog, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
+import { BucketFixture } from './bucket-fixture.ts';
+
+const LOCATION = 's3://bucket/prefix';
+const COPIES = 'prefix/odradek-backup/v1/copies/';
+const settings = {
+  'odradek.remote.storage': LOCATION,
+  'odradek.remote.backup.interval.ms': '1000',
+  'remote.log.manager.task.interval.ms': '500',
+  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+  'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
+  'rlmm.config.remote.log.metadata.topic.min.isr': '1',
+  'log.cleaner.backoff.ms': '200',
+};
+/** Tombstones disappear with the second cleaning pass. */
+const EAGER = { 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0', 'segment.ms': '100' };
+
+async function startCompacted(configs = {}, brokers = [1]) {
+  const cluster = await startCluster(0, { settings, brokers });
+  await cluster.createTopic('t', [brokers], { 'cleanup.policy': 'compact', ...configs });
+  const { topicId } = leaderLog(cluster);
+  const store = cluster.objectStore;
+  const producer = cluster.producer();
+  const history: { key: string; value: string | null }[] = [];
+  const tableOf = (records: typeof history) =>
+    new Map(
+      [...new Map(records.map(({ key, value }) => [key, value]))].filter(([, value]) => value !== null),
+    );
+  /** The size of a tombstone is null. */
+  const write = async (key: string, sizeBytes: number | null = 0) => {
+    const value = sizeBytes === null ? null : String(history.length);
+    history.push({ key, value });
+    await cluster.wait(producer.send({ ...T0, key, value: value?.padEnd(sizeBytes ?? 0) ?? null }));
+    await cluster.runFor(250);
+  };
+  /** Checks that the bucket has the table as of some offset, and returns that offset. */
+  const restore = (bucket = BucketFixture.snapshotOf(store)) => {
+    const { records, outcome, fetchOffset } = bucket.read(topicId);
+    assert.equal(outcome, '');
+    assert.deepEqual(tableOf(records), tableOf(history.slice(0, fetchOffset)));
+    return fetchOffset;
+  };
+  const awaitBackup = async () => {
+    await cluster.runFor(3000);
+    assert.equal(restore(), history.length);
+  };
+  return { cluster, store, topicId, write, restore, awaitBackup };
+}
+
+function failures(cluster: VirtualBrokers) {
+  return cluster
+    .node(1)
+    .log.flatMap(({ event, why }) => (event === 'backup.failed' ? why : []))
+    .join();
+}
+
+test('a backup uploads only changes, and removes the copies that are no longer needed', async () => {
+  const { cluster, store, write, awaitBackup } = await startCompacted();
+  await write('large', 100_000);
+  await awaitBackup();
+  const uploads = new Map<string, number>();
+  store.onPut = (key, { length }) => uploads.set(key, length);
+  const keyCount = store.keys().length;
+  await cluster.runFor(5000);
+  assert.ok([...uploads.keys()].every((key) => key.includes('/heartbeat.')));
+  assert.equal(store.keys().length, keyCount);
+  const { backupMs } = await BucketFixture.snapshotOf(store).describe();
+  assert.ok(cluster.clock.wallMs() - (backupMs ?? 0) < 2000);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  for (const key of 'abcdefgh') await write(key);
+  await awaitBackup();
+  assert.ok(Math.max(...uploads.values()) < 10_000);
+  const parts = () => store.keys(COPIES).filter((key) => key.endsWith('.part'));
+  assert.equal(parts().length, 2);
+
+  store.objects.delete(parts()[0] ?? '');
+  await write('repair');
+  await awaitBackup();
+
+  const change = { name: 'cleanup.policy', value: 'delete', operation: ConfigOperation.SET };
+  await cluster.wait(alterConfigs(cluster.admin, [{ type: ConfigResourceType.TOPIC, name: 't' }], [change]));
+  await cluster.runFor(2000);
+  assert.deepEqual(parts(), []);
+  assert.match((await BucketFixture.snapshotOf(store).describe()).report, /topic-not-uploaded: .*0 to 9/);
+  await cluster.wait(cluster.admin.deleteTopics(['t']));
+  await cluster.runFor(2000);
+  assert.deepEqual(
+    store.keys().filter((key) => key.includes('/copy.')),
+    [],
+  );
+});
+
+test('a tombstone that expires during an outage does not resurrect its key', async () => {
+  const { cluster, store, topicId, write, awaitBackup } = await startCompacted(EAGER);
+  await write('large', 100_000);
+  await write('deleted');
+  await awaitBackup();
+  store.faults.isDown = true;
+  await write('deleted', null);
+  for (const key of 'abcdef') await write(key);
+  assert.ok(!(await consume(cluster)).includes('2:null'));
+  assert.match(await cluster.metrics(1), /^odradek_backup_failures_total [1-9]/m);
+  store.faults.clear();
+  await awaitBackup();
+  const follower = BucketFixture.snapshotOf(store).read(topicId, { endOffset: 2, sourceEpoch: 0 });
+  assert.equal(follower.outcome, 'tombstones-expired');
+});
+
+for (const retentionMs of ['0', '86400000'])
+  test(`compaction during a copy neither resurrects nor drops a key, with delete.retention.ms=${retentionMs}`, async () => {
+    const { cluster, store, write, restore, awaitBackup } = await startCompacted({
+      ...EAGER,
+      'delete.retention.ms': retentionMs,
+    });
+    store.faults.isDown = true;
+    await write('deleted');
+    for (const key of 'abcdef') await write(key, 900_000);
+    await write('updated');
+    store.faults.clear();
+    store.faults.isFrozen = true;
+    store.faults.affects = ({ key }) => key.endsWith('.part');
+    await cluster.runFor(2000);
+    await write('deleted', null);
+    for (const key of ['updated', 'w', 'x', 'y', 'z']) await write(key);
+    store.faults.clear();
+    await cluster.waitUntil('there is a copy', () => store.keys().some((key) => /copy\..*gz$/.test(key)));
+    restore();
+    await awaitBackup();
+  });
+
+test("a former leader does not delete its successor's copy", async () => {
+  const { cluster, store, write, awaitBackup } = await startCompacted({}, [1, 2]);
+  await write('a');
+  await awaitBackup();
+  store.onPut = (key, _content, client) => {
+    if (client === 'n1' && /copy\..*gz$/.test(key)) cluster.node(1).freeze();
+  };
+  await write('b');
+  await cluster.waitUntil('leadership has moved', () => cluster.partition('t').leader === 2);
+  await write('c');
+  await awaitBackup();
+  cluster.node(1).thaw();
+  await awaitBackup();
+});
+
+test('the bucket is consistent after every request, despite crashes and delayed writes', async () => {
+  const { cluster, store, write, restore, awaitBackup } = await startCompacted(EAGER, [1, 2]);
+  const random = new Random(1);
+  await write('large', 2000);
+  await awaitBackup();
+  const snapshots: BucketFixture[] = [];
+  store.onPut = store.onDelete = (key: string) => {
+    if (key.includes('/copy.')) snapshots.push(BucketFixture.snapshotOf(store));
+  };
+  Object.assign(store.faults, {
+    errorRate: 0.02,
+    lostResponseRate: 0.02,
+    lateWriteRate: 0.1,
+    latencyMs: [1, 80],
+  });
+  for (let i = 1; i <= 90; i++) {
+    const [key = 0, kind = 0] = random.bytes(2);
+    await write(String(key % 8), kind % 3 === 0 ? null : 0);
+    if (i % 30 !== 15) continue;
+    const { leader } = cluster.partition('t');
+    cluster.node(leader).kill();
+    await cluster.startNode(leader);
+  }
+  store.faults.clear();
+  await awaitBackup();
+  assert.ok(new Set(snapshots.map((snapshot) => restore(snapshot))).size > 5);
+});
+
+test('the copy of a partition whose only replica was lost is kept', async () => {
+  const { cluster, write, restore, awaitBackup } = await startCompacted();
+  await write('a');
+  await awaitBackup();
+  const { path } = leaderLog(cluster);
+  await cluster.stopNode(1);
+  cluster.disk(1).rename(path, '/lost');
+  await cluster.startNode(1);
+  await produce(cluster, ['x', 'y']);
+  await cluster.runFor(3000);
+  assert.equal(restore(), 1);
+  assert.match(failures(cluster), /t-0: the log has lost all records of its backup/);
+});
+
+test('a cluster with the same ID and prefix restores across a hole, and aborts the open transaction', async () => {
+  const source = await startCluster(0, { settings });
+  const store = source.objectStore;
+  await source.createTopic('__transaction_state', [[1]]);
+  await source.createTopic('t', [[1]], { 'remote.storage.enable': 'true', 'internal.segment.bytes': '145' });
+  await produce(source, ['a', 'b', 'c', 'd', 'e']);
+  const producer = source.producer({ transactionalId: 'tx' });
+  await source.wait(producer.begin());
+  await produce(source, ['f'], producer);
+  await source.wait(producer.commit());
+  await source.wait(source.admin.deleteRecords([{ ...T0, offset: 1 }]));
+  await source.runFor(10_000);
+  for (const node of source.nodes) node.kill();
+  await source.runFor(100);
+  for (const key of store.keys()) if (key.includes('/00000000000000000002-')) store.objects.delete(key);
+  const before = new Map(store.objects);
+  const { clusterId: backupId, report } = await BucketFixture.snapshotOf(store).describe();
+  assert.match(report, /records-not-uploaded: .*offsets 6 to 6 of t-0/);
+
+  const destination = await startCluster(1, { settings, clusterId: backupId.slice(0, 22) }, source);
+  await destination.createTopic('other', [[11]]);
+  await destination.runFor(3000);
+  const bucket = BucketFixture.snapshotOf(store);
+  await assert.rejects(bucket.describe(), new RegExp(`several clusters.*${backupId}`));
+  const isLocalTopic = (topicId: string) => destination.image.topics.byId(topicId) !== undefined;
+  assert.equal((await bucket.describe({ isLocalTopic })).clusterId, backupId);
+
+  const f = new MirrorFixture(source, destination);
+  await f.change({
+    type: 'create',
+    mirror: 'm',
+    sourceClusterId: backupId,
+    settings: { 'remote.storage': LOCATION },
+  });
+  await f.waitUntil('the hole is found', ({ topics }) => Boolean(topics[0]?.partitions[0]?.stop));
+  assert.deepEqual((await f.partition()).stop?.loss, { startOffset: 2, endOffset: 4 });
+  await f.resume(true);
+  await f.catchUp();
+  await f.cutOver('failover');
+  assert.equal((await f.partition()).seal?.openTransactions[0]?.firstOffset, 5);
+  await produce(destination, ['g']);
+  assert.deepEqual(await consume(destination), ['1:b', '4:e', '7:g']);
+  for (const [key, bytes] of before) assert.equal(store.objects.get(key), bytes, key);
+});
