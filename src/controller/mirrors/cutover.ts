@@ -3,11 +3,26 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Steps } from '../../base/steps.ts';
 import { mirrorEntries, parsePartitionState } from '../../metadata/mirrors/mirror-records.ts';
 import type { CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
-import type { MirrorPartitionState, MirrorPhase, MirrorTopicState } from '../../protocol/mirrors/mirror-state.ts';
+import type {
+  MirrorPartitionState,
+  MirrorPhase,
+  MirrorTopicState,
+} from '../../protocol/mirrors/mirror-state.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
-import { type AttachedTopic, attachedTopic, changePartitionStates, ITEMS_PER_STEP, markerRecord, nextPart, type Outcome, type RecordGroup, staleError, stateRecord } from './mirror-changes.ts';
+import {
+  type AttachedTopic,
+  attachedTopic,
+  changePartitionStates,
+  ITEMS_PER_STEP,
+  markerRecord,
+  nextPart,
+  type Outcome,
+  type RecordGroup,
+  staleError,
+  stateRecord,
+} from './mirror-changes.ts';
 
 interface Transition {
   readonly from: readonly MirrorPhase[];
@@ -24,14 +39,20 @@ const TRANSITIONS = {
 
 const MAX_REASON_LENGTH = 1000;
 
-export function* beginCutover(context: ControllerContext, command: CommandOf<'begin-cutover'>): Steps<Outcome> {
+export function* beginCutover(
+  context: ControllerContext,
+  command: CommandOf<'begin-cutover'>,
+): Steps<Outcome> {
   const pending = yield* pendingTopics(context, command, TRANSITIONS[command.mode]);
   if ('errorCode' in pending) return pending;
   const change = { phase: TRANSITIONS[command.mode].applied[0], rollbackReason: null };
-  return yield* nextPart(pending.values().map((topic) => [phaseRecord(command.mirror, topic, change)]));
+  return yield* nextPart(pending.map((topic) => [phaseRecord(command.mirror, topic, change)]));
 }
 
-export function* completeCutover(context: ControllerContext, command: CommandOf<'complete-cutover'>): Steps<Outcome> {
+export function* completeCutover(
+  context: ControllerContext,
+  command: CommandOf<'complete-cutover'>,
+): Steps<Outcome> {
   const pending = yield* pendingTopics(context, command, TRANSITIONS.complete);
   if ('errorCode' in pending) return pending;
   const groups: RecordGroup[] = [];
@@ -40,11 +61,15 @@ export function* completeCutover(context: ControllerContext, command: CommandOf<
     const entries = mirrorEntries(context.state.image.configs, command.mirror, topic.name);
     for (const [partition, { leaderEpoch }] of topic.partitions) {
       const problem = sealProblem(state, parsePartitionState(entries.get(String(partition))), leaderEpoch);
-      if (problem !== null) return apiError(ErrorCode.INVALID_UPDATE_VERSION, `Partition ${topic.name}-${partition} ${problem}.`);
+      if (problem !== null)
+        return apiError(ErrorCode.INVALID_UPDATE_VERSION, `Partition ${topic.name}-${partition} ${problem}.`);
       if (partition % ITEMS_PER_STEP === 0) yield;
     }
     const phase = state.phase === 'promoting' ? 'promoted' : 'failed-over';
-    groups.push([phaseRecord(command.mirror, attached, { phase, isPaused: false }), markerRecord(topic.name, null)]);
+    groups.push([
+      phaseRecord(command.mirror, attached, { phase, isPaused: false }),
+      markerRecord(topic.name, null),
+    ]);
   }
   return yield* nextPart(groups);
 }
@@ -57,7 +82,9 @@ export function* rollBack(context: ControllerContext, command: CommandOf<'roll-b
   for (const attached of pending) {
     // Not atomic: a seal that survives a controller failover has an old generation, and so no effect.
     records.push(phaseRecord(command.mirror, attached, { phase: 'mirroring', rollbackReason }));
-    yield* changePartitionStates(context, [command.mirror, attached.topic.name], records, ({ seal }) => (seal === null ? null : { seal: null }));
+    yield* changePartitionStates(context, [command.mirror, attached.topic.name], records, ({ seal }) =>
+      seal === null ? null : { seal: null },
+    );
   }
   return { records };
 }
@@ -80,13 +107,22 @@ function* pendingTopics(
   return pending;
 }
 
-function sealProblem({ phase, generation }: MirrorTopicState, { seal, stop }: MirrorPartitionState, leaderEpoch: number): string | null {
-  if (seal?.generation !== generation || seal.leaderEpoch !== leaderEpoch) return 'is not sealed in its current leader epoch';
+function sealProblem(
+  { phase, generation }: MirrorTopicState,
+  { seal, stop }: MirrorPartitionState,
+  leaderEpoch: number,
+): string | null {
+  if (seal?.generation !== generation || seal.leaderEpoch !== leaderEpoch)
+    return 'is not sealed in its current leader epoch';
   if (phase !== 'promoting') return null;
   if (stop !== null) return `is stopped (${stop.cause})`;
   return seal.openTransactionCount > 0 ? 'has an open transaction' : null;
 }
 
-function phaseRecord(mirror: string, { topic, state }: AttachedTopic, change: Partial<MirrorTopicState>): MetadataRecord {
+function phaseRecord(
+  mirror: string,
+  { topic, state }: AttachedTopic,
+  change: Partial<MirrorTopicState>,
+): MetadataRecord {
   return stateRecord([mirror], topic.name, { ...state, ...change, generation: state.generation + 1 });
 }

@@ -53,7 +53,10 @@ export interface MirrorSyncStatus {
 }
 
 export interface MirrorPartitionDescription
-  extends Pick<MirrorPartitionState, 'startOffset' | 'synced' | 'skipped' | 'stop' | 'seal'> {
+  extends Pick<
+    MirrorPartitionState,
+    'startOffset' | 'adoptedOffset' | 'synced' | 'skipped' | 'stop' | 'seal'
+  > {
   readonly partition: number;
   /** Null if the topic is writable, or its leader did not respond. */
   readonly progress: MirrorProgress | null;

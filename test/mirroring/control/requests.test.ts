@@ -94,7 +94,7 @@ test('each request needs its cluster operation, and brokers need only ClusterAct
         'sasl.jaas.config': `${PLAIN} username=${user} password=pw;`,
       };
       const security = clientSecurity(
-        virtualSecurityPorts(cluster.clock, user),
+        { ...virtualSecurityPorts(cluster.clock, user), clock: cluster.clock },
         new Map(Object.entries(properties)),
         () => undefined,
       );

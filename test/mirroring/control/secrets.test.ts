@@ -3,7 +3,7 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { changeMirror, describeMirrors } from '../../../src/client/admin/mirror-admin.ts';
-import { startBroker } from '../../../src/index.ts';
+import { Broker } from '../../../src/index.ts';
 import { createPorts } from '../../../src/io/node/ports.ts';
 import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
@@ -17,7 +17,7 @@ test('a mirror authenticates with a secret that no response, log or metadata rec
   // The source's error message contains the second value, as if it had echoed the password.
   writeFileSync(`${directory.path}/secrets`, `right=${SECRET}\nechoed=Invalid username\n`);
   const address = `127.0.0.1:${await freePort()}`;
-  await using source = await startBroker({
+  await using source = await Broker.start({
     topics: ['t'],
     settings: {
       listeners: `PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://${address}`,
@@ -28,7 +28,7 @@ test('a mirror authenticates with a secret that no response, log or metadata rec
   await source.produce('t', [{ value: 'a' }]);
   const output: unknown[] = [];
   const log = (...line: unknown[]): void => void output.push(line);
-  await using destination = await startBroker({
+  await using destination = await Broker.start({
     logger: { debug: log, info: log, warn: log, error: log },
     settings: {
       'config.providers': 'file',
@@ -39,7 +39,6 @@ test('a mirror authenticates with a secret that no response, log or metadata rec
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [destination.bootstrapServers] });
   t.after(() => admin.close());
-  t.after(() => ports.close());
   const reference = (key: string) => `\${file:${directory.path}/secrets:${key}}`;
   const change = (type: 'create' | 'alter', password: string) => {
     const settings = {
@@ -56,12 +55,16 @@ test('a mirror authenticates with a secret that no response, log or metadata rec
   await assert.rejects(change('create', reference('echoed')), /SASL_AUTHENTICATION_FAILED.*\[hidden\]/);
   await change('create', reference('right'));
   await assert.rejects(change('alter', reference('missing')), /cannot resolve/);
-  await eventually('the record is copied', async () => {
-    const [mirror] = await describeMirrors(admin, 'm');
-    output.push(mirror);
-    assert.equal(mirror?.settings['sasl.jaas.config'], '[hidden]');
-    return mirror.topics[0]?.partitions[0]?.progress?.highWatermark === 1;
-  });
+  await eventually(
+    'the record is copied',
+    async () => {
+      const [mirror] = await describeMirrors(admin, 'm');
+      output.push(mirror);
+      assert.equal(mirror?.settings['sasl.jaas.config'], '[hidden]');
+      return mirror.topics[0]?.partitions[0]?.progress?.highWatermark === 1;
+    },
+    { timeoutMs: 5000 },
+  );
   const metadata = globSync(`${destination.dataDirectory}/**/__cluster_metadata-0/*.log`)
     .map((path) => readFileSync(path, 'latin1'))
     .join();

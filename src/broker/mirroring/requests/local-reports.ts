@@ -29,10 +29,13 @@ export function* storedState(
       yield { topic: { ...state, name } };
       const entries = mirrorEntries(configs, mirror, name);
       for (const [partition, { leader }] of topic.inOrder()) {
-        const { startOffset, synced, skipped, stop, seal } = parsePartitionState(
+        const { startOffset, adoptedOffset, synced, skipped, stop, seal } = parsePartitionState(
           entries.get(String(partition)),
         );
-        yield { partition: { partition, startOffset, synced, skipped, stop, seal }, leaderId: leader };
+        yield {
+          partition: { partition, startOffset, adoptedOffset, synced, skipped, stop, seal },
+          leaderId: leader,
+        };
       }
     }
   }

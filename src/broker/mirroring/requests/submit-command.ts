@@ -28,7 +28,7 @@ export function submitCommand(
   };
   channel.assignReplicasToDirs(request, (channelError, response) => {
     const result = response?.mirrorResult ?? null;
-    if (result !== null) return done(result.errorCode, result.errorMessage ?? null);
+    if (result !== null) return done(result.errorCode ?? ErrorCode.NONE, result.errorMessage ?? null);
     const errorCode = response?.errorCode ?? channelError;
     if (!UNSUPPORTED_CODES.includes(errorCode)) return done(errorCode, null);
     return done(
