@@ -14,7 +14,18 @@ import { useStore } from './store.ts';
 import { setTheme, themeStore } from './theme.ts';
 
 /** The order of the entries, by first path segment. Any other entry comes last. */
-const NAV_ORDER = ['', 'topics', 'groups', 'clients', 'transactions', 'schemas', 'acls', 'users', 'quotas'];
+const NAV_ORDER = [
+  '',
+  'topics',
+  'groups',
+  'clients',
+  'transactions',
+  'mirrors',
+  'schemas',
+  'acls',
+  'users',
+  'quotas',
+];
 
 const THEMES = [
   { preference: 'system', label: 'System theme', icon: 'monitor' },

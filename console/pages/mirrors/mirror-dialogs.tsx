@@ -73,7 +73,7 @@ export function ResumeDialog(props: DialogProps): VNode {
             <>
               <CodeBlock label="Affected offsets">{losses.join('\n')}</CodeBlock>
               <Checkbox
-                label="Accept that records in these ranges stay missing"
+                label="Accept that records in these ranges may be lost"
                 checked={acceptLoss}
                 onChange={setAcceptLoss}
               />

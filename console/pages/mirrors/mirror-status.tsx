@@ -83,7 +83,7 @@ export function Problems({ problems }: { readonly problems: readonly MirrorProbl
     <>
       {problems.slice(0, limit).map(({ severity, topic, message }, index) => (
         <Notice key={index} tone={severity === 'blocker' ? 'danger' : 'warning'}>
-          {topic !== null && <strong>{topic} · </strong>}
+          {topic !== null && !message.startsWith(`Topic ${topic} `) && <strong>{topic} · </strong>}
           {message}
         </Notice>
       ))}

@@ -83,7 +83,9 @@ const FAILOVER_COLUMNS: readonly Column<MirrorPartition>[] = [
     align: 'right',
     width: '160px',
     cell: ({ failover }) => (failover?.missingOffsets ? formatInt(failover.missingOffsets) : 'Unknown'),
-    sort: ({ failover }) => Number(failover?.missingOffsets ?? Infinity),
+    // An aborted transaction also loses at least one record.
+    sort: ({ failover }) =>
+      Number(failover?.missingOffsets ?? Infinity) + (failover?.abortedTransactionCount ?? 0),
   },
   {
     ...numberColumn(

@@ -44,6 +44,9 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
     await page.getByText('Client traffic is unavailable: Apache Kafka').waitFor();
     await checkPage('clients');
 
+    await page.getByRole('link', { name: 'Mirrors' }).click();
+    await page.getByText('Not available on this cluster').waitFor();
+
     await page.getByRole('link', { name: 'Topics' }).click();
     await page.getByText('This cluster does not report bytes out.').waitFor();
     await page.getByRole('row', { name: /orders .* 0\/s 0 B\/s – .* ago/ }).waitFor();

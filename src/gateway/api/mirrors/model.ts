@@ -13,12 +13,12 @@ export const MirrorState = z
     'retrying',
     'unknown',
     'paused',
+    'failing-over',
+    'promoting',
     'starting',
     'mirroring',
-    'promoting',
-    'failing-over',
-    'promoted',
     'failed-over',
+    'promoted',
   ])
   .describe("A partition's state. It is `unknown` if the leader did not respond");
 export type MirrorState = z.infer<typeof MirrorState>;
