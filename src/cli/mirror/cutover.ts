@@ -1,4 +1,4 @@
-/** Implements `odradek mirror promote` and `failover`. The brokers run a cutover; this begins and watches it. */
+/** Implements `odradek mirror promote` and `failover`. They begin a cutover, which the brokers run. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
 import { cutOver } from '../../client/admin/mirror-admin.ts';
@@ -43,21 +43,26 @@ export async function runCutover(
   flags: CutoverFlags,
 ): Promise<void> {
   const request = { mirror, mode, topics: parseTopics(flags), isPreview: flags.dryRun ?? false };
-  // A preview is a request of the API that also changes mirrors, which a dry-run client must not send.
-  await withSession({ ...flags, dryRun: false }, async (session) => {
-    if (!request.isPreview && !(await confirmCutover(session, request, flags))) return;
-    const before = await describeMirror(session, mirror);
-    const result = await begin(session, request);
-    const outcome = result.isStarted
-      ? await awaitCompletion(session, request, before, result)
-      : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
-    printOutcome(session, request, before, outcome);
-    if (outcome.status === 'ready' || outcome.status === 'completed') return;
-    throw new BrokerError(
-      'CUTOVER_FAILED',
-      `the ${mode === 'promote' ? 'promotion' : mode} ${FAILURES[outcome.status]}`,
-    );
+  await withSession(flags, async (session) => {
+    if (request.isPreview || (await confirmCutover(session, request, flags)))
+      await executeCutover(session, request);
   });
+}
+
+/** Prints the outcome, and throws unless it is a success. */
+export async function executeCutover(session: Session, request: CutoverRequest): Promise<void> {
+  const { mirror, mode } = request;
+  const before = await describeMirror(session, mirror);
+  const result = await begin(session, request);
+  const outcome = result.isStarted
+    ? await awaitCompletion(session, request, before, result)
+    : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
+  printOutcome(session, request, before, outcome);
+  if (outcome.status === 'ready' || outcome.status === 'completed') return;
+  throw new BrokerError(
+    'CUTOVER_FAILED',
+    `the ${mode === 'promote' ? 'promotion' : mode} ${FAILURES[outcome.status]}`,
+  );
 }
 
 async function confirmCutover(

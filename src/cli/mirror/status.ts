@@ -31,40 +31,48 @@ interface Lag {
 }
 
 export async function showStatus(name: string | undefined, flags: StatusFlags): Promise<void> {
-  const topics = parseTopics(flags);
-  if (name === undefined && (flags.wait === true || topics !== null))
+  if (name === undefined && (flags.wait === true || flags.topic !== undefined))
     throw new UsageError('--wait and --topic need the name of a mirror');
-  await withSession({ ...flags, toleratesUnreachableBrokers: true }, async (session) => {
-    const { mirrors, isBehind } =
-      name !== undefined && flags.wait === true
-        ? await waitUntilCaughtUp(session, name, topics)
-        : {
-            mirrors: (await describeMirrors(session.admin, name ?? null)).map((mirror) =>
-              narrow(mirror, topics),
-            ),
-            isBehind: false,
-          };
-    const described = mirrors.map((mirror) => ({
-      ...mirror,
-      state: mirrorHealth(mirror),
-      ...mirrorLag(mirror),
-    }));
-    if (session.json) session.out(JSON.stringify(described, null, 2));
-    else if (mirrors.length === 0) session.note('No mirrors found.');
-    else
-      for (const [i, mirror] of mirrors.entries()) {
-        if (i > 0) session.out('');
-        printLines(session.out, mirrorLines(mirror, flags, session.ports.clock.wallMs()));
-      }
-    for (const mirror of described) {
-      const fail = (problem: string): void =>
-        session.fail(new BrokerError('UNHEALTHY', `mirror ${mirror.name} ${problem}`));
-      const unknown = topics?.find((topic) => !mirror.topics.some((known) => known.name === topic));
-      if (unknown !== undefined) fail(`has no topic ${unknown}`);
-      else if (isBehind) fail(`has not caught up; its state is ${mirror.state}`);
-      else if (isFailing(mirror.state)) fail(`is not healthy; its state is ${mirror.state}`);
+  await withSession({ ...flags, toleratesUnreachableBrokers: true }, (session) =>
+    printStatus(session, name, flags),
+  );
+}
+
+export async function printStatus(
+  session: Session,
+  name: string | undefined,
+  flags: StatusFlags,
+): Promise<void> {
+  const topics = parseTopics(flags);
+  const { mirrors, isBehind } =
+    name !== undefined && flags.wait === true
+      ? await waitUntilCaughtUp(session, name, topics)
+      : {
+          mirrors: (await describeMirrors(session.admin, name ?? null)).map((mirror) =>
+            narrow(mirror, topics),
+          ),
+          isBehind: false,
+        };
+  const described = mirrors.map((mirror) => ({
+    ...mirror,
+    state: mirrorHealth(mirror),
+    ...mirrorLag(mirror),
+  }));
+  if (session.json) session.out(JSON.stringify(described, null, 2));
+  else if (mirrors.length === 0) session.note('No mirrors found.');
+  else
+    for (const [i, mirror] of mirrors.entries()) {
+      if (i > 0) session.out('');
+      printLines(session.out, mirrorLines(mirror, flags, session.ports.clock.wallMs()));
     }
-  });
+  for (const mirror of described) {
+    const fail = (problem: string): void =>
+      session.fail(new BrokerError('UNHEALTHY', `mirror ${mirror.name} ${problem}`));
+    const unknown = topics?.find((topic) => !mirror.topics.some((known) => known.name === topic));
+    if (unknown !== undefined) fail(`has no topic ${unknown}`);
+    else if (isBehind) fail(`has not caught up; its state is ${mirror.state}`);
+    else if (isFailing(mirror.state)) fail(`is not healthy; its state is ${mirror.state}`);
+  }
 }
 
 /** Gives up early if only an operator can help. */

@@ -9,6 +9,8 @@ export async function checkBucket(
 ): Promise<void> {
   try {
     await checkCatalog(catalog, selection, report);
+    for (const { name } of report.topics)
+      report.sizes.set(name, { bytes: catalog.sizeBytes(name), isSampled: false });
     if (selection.settings.includesAcl !== null)
       await report.attempt('the ACLs', async () => void (await catalog.acls()));
   } finally {

@@ -3,6 +3,8 @@ import type { Admin } from '../../client/admin/admin.ts';
 import { describeLogDirs } from '../../client/admin/cluster-description.ts';
 import type { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { describeMirrors } from '../../client/admin/mirror-admin.ts';
+import { OffsetSpec } from '../../client/list-offsets.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { normalizeTopicName } from '../../metadata/topics/topic-names.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
@@ -61,6 +63,7 @@ async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: S
     if (local === undefined) continue;
     if (owners.has(name))
       report.block('topic-exists', name, `Mirror ${owners.get(name)} already copies ${name}.`);
+    else if (name === '_schemas' && (await isEmpty(admin, local))) continue;
     else if (settings.isFailback && local.name === name)
       report.warn('topic-exists', name, `${name} is continued only if it ends where it was promoted.`);
     else
@@ -70,4 +73,10 @@ async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: S
         `${local.name} exists on the destination. Delete it, or use --exclude-topic ${name}.`,
       );
   }
+}
+
+/** The registry creates its topic at startup, and a mirror adopts it while it is empty. */
+async function isEmpty(admin: Admin, { name: topic, partitions }: TopicInfo): Promise<boolean> {
+  const queries = partitions.map(({ partition }) => ({ topic, partition, timestampMs: OffsetSpec.LATEST }));
+  return (await admin.listOffsets(queries)).every(({ offset }) => offset === 0);
 }

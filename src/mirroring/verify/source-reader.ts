@@ -9,8 +9,8 @@ type Target = Pick<RecordSink, 'topic' | 'partition' | 'sourceTopicId'>;
 type Sink = { -readonly [Key in keyof RecordSink]: RecordSink[Key] };
 
 /**
- * Reads a partition through a `RecordSource`. Sequential reads share a sink, because adding one lists a bucket
- * again. A write completes only when the next read begins, which bounds the memory.
+ * Reads a partition through a `RecordSource`. Sequential reads share a sink, because adding one lists a
+ * bucket again. A write completes only when the next read begins, which bounds the memory.
  */
 export class SourceReader {
   readonly #source: RecordSource;

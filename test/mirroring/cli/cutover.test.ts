@@ -1,0 +1,110 @@
+// Runs `odradek mirror status`, `promote` and `failover` in virtual time.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { executeCutover } from '../../../src/cli/mirror/cutover.ts';
+import { printStatus } from '../../../src/cli/mirror/status.ts';
+import type { Session } from '../../../src/cli/session.ts';
+import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
+import { mirrorTopicState } from '../../../src/metadata/mirrors/mirror-records.ts';
+import { consume, type MirrorFixture, produce, startPair, T0 } from '../mirror-fixture.ts';
+
+/** Returns the output, which ends with `FAILED: ...` if the command would exit with 1. */
+async function run(
+  { destination }: MirrorFixture,
+  command: (session: Session) => Promise<void>,
+): Promise<string> {
+  const lines: string[] = [];
+  const print = (line: string): void => void lines.push(line);
+  const fail = (error: Error): void => print(`FAILED: ${error.message}`);
+  const timeoutMs = 20_000;
+  await command({
+    ports: {
+      ...destination.clientPorts,
+      secrets: nodeSecurityPorts.secrets,
+      openObjectStore: () => assert.fail(),
+    },
+    clientOptions: { ...destination.clientOptions, timeoutMs },
+    bootstrapsFromControllers: false,
+    timeoutMs,
+    json: false,
+    admin: destination.admin,
+    out: print,
+    note: print,
+    fail,
+    hasFailed: () => false,
+  }).catch(fail);
+  return lines.join('\n');
+}
+
+function cutOver(pair: MirrorFixture, mode: 'promote' | 'failover', isPreview = false): Promise<string> {
+  return run(pair, (session) => executeCutover(session, { mirror: 'm', mode, topics: null, isPreview }));
+}
+
+function status(pair: MirrorFixture, wait = false): Promise<string> {
+  return pair.source.wait(run(pair, (session) => printStatus(session, 'm', { timeout: '', wait })));
+}
+
+async function startWithOpenTransaction() {
+  const pair = await startPair();
+  const { source } = pair;
+  await source.createTopic('t', [[1]]);
+  await produce(source, ['a']);
+  const producer = source.producer({ transactionalId: 'x' });
+  await source.wait(producer.begin());
+  await produce(source, ['b'], producer);
+  await pair.create();
+  assert.doesNotMatch(await status(pair, true), /FAILED/);
+  assert.deepEqual(await consume(pair.destination, 'read_uncommitted'), ['0:a', '1:b']);
+  return { pair, source, producer };
+}
+
+test('promote waits for a blocker, reports a timeout and a rollback, and can be repeated', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  assert.match(await source.wait(cutOver(pair, 'promote', true)), /open-transactions.*\nFAILED: .* blocked$/);
+  const waiting = cutOver(pair, 'promote');
+  await source.runFor(5000);
+  await source.wait(producer.commit());
+  await source.waitUntil(
+    'the promotion begins',
+    () => mirrorTopicState(pair.destination.image.configs, 'm', 't')?.phase === 'promoting',
+  );
+  await source.stopNode(1);
+  assert.match(await source.wait(waiting), /^Waiting: .*open transactions.*FAILED: .*run the command again/s);
+  await source.runFor(30_000);
+  assert.match(await source.wait(cutOver(pair, 'promote')), /Rolled back 1 topic.*\nFAILED: .*rolled back/);
+  await source.startNode(1);
+  for (let i = 0; i < 2; i++)
+    assert.match(await source.wait(cutOver(pair, 'promote')), /^Promoted 1 topic \(t\)/m);
+  await produce(pair.destination, ['c']);
+});
+
+test('without the source, status fails and failover reports unknown lag and aborted transactions', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  await source.stopNode(1);
+  assert.match(await status(pair, true), /FAILED: mirror m has not caught up/);
+  await pair.destination.stopNode(11);
+  await pair.destination.startNode(11);
+  assert.match(await status(pair), /t +1 +(unknown|retrying) +unknown.*FAILED: mirror m is not healthy/s);
+  await source.runFor(3000);
+  assert.match(await source.wait(cutOver(pair, 'failover', true)), /t-0: aborts .*No changes were made\.$/s);
+  for (let i = 0; i < 2; i++) {
+    const report = await source.wait(cutOver(pair, 'failover'));
+    assert.match(report, /^t +0 +2 +unknown +0 +1 .*Group offsets last copied: unknown.*^Failed over/ms);
+    assert.match(report, new RegExp(`aborted .* producer ${producer.producerId} that starts at offset 1`));
+  }
+  assert.match(await source.wait(cutOver(pair, 'promote')), /A failover has made.*\nFAILED/);
+});
+
+test('status shows a stop and the skipped offsets', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  await source.wait(producer.commit());
+  await pair.catchUp();
+  await pair.pause();
+  await produce(source, ['c', 'd', 'e']);
+  await source.wait(source.admin.deleteRecords([{ ...T0, offset: 5 }]));
+  await pair.resume();
+  assert.match(await status(pair, true), /t:0 stopped \(records-expired\).*FAILED/s);
+  assert.match(await source.wait(cutOver(pair, 'promote')), /^blocker \(stopped\)/);
+  await pair.resume(true);
+  assert.match(await status(pair, true), /t:0 last skipped offsets 3 to 4$/);
+});

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseMirrorSettings } from '../../../src/config/mirror/mirror-settings.ts';
+import { clusterSide, type ReadableSide } from '../../../src/mirroring/verify/readable-side.ts';
+import { verifyMirror } from '../../../src/mirroring/verify/verify-mirror.ts';
+import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
+import { consume, MirrorFixture, produce, startPair } from '../mirror-fixture.ts';
+
+function sideOf({ clientPorts, clientOptions }: VirtualBrokers): ReadableSide {
+  return clusterSide(clientPorts, { ...clientOptions, timeoutMs: 2000 });
+}
+
+async function verify(pair: MirrorFixture, source = sideOf(pair.source), onRead = (): void => undefined) {
+  const mirror = await pair.describe();
+  const { compute } = pair.source.clientPorts;
+  const options = { compute, mirror, settings: parseMirrorSettings(mirror.settings), topics: null, onRead };
+  return await pair.source.wait(verifyMirror({ ...options, source, destination: sideOf(pair.destination) }));
+}
+
+test('verify accepts independent compaction, a promotion and a failback', async () => {
+  const pair = await startPair({}, { settings: { 'log.cleaner.enable': 'false' } });
+  const { source, destination } = pair;
+  await source.createTopic('t', [[1]], { 'cleanup.policy': 'compact', 'segment.ms': '1000' });
+  await pair.create();
+  await pair.catchUp();
+  const producer = source.producer({ transactionalId: 'x' });
+  for (const end of ['commit', 'abort', 'commit'] as const) {
+    await source.wait(producer.begin());
+    await produce(source, ['a', 'b'], producer);
+    await source.wait(producer[end]());
+  }
+  await source.runFor(2000);
+  await produce(source, ['z']);
+  await source.runFor(40_000);
+  assert.deepEqual(await consume(source), ['6:a', '7:b', '9:z']);
+  const expected = { verdict: 'identical', partitions: [{ identicalCount: 6, oneSidedCount: 4 }] };
+  assert.partialDeepStrictEqual(await verify(pair), expected);
+  await pair.cutOver('promote');
+  await produce(destination, ['y']);
+  assert.partialDeepStrictEqual(await verify(pair), expected);
+  const back = new MirrorFixture(destination, source);
+  await back.create({ failback: 'true' });
+  await back.catchUp();
+  assert.partialDeepStrictEqual(await verify(back), {
+    verdict: 'identical',
+    partitions: [{ identicalCount: 7 }],
+  });
+});
+
+test('verify fails if it cannot compare everything', async () => {
+  const pair = await startPair();
+  const { source } = pair;
+  for (const topic of ['t', 'u']) await source.createTopic(topic, [[1]]);
+  await produce(source, ['a']);
+  await pair.create();
+  await pair.catchUp();
+  await pair.pause();
+  await assert.rejects(verify(pair, sideOf(pair.destination)), /has cluster ID/);
+  await source.wait(source.admin.createPartitions(['t'], 2));
+  await source.wait(source.admin.deleteTopics(['u']));
+  for (const topic of ['u', 'v']) await source.createTopic(topic, [[1]]);
+  await source.runFor(1000);
+  assert.partialDeepStrictEqual(await verify(pair), {
+    verdict: 'incomplete',
+    errors: [
+      't-1: the partition is not mirrored',
+      'u: the topic was recreated on the source',
+      'v: the topic is not mirrored',
+    ],
+  });
+  const side = sideOf(source);
+  assert.match((await verify(pair, side, () => side.close())).errors.join(), /t-0: on the source: .*closed/);
+});
