@@ -70,7 +70,7 @@ async function compare(
     sealOffset: null,
     isCompacted: false,
     hasLocalRetention: false,
-    mapProducerId: (id: number) => id,
+    sourceProducerId: (id: number) => id,
     adoptedOffset: 0,
     maxKeys: 100,
     ...options,
@@ -104,9 +104,9 @@ test('without compaction, both sides must have the same offsets, markers and pro
   assert.equal(await compare('a=1', 'a=1 a=2'), 'extra 1');
   assert.equal(await compare('1:a=1 1:COMMIT', '1:a=1 1:ABORT'), 'outcome 1');
   assert.equal(await compare('1:a=1 1:COMMIT', '1:a=1 1:a=1'), 'marker 1');
-  const mapProducerId = (id: number): number => id + 1;
-  assert.equal(await compare('1:a=1 1:COMMIT', '2:a=1 1:COMMIT', { mapProducerId }), 'transaction 1');
-  assert.equal(await compare('5:a=1 1:a=1', '4:a=1 2:a=1', { mapProducerId, adoptedOffset: 1 }), '');
+  const sourceProducerId = (id: number): number => id - 1;
+  assert.equal(await compare('1:a=1 1:COMMIT', '2:a=1 1:COMMIT', { sourceProducerId }), 'transaction 1');
+  assert.equal(await compare('5:a=1 1:a=1', '4:a=1 2:a=1', { sourceProducerId, adoptedOffset: 1 }), '');
 });
 
 test('compaction on either side explains superseded, deleted and aborted records', async () => {

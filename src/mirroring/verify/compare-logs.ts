@@ -1,6 +1,7 @@
 /** Compares a partition with its source in offset order, while both logs grow, expire and are compacted. */
 import type { Compute } from '../../io/compute.ts';
 import type { OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
+import { FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import type { SourceOffsets } from '../record-source.ts';
 import { type KeyDifference, type KeyId, keyId, KeyStates } from './key-states.ts';
 import { contains, LogCursor, type LogEntry } from './log-cursor.ts';
@@ -20,7 +21,7 @@ export interface Comparison {
   readonly isCompacted: boolean;
   /** Whether the destination may delete records that the source still has. */
   readonly hasLocalRetention: boolean;
-  readonly mapProducerId: (sourceProducerId: number) => number;
+  readonly sourceProducerId: (destinationId: number) => number;
   /** The destination had the records below this offset before the mirror, with other producer IDs. */
   readonly adoptedOffset: number;
   /** Each time this many keys have a record on only one side, both logs are read again to check them. */
@@ -85,7 +86,7 @@ class LogComparer {
   readonly #endOffset: number;
   /** The keys with a record on only one side. */
   readonly #keys = new Set<KeyId>();
-  /** The open transactions of a compacted topic, by the destination's producer ID. */
+  /** The open transactions of a compacted topic, by the source's producer ID. */
   readonly #transactions = new Map<number, Transaction>();
 
   constructor(logs: Comparison, result: ComparisonResult) {
@@ -223,10 +224,12 @@ class LogComparer {
     for (const offset of lacked.values()) this.#report(ABSENCE[side], offset);
   }
 
-  /** Returns the destination's ID of the entry's transactional producer, if it can be known. */
+  /** Returns the source's ID of the entry's transactional producer, modulo 2^52, if it can be known. */
   #producerId(side: Side, { offset, producerId }: LogEntry): number | null {
     if (producerId === null || offset < this.#logs.adoptedOffset) return null;
-    return side === 'source' ? this.#logs.mapProducerId(producerId) : producerId;
+    return side === 'source'
+      ? producerId % FIRST_IMPORTED_PRODUCER_ID
+      : this.#logs.sourceProducerId(producerId);
   }
 
   #transaction(producerId: number): Transaction {

@@ -5,6 +5,7 @@ import type { Compute } from '../../io/compute.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { isBlocker } from '../catalog/problems.ts';
+import { sourceProducerId } from '../copy/source-batches.ts';
 import { SourceError, type SourceTopic } from '../source-catalog.ts';
 import { type ComparedLog, compareLogs, type ComparisonResult, emptyResult } from './compare-logs.ts';
 import { forEachConcurrently } from './for-each-concurrently.ts';
@@ -45,7 +46,6 @@ interface TopicPair {
 const MAX_CONCURRENT_PARTITIONS = 4;
 /** About 100 MB, so compacted partitions are compared one at a time. */
 const MAX_KEYS = 250_000;
-const PRODUCER_ID_RANGE = 2 ** 52;
 
 /** @throws SourceError if the topics of either side cannot be listed, or the source is another cluster */
 export async function verifyMirror(options: VerifyOptions): Promise<Verification> {
@@ -104,7 +104,7 @@ async function verifyTopic(
   await forEachConcurrently(indexes, isCompacted ? 1 : MAX_CONCURRENT_PARTITIONS, (partition) =>
     collectError(errors, `${state.name}-${partition}`, async () => {
       const [source, destination] = [originals.get(partition), copies.get(partition)];
-      const { seal = null, stop = null, startOffset = null } = state.partitions[partition] ?? {};
+      const { seal = null, stop = null, adoptedOffset = null } = state.partitions[partition] ?? {};
       const isWritable = isWritablePhase(state.phase);
       if (source === undefined) throw new SourceError('the partition is unavailable on the source');
       if (destination === undefined || (isWritable && seal === null))
@@ -118,9 +118,8 @@ async function verifyTopic(
         isCompacted,
         sealOffset: state.phase === 'mirroring' ? null : (seal?.endOffset ?? null),
         hasLocalRetention: isWritable || settings.retention === 'local',
-        mapProducerId: (id: number) =>
-          PRODUCER_ID_RANGE + (((id % PRODUCER_ID_RANGE) + mirror.salt) % PRODUCER_ID_RANGE),
-        adoptedOffset: settings.isFailback ? (startOffset ?? Infinity) : 0,
+        sourceProducerId: (id: number) => sourceProducerId(id, mirror.salt),
+        adoptedOffset: adoptedOffset ?? 0,
         maxKeys: MAX_KEYS,
       };
       await compareLogs(comparison, result).finally(() => source.close());

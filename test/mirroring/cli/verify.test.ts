@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseMirrorSettings } from '../../../src/config/mirror/mirror-settings.ts';
-import { clusterSide, type ReadableSide } from '../../../src/mirroring/verify/readable-side.ts';
+import { BucketCatalog } from '../../../src/mirroring/bucket/bucket-catalog.ts';
+import { checkBucket } from '../../../src/mirroring/check/check-bucket.ts';
+import { SourceReport } from '../../../src/mirroring/check/source-report.ts';
+import { bucketSide, clusterSide, type ReadableSide } from '../../../src/mirroring/verify/readable-side.ts';
 import { verifyMirror } from '../../../src/mirroring/verify/verify-mirror.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { consume, MirrorFixture, produce, startPair } from '../mirror-fixture.ts';
@@ -70,4 +73,51 @@ test('verify fails if it cannot compare everything', async () => {
   });
   const side = sideOf(source);
   assert.match((await verify(pair, side, () => side.close())).errors.join(), /t-0: on the source: .*closed/);
+});
+
+test('check and verify read a bucket, and report its gap', async () => {
+  const settings = {
+    'odradek.remote.storage': '/store',
+    'remote.log.storage.system.enable': 'true',
+    'remote.log.manager.task.interval.ms': '500',
+    'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+    'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
+    'rlmm.config.remote.log.metadata.topic.min.isr': '1',
+    'odradek.remote.backup.interval.ms': '1000',
+  };
+  const pair = await startPair({ settings });
+  const { source } = pair;
+  await source.createTopic('t', [[1]], { 'remote.storage.enable': 'true', 'segment.ms': '1000' });
+  for (const value of 'abcde') {
+    await produce(source, [value]);
+    await source.runFor(3000);
+  }
+  await source.stopNode(1);
+  const location = { 'remote.storage': '/store' };
+  await pair.create(location);
+  await pair.catchUp();
+  const open = () => ({
+    ports: source.clientPorts,
+    store: source.objectStore.client({ clock: source.clock, disk: source.disk(1), name: 'cli' }),
+    keyPrefix: '',
+  });
+  const { store } = open();
+  for (const key of source.objectStore.keys()) if (/\/0{19}2-/.test(key)) store.delete(key, assert.ifError);
+  await source.runFor(1000);
+  assert.partialDeepStrictEqual(await verify(pair, bucketSide(open(), 2000)), {
+    verdict: 'identical',
+    partitions: [
+      { identicalCount: 3, uncompared: [{ reason: 'not-on-source', startOffset: 2, endOffset: 3 }] },
+    ],
+  });
+  const report = new SourceReport();
+  await source.wait(
+    checkBucket(
+      new BucketCatalog(open()),
+      { settings: parseMirrorSettings(location), namedTopics: [] },
+      report,
+    ),
+  );
+  assert.match(report.problems.map(({ code }) => code).join(), /gap/);
+  assert.equal(report.sizes.get('t')?.bytes, 3 * 70);
 });
