@@ -46,7 +46,7 @@ export function cutoverReport(
   const partitions = topics.flatMap(({ name: topic, phase, ...state }) =>
     state.partitions.map(({ partition, synced, skipped, seal: lastSeal }) => {
       const progress = progressBefore.get(partitionKey(topic, partition));
-      const seal = phase === 'mirroring' ? null : lastSeal;
+      const seal = isWritablePhase(phase) || lastSeal?.generation === state.generation ? lastSeal : null;
       const endOffset = seal?.endOffset ?? progress?.highWatermark ?? null;
       const sourceEndOffset = seal?.sourceEndOffset ?? progress?.sourceEndOffset ?? null;
       return {

@@ -123,7 +123,10 @@ function lagOf(partitions: readonly MirrorPartitionDescription[]): Lag {
   if (partitions.length === 0 || partitions.some(({ progress }) => progress === null))
     return { lagRecords: null, lagMs: null };
   return {
-    lagRecords: sumOf(partitions.map(({ progress }) => progress?.lagRecords ?? null)),
+    // A partition that is not fetching has only an outdated end offset of the source.
+    lagRecords: sumOf(
+      partitions.map(({ progress }) => (progress?.state === 'mirroring' ? progress.lagRecords : null)),
+    ),
     lagMs: partitions.reduce((max, { progress }) => Math.max(max, progress?.lagMs ?? 0), 0),
   };
 }
@@ -133,7 +136,7 @@ function* mirrorLines(mirror: MirrorDescription, flags: StatusFlags, nowMs: numb
   yield `${name}  ${mirrorHealth(mirror)}, ${pluralize(topics.length, 'topic')}`;
   for (const [setting, value] of Object.entries(settings)) yield `  ${setting}=${value}`;
   if (sync === null) yield '  No broker reported on the topics and group offsets.';
-  else {
+  else if (!mirror.isPaused) {
     const age = (timeMs: number | null): string => (timeMs === null ? 'not yet' : formatAge(timeMs, nowMs));
     yield `  Topics synced: ${age(sync.topicsSyncedMs)}. Offsets of ${pluralize(sync.groupCount, 'group')} synced: ${age(sync.groupsSyncedMs)}.`;
     if (sync.backupMs !== null)

@@ -116,7 +116,7 @@ async function verifyTopic(
         source,
         destination,
         isCompacted,
-        sealOffset: state.phase === 'mirroring' ? null : (seal?.endOffset ?? null),
+        sealOffset: isWritable || seal?.generation === state.generation ? (seal?.endOffset ?? null) : null,
         hasLocalRetention: isWritable || settings.retention === 'local',
         sourceProducerId: (id: number) => sourceProducerId(id, mirror.salt),
         adoptedOffset: adoptedOffset ?? 0,

@@ -101,6 +101,7 @@ test('status shows a stop and the skipped offsets', async () => {
   await pair.catchUp();
   await pair.pause();
   await produce(source, ['c', 'd', 'e']);
+  assert.match(await status(pair), /t +1 +paused +unknown/);
   await source.wait(source.admin.deleteRecords([{ ...T0, offset: 5 }]));
   await pair.resume();
   assert.match(await status(pair, true), /t:0 stopped \(records-expired\).*FAILED/s);

@@ -118,6 +118,6 @@ test('check and verify read a bucket, and report its gap', async () => {
       report,
     ),
   );
-  assert.match(report.problems.map(({ code }) => code).join(), /gap/);
+  assert.equal(report.problems.map(({ code }) => code).join(), 'segments-missing,records-not-uploaded');
   assert.equal(report.sizes.get('t')?.bytes, 3 * 70);
 });
