@@ -1,17 +1,15 @@
 /** Implements `odradek mirror create`, `alter`, `pause`, `resume` and `delete`. */
 import { BrokerError } from '../../base/broker-error.ts';
-import { ErrorCode } from '../../base/errors.ts';
 import { pluralize } from '../../base/units.ts';
 import { changeMirror } from '../../client/admin/mirror-admin.ts';
 import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
 import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { someNames } from '../../mirroring/catalog/problems.ts';
-import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import type { OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { confirm, type Session, withSession } from '../session.ts';
-import { describeMirror, parseTopics, Poller, selectTopics, type TopicFlags } from './mirror-session.ts';
+import { describeMirror, parseTopics, selectTopics, type TopicFlags } from './mirror-session.ts';
 import { formatRange, printLines } from './output.ts';
 import { hasSource, type SettingFlags, settingsFromFlags } from './settings.ts';
 
@@ -30,7 +28,6 @@ export async function createMirror(mirror: string, flags: ConnectionFlags & Sett
       { type: 'create', mirror, sourceClusterId: flags.backup ?? '', settings },
       `Created mirror ${mirror} of ${source.location}.`,
     );
-    await awaitVisible(session, mirror);
   });
 }
 
@@ -124,17 +121,6 @@ async function apply(session: Session, command: OperatorCommand, message: string
   session.out(
     session.json ? JSON.stringify({ mirror: command.mirror, action: command.type }, null, 2) : message,
   );
-}
-
-/** The broker's metadata can lag behind the controller's response. */
-async function awaitVisible(session: Session, mirror: string): Promise<void> {
-  const isUnknown = (): Promise<boolean> =>
-    describeMirror(session, mirror).then(
-      () => false,
-      (error) => asClientError(error).errorCode === ErrorCode.RESOURCE_NOT_FOUND,
-    );
-  const poller = new Poller(session);
-  while (await isUnknown()) if (!(await poller.next())) return;
 }
 
 function subjectOf(mirror: string, topics: readonly string[] | null): string {
