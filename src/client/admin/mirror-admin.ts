@@ -1,6 +1,6 @@
 /**
- * Manages mirrors. Every function rejects with a `ClientError`, whose code is RESOURCE_NOT_FOUND for an unknown
- * mirror and UNSUPPORTED_VERSION if the cluster does not support mirrors.
+ * Manages mirrors. Every function rejects with a `ClientError`, whose code is RESOURCE_NOT_FOUND for an
+ * unknown mirror and UNSUPPORTED_VERSION if the cluster does not support mirrors.
  */
 import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import { finishSteps } from '../../base/steps.ts';

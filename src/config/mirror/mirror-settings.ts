@@ -26,7 +26,7 @@ export interface MirrorSettings {
   readonly includesGroup: (groupId: string) => boolean;
   /** `acls.include` matches the principal. Null if ACLs are not copied. */
   readonly includesAcl: ((principal: string) => boolean) | null;
-  /** `skip.expired.topics`: whether records that expire unread are skipped without waiting for an operator. */
+  /** `skip.expired.topics`: whether records that expire unread are skipped automatically. */
   readonly skipsExpired: (topic: string) => boolean;
   /** `throttle.bytes.per.second`, for each broker. Infinity if unset. */
   readonly throttleBytesPerSecond: number;
@@ -36,7 +36,7 @@ export interface MirrorSettings {
   readonly replicationFactor: number | null;
   /** `topic.config.NAME`: replaces the source's value. */
   readonly topicConfigs: ReadonlyMap<string, string>;
-  /** `retention`, which cannot be altered. With `source`, only the source's log start offset deletes records. */
+  /** `retention`: with `source`, only the source's log start offset deletes records. */
   readonly retention: 'source' | 'local';
   /** `failback`: whether to attach the topics that the source had mirrored from this cluster. */
   readonly isFailback: boolean;

@@ -46,12 +46,16 @@ export function alterConfigs(
     resourceType,
     resourceName,
     operations: replacementOperations(configs.of(resourceType, resourceName), requested).filter(
-({ name, configOperation }) => resourceType !== ConfigResourceType.TOPIC || name !== MIRROR_CONFIG || configOperation !== ConfigOperationType.DELETE),
+      ({ name, configOperation }) =>
+        resourceType !== ConfigResourceType.TOPIC ||
+        name !== MIRROR_CONFIG ||
+        configOperation !== ConfigOperationType.DELETE,
+    ),
   }));
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Returns the records that set configs of a new or existing topic, or an error if the configs are invalid. */
+/** Returns the records that set configs of a new or existing topic, or an error if they are invalid. */
 export function setTopicConfigs(
   context: ControllerContext,
   topic: string,

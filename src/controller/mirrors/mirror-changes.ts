@@ -4,10 +4,19 @@ import type { Steps } from '../../base/steps.ts';
 import { MIRROR_CONFIG } from '../../config/topic-config.ts';
 import { ConfigResourceType, type ConfigurationsImage } from '../../metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { MIRROR_RESOURCE_TYPE, mirrorEntries, mirrorTopicState, parsePartitionState } from '../../metadata/mirrors/mirror-records.ts';
+import {
+  MIRROR_RESOURCE_TYPE,
+  mirrorEntries,
+  mirrorTopicState,
+  parsePartitionState,
+} from '../../metadata/mirrors/mirror-records.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { TopicFence } from '../../protocol/mirrors/mirror-commands.ts';
-import { isWritablePhase, type MirrorPartitionState, type MirrorTopicState } from '../../protocol/mirrors/mirror-state.ts';
+import {
+  isWritablePhase,
+  type MirrorPartitionState,
+  type MirrorTopicState,
+} from '../../protocol/mirrors/mirror-state.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
 
@@ -45,7 +54,11 @@ export function mirrorOf({ state }: ControllerContext, topic: string): string | 
   return state.image.configs.of(ConfigResourceType.TOPIC, topic).get(MIRROR_CONFIG);
 }
 
-export function attachedTopic(context: ControllerContext, mirror: string, name: string): AttachedTopic | null {
+export function attachedTopic(
+  context: ControllerContext,
+  mirror: string,
+  name: string,
+): AttachedTopic | null {
   const { configs, topics } = context.state.image;
   const state = mirrorTopicState(configs, mirror, name);
   const topic = topics.byName(name);
@@ -53,10 +66,16 @@ export function attachedTopic(context: ControllerContext, mirror: string, name: 
 }
 
 /** Returns null unless the topic is read-only and matches the fence. */
-export function fencedTopic(context: ControllerContext, mirror: string, fence: TopicFence): AttachedTopic | null {
+export function fencedTopic(
+  context: ControllerContext,
+  mirror: string,
+  fence: TopicFence,
+): AttachedTopic | null {
   const attached = attachedTopic(context, mirror, fence.topic);
   if (attached === null || isWritablePhase(attached.state.phase)) return null;
-  return attached.topic.id === fence.topicId && attached.state.generation === fence.generation ? attached : null;
+  return attached.topic.id === fence.topicId && attached.state.generation === fence.generation
+    ? attached
+    : null;
 }
 
 export function staleError(topic: string): ApiError {
@@ -78,11 +97,14 @@ export function* nextPart(groups: Iterable<RecordGroup>): Steps<Change> {
   return { records, isAtomic: true };
 }
 
-export function* removeEntries(configs: ConfigurationsImage, ...path: [string] | [string, string]): IterableIterator<RecordGroup> {
+export function* removeEntries(
+  configs: ConfigurationsImage,
+  ...path: [string] | [string, string]
+): IterableIterator<RecordGroup> {
   for (const name of mirrorEntries(configs, ...path).keys()) yield [stateRecord(path, name, null)];
 }
 
-/** Appends a record for each partition that `change` modifies. The new version fences the leader's updates. */
+/** Appends a record for each partition that `change` modifies. Its version fences the leader's updates. */
 export function* changePartitionStates(
   { state }: ControllerContext,
   path: [mirror: string, topic: string],
@@ -93,7 +115,8 @@ export function* changePartitionStates(
   for (const [partition, text] of mirrorEntries(state.image.configs, ...path)) {
     const current = parsePartitionState(text);
     const changed = change(current);
-    if (changed !== null) records.push(stateRecord(path, partition, { ...current, ...changed, version: current.version + 1 }));
+    if (changed !== null)
+      records.push(stateRecord(path, partition, { ...current, ...changed, version: current.version + 1 }));
     if (count++ % ITEMS_PER_STEP === 0) yield;
   }
 }
@@ -102,7 +125,10 @@ export function* changePartitionStates(
  * The records that follow a topic's RemoveTopicRecord. If a failover loses some, attaching the topic again or
  * deleting the mirror removes the leftovers.
  */
-export function* deletedTopicRecords(context: ControllerContext, topic: string): IterableIterator<MetadataRecord> {
+export function* deletedTopicRecords(
+  context: ControllerContext,
+  topic: string,
+): IterableIterator<MetadataRecord> {
   const { configs } = context.state.image;
   for (const mirror of mirrorEntries(configs).keys()) {
     for (const group of removeEntries(configs, mirror, topic)) yield* group;

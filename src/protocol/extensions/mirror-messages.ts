@@ -1,4 +1,4 @@
-/** The tagged fields that carry mirror requests to brokers, and mirror commands to the controller (ADR 70). */
+/** Tagged fields that carry mirror requests to brokers, and mirror commands to the controller (ADR 70). */
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,

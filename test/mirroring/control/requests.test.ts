@@ -48,7 +48,8 @@ const SECURED = {
   'super.users': 'User:node;User:ANONYMOUS',
 };
 
-test('each request needs its cluster operation, and brokers need only ClusterAction', async () => {
+/** The destination's brokers authenticate as the user CLUSTER_ACTION. */
+async function startSecuredPair() {
   const pair = await startPair(
     {},
     {
@@ -57,7 +58,7 @@ test('each request needs its cluster operation, and brokers need only ClusterAct
       nodeSettings: (id) => (id === 19 ? {} : { listeners: `PLAINTEXT://n${id}:9092,SASL://n${id}:9094` }),
     },
   );
-  const { source, destination: cluster } = pair;
+  const cluster = pair.destination;
   const grant = {
     resourceType: ResourceType.CLUSTER,
     resourceName: CLUSTER_RESOURCE,
@@ -80,6 +81,12 @@ test('each request needs its cluster operation, and brokers need only ClusterAct
       );
     await cluster.startNode(id);
   }
+  return pair;
+}
+
+test('each request needs its cluster operation, and brokers need only ClusterAction', async () => {
+  const pair = await startSecuredPair();
+  const { source, destination: cluster } = pair;
   await source.createTopic('t', [[1], [1]]);
   await pair.create();
   const { salt } = await pair.catchUp();
