@@ -8,6 +8,8 @@ const LINK_FAULTS = ['partition', 'lost requests', 'silence', 'reset', 'delay'] 
 const LINK_FAULT_MS = [300, 1_000, 3_000] as const;
 const MAX_DELAY_MS = 150;
 const MAX_CUTOVER_FAULTS = 2;
+const MAX_CATCH_UP_FAULTS = 2;
+const CATCH_UP_OFFSETS = 10;
 const POLL_MS = 100;
 
 /** Faults between the clusters, and those that are aimed at a mirror's critical moments. */
@@ -15,6 +17,7 @@ export class MirrorFaults {
   readonly #clusters: MirroredClusters;
   readonly #random: Random;
   #cutoverFaults = 0;
+  #catchUpFaults = 0;
   #resumeReplication: (() => void) | null = null;
 
   constructor(clusters: MirroredClusters) {
@@ -44,6 +47,19 @@ export class MirrorFaults {
     this.#after(random.below(random.pick([15, 60])), () =>
       this.#restart(destination, node, random.pick([20, 800])),
     );
+  }
+
+  /** Sometimes restarts a broker while a large append, which may have offset gaps, is not yet committed. */
+  interruptCatchUp({ copy }: MirroredPartition): void {
+    const { world, destination } = this.#clusters;
+    if (copy.maxEndOffset - copy.current.highWatermark < CATCH_UP_OFFSETS) return;
+    if (!this.#random.chance(0.03) || this.#catchUpFaults++ >= MAX_CATCH_UP_FAULTS) return;
+    const node = destination.machines.nodes.find(
+      (other) => copy.logOn(other)?.logEndOffset === copy.maxEndOffset,
+    );
+    if (node === undefined) return;
+    world.cover(`restart aimed at a catch-up of ${copy.topic}`);
+    this.#restart(destination, node, this.#random.pick([20, 800]));
   }
 
   #breakLinks(): void {

@@ -47,8 +47,11 @@ export class MirrorMonitor {
       this.partitions = destination.liveLogs.map((copy) => this.#update(copy, destination.image));
     }
     for (const partition of this.partitions) partition.checkLog();
-    while (this.#checkedCommits < destination.commits.length)
-      checkCopiedOffset(this.#clusters, destination.commits[this.#checkedCommits++] as OffsetCommit);
+    while (this.#checkedCommits < destination.commits.length) {
+      const commit = destination.commits[this.#checkedCommits++] as OffsetCommit;
+      const partition = this.partitions.find(({ copy }) => copy === commit.log);
+      if (partition !== undefined) checkCopiedOffset(this.#clusters, partition, commit);
+    }
   }
 
   /** The source's partitions whose topic is not writable on the destination. */
@@ -75,7 +78,7 @@ export class MirrorMonitor {
       );
       if (scenario.mirrorSettings['retention'] === 'source' && copy.maxStartOffset < startOffset)
         return `${name} starts at ${copy.maxStartOffset} instead of ${startOffset}`;
-      const [offset, copiedOffset] = [source.committedOffset(name), destination.committedOffset(name)];
+      const [offset, copiedOffset] = [source.committedOffset(original), destination.committedOffset(copy)];
       if (offset !== null && copiedOffset !== Math.min(offset, mirroredEndOffset))
         return `${name} has group offset ${copiedOffset} instead of ${offset}`;
       const [value, copied] = [source, destination].map(({ image }) =>

@@ -37,8 +37,9 @@ export class MirrorOperator extends Operator {
   operate(): void {
     const { random } = this.host;
     const { partitions } = this.#monitor;
-    const needsLag = this.#clusters.scenario.hazard?.endsWith('expiry') === true;
-    if (random.chance(needsLag ? 0.2 : 0.4)) this.unblock();
+    const { hazard, compaction } = this.#clusters.scenario;
+    const needsLag = hazard === 'record-expiry' || compaction !== null;
+    if (random.chance(needsLag ? 0.25 : 0.5)) this.unblock();
     if (partitions.length === 0) return;
     const topics = random.chance(0.5) ? null : [random.pick(partitions).copy.topic];
     if (random.chance(needsLag ? 0.15 : 0.05))

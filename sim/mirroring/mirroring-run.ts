@@ -29,7 +29,7 @@ const CUTOVER_SHARE = 0.4;
 const CATCH_UP = 'a mirror catches up after healing';
 const CUTOVER_COMPLETES = 'a cutover completes after healing';
 const USABLE = 'a topic serves new clients after its cutover';
-const COVERED_EVENTS = /"event":"(mirror\.\w+|controller\.unclean\w+)"/;
+const COVERED_EVENTS = /"event":"(mirror\.\w+)"/;
 
 /**
  * Simulates a mirror from its creation to its promotion or failover, while both clusters and the links between
@@ -58,7 +58,7 @@ export class MirroringRun {
     this.#mirrorOperator = new MirrorOperator(clusters, this.#monitor);
     this.#sourceLoad = new Workload(source, this.#random);
     this.#prematureLoad = new Workload(destination, this.#random);
-    this.#monitor.onCutover = (partition) => this.#faults.interruptCutover(partition);
+    this.#monitor.onCutover = (partition) => this.#onCutover(partition);
     world.coveredEvents = COVERED_EVENTS;
     watchSourceRequests(clusters);
   }
@@ -87,7 +87,11 @@ export class MirroringRun {
     await machines.start();
     await source.createTopics(source.createHost('admin'));
     await this.#expect(() => machines.findHealthProblem());
-    machines.afterEvent = () => world.guard(() => this.#monitor.refresh());
+    machines.afterEvent = () => {
+      world.guard(() => this.#monitor.refresh());
+      if (this.#stage === 'mirroring')
+        for (const partition of this.#monitor.partitions) this.#faults.interruptCatchUp(partition);
+    };
     this.#monitor.refresh();
     this.#startSourceLoad();
     this.#sourceOperator.commitOffsets();
@@ -172,6 +176,12 @@ export class MirroringRun {
     this.#stage = 'done';
     if (source.logs.some(({ truncationOffset }) => truncationOffset < Infinity))
       world.cover('source truncated');
+  }
+
+  #onCutover(partition: MirroredPartition): void {
+    this.#faults.interruptCutover(partition);
+    if (partition.phase === 'promoting' && this.#random.chance(0.08))
+      this.#sourceOperator.writeLate(partition.original);
   }
 
   #destroySource(kind: 'kill' | 'power'): void {

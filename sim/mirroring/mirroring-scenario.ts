@@ -88,7 +88,7 @@ export function drawMirroringScenario(random: Random): MirroringScenario {
       retention: random.chance(0.2) ? 'local' : 'source',
       ...(random.chance(0.85) ? { 'request.timeout.ms': '2000' } : {}),
       ...(random.chance(0.25) ? { 'throttle.bytes.per.second': random.pick(['5000', '20000']) } : {}),
-      ...(random.chance(0.25) ? { 'skip.expired.topics': MAIN_TOPIC } : {}),
+      ...(random.chance(0.4) ? { 'skip.expired.topics': MAIN_TOPIC } : {}),
     },
     linkFaultEveryMs: random.pick([0, 400, 1_200]),
     cutover,

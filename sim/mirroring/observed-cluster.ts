@@ -12,6 +12,8 @@ const OFFSET_COMMIT_KEY_TYPE = 1;
 /** A record of the only group. */
 export interface OffsetCommit {
   readonly partition: string;
+  /** Identified by the topic ID in the value. A deleted topic's offset does not apply to its successor. */
+  readonly log: ObservedLog | undefined;
   /** Null for a tombstone. */
   readonly offset: number | null;
   readonly leaderEpoch: number;
@@ -56,8 +58,9 @@ export class ObservedCluster extends ReplicatedCluster {
     return this.logs.find((log) => log.topicId === topicId && log.partition === partition);
   }
 
-  committedOffset(partition: string): number | null {
-    return this.commits.findLast((commit) => commit.partition === partition)?.offset ?? null;
+  committedOffset(log: ObservedLog): number | null {
+    const last = this.commits.findLast(({ partition }) => partition === log.name);
+    return last?.log === log ? last.offset : null;
   }
 
   scheduleFaults(): void {
@@ -81,7 +84,7 @@ export class ObservedCluster extends ReplicatedCluster {
     }
     const entries = this.logs.find(({ topic }) => topic === OFFSETS_TOPIC)?.current.entries ?? [];
     while (this.#parsedCount < entries.length) {
-      const commit = parseCommit(entries[this.#parsedCount++] as Entry);
+      const commit = parseCommit(entries[this.#parsedCount++] as Entry, this.logs);
       if (commit !== null) this.commits.push(commit);
     }
   }
@@ -98,11 +101,15 @@ export class ObservedCluster extends ReplicatedCluster {
 }
 
 /** The key has a type, group, topic and partition. The value starts with a version, offset and leader epoch. */
-function parseCommit({ key, value }: Entry): OffsetCommit | null {
+function parseCommit({ key, value }: Entry, logs: readonly ObservedLog[]): OffsetCommit | null {
   if (key?.readInt16BE(0) !== OFFSET_COMMIT_KEY_TYPE) return null;
   const topicEnd = key.length - 4;
+  const partition = `${key.toString('utf8', 6 + key.readInt16BE(2), topicEnd)}-${key.readInt32BE(topicEnd)}`;
   return {
-    partition: `${key.toString('utf8', 6 + key.readInt16BE(2), topicEnd)}-${key.readInt32BE(topicEnd)}`,
+    partition,
+    log: logs.find(
+      ({ name, topicId }) => name === partition && value?.includes(topicId, 0, 'base64url') === true,
+    ),
     offset: value === null ? null : Number(value.readBigInt64BE(2)),
     leaderEpoch: value?.readInt32BE(10) ?? -1,
   };

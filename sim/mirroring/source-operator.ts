@@ -1,9 +1,11 @@
 import { alterConfigsPerResource, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { MirroredClusters } from '../checkers/mirroring/mirrored-partition.ts';
 import { topicConfigs } from '../replication/replicated-cluster.ts';
 import { CHANGING_CONFIG } from './mirror-monitor.ts';
 import { MAIN_TOPIC, PLAIN_TOPIC } from './mirroring-scenario.ts';
+import type { ObservedLog } from './observed-log.ts';
 import { OPERATION_TIMEOUT_MS, Operator } from './operator.ts';
 
 const MAX_PARTITIONS = 2;
@@ -71,6 +73,21 @@ export class SourceOperator extends Operator {
     const offset = random.chance(0.2) ? limit : random.between(log.maxStartOffset + 1, limit);
     this.perform('delete records', () =>
       this.admin.deleteRecords([{ topic: MAIN_TOPIC, partition: log.partition, offset }]),
+    );
+  }
+
+  /** Acts as a forgotten producer, which should make a promotion roll back. */
+  writeLate({ topic, partition }: ObservedLog): void {
+    const { ports, options, world } = this.host;
+    const producer = new Producer(ports, {
+      ...options,
+      idempotent: false,
+      lingerMs: 0,
+      deliveryTimeoutMs: OPERATION_TIMEOUT_MS,
+    });
+    world.cover('write during a promotion');
+    producer.produce({ topic, partition, key: 'late', value: 'late' }, () =>
+      ports.clock.defer(() => producer.close()),
     );
   }
 

@@ -23,7 +23,7 @@ export function promotionStart(
   return {
     leaderEpoch: Math.max(...original.lineages.keys()),
     highWatermark: original.current.highWatermark,
-    groupOffset: source.committedOffset(original.name),
+    groupOffset: source.committedOffset(original),
     commitCount: source.commits.length,
   };
 }
@@ -59,7 +59,7 @@ export function checkCutover({ world, destination }: MirroredClusters, partition
   }
   if (seal.openTransactionCount < aborted.length || seal.openTransactionCount > open.length)
     partition.fail(TRUTHFUL_REPORT, `${report}, but aborted ${aborted.length} transactions`);
-  const groupOffset = destination.committedOffset(copy.name) ?? 0;
+  const groupOffset = destination.committedOffset(copy) ?? 0;
   if (groupOffset > mirroredEndOffset)
     partition.fail(CAPPED_OFFSETS, `ends at ${mirroredEndOffset}, and its group is at ${groupOffset}`);
   world.cover('transaction aborted by a failover', aborted.length);
@@ -85,7 +85,7 @@ export function checkPromotion(
     );
   const later = source.commits.slice(start.commitCount).filter((commit) => commit.partition === copy.name);
   const allowed = [start.groupOffset, ...later.map(({ offset }) => offset)];
-  const found = destination.committedOffset(copy.name);
+  const found = destination.committedOffset(copy);
   if (!allowed.some((offset) => offset === null || found === Math.min(offset, mirroredEndOffset)))
     partition.fail(EXACT_OFFSETS, `has group offset ${found} instead of ${allowed.join(' or ')}`);
   if (found !== null) world.cover('exact group offset after a promotion');
@@ -93,17 +93,13 @@ export function checkPromotion(
 
 /** Checks a group offset at the moment when the destination commits it. */
 export function checkCopiedOffset(
-  { world, source, destination }: MirroredClusters,
+  { world, source }: MirroredClusters,
+  { original, copy }: MirroredPartition,
   { partition, offset, leaderEpoch }: OffsetCommit,
 ): void {
   if (offset === null) return;
-  const ends = destination.logs
-    .filter(({ name }) => name === partition)
-    .map(({ current }) => current.highWatermark);
-  const originals = source.commits
-    .filter((commit) => commit.partition === partition)
-    .map((commit) => commit.offset ?? 0);
-  const limit = Math.min(Math.max(...ends), Math.max(...originals));
+  const originals = source.commits.filter(({ log }) => log === original).map((commit) => commit.offset ?? 0);
+  const limit = Math.min(copy.current.highWatermark, Math.max(...originals));
   if (offset > limit || leaderEpoch !== -1)
     throw new Violation(
       CAPPED_OFFSETS,
