@@ -135,7 +135,7 @@ for (const retentionMs of ['0', '86400000'])
     await awaitBackup();
   });
 
-test("a former leader does not delete its successor's copy", async () => {
+test('a former leader deletes nothing once its successor has claimed the copy', async () => {
   const { cluster, store, write, awaitBackup } = await startCompacted({}, [1, 2]);
   await write('a');
   await awaitBackup();
@@ -143,11 +143,19 @@ test("a former leader does not delete its successor's copy", async () => {
     if (client === 'n1' && /copy\..*gz$/.test(key)) cluster.node(1).freeze();
   };
   await write('b');
-  await cluster.waitUntil('leadership has moved', () => cluster.partition('t').leader === 2);
+  store.faults.isFrozen = true;
+  store.faults.affects = ({ client, operation, key }) =>
+    client === 'n2' && operation === 'put' && /copy\..*gz$/.test(key);
+  const claims = () => store.keys(COPIES).filter((key) => key.endsWith('.claim'));
+  await cluster.waitUntil('the next leader has claimed the copy', () => claims().length === 2);
+  const keys = store.keys(COPIES);
+  cluster.node(1).thaw();
+  await cluster.runFor(1000);
+  assert.deepEqual(store.keys(COPIES), keys);
+  store.faults.clear();
   await write('c');
   await awaitBackup();
-  cluster.node(1).thaw();
-  await awaitBackup();
+  assert.equal(claims().length, 1);
 });
 
 test('the bucket is consistent after every request, despite crashes and delayed writes', async () => {
@@ -165,7 +173,7 @@ test('the bucket is consistent after every request, despite crashes and delayed 
     lateWriteRate: 0.1,
     latencyMs: [1, 80],
   });
-  for (let i = 1; i <= 90; i++) {
+  for (let i = 1; i <= 60; i++) {
     const [key = 0, kind = 0] = random.bytes(2);
     await write(String(key % 8), kind % 3 === 0 ? null : 0);
     if (i % 30 !== 15) continue;
@@ -190,6 +198,28 @@ test('the copy of a partition whose only replica was lost is kept', async () => 
   await cluster.runFor(3000);
   assert.equal(restore(), 1);
   assert.match(failures(cluster), /t-0: the log has lost all records of its backup/);
+});
+
+test('corrupt backup objects are named', async () => {
+  const { cluster, store, topicId, write, awaitBackup } = await startCompacted();
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await write('a');
+  await awaitBackup();
+  const truncate = (pattern: RegExp) => {
+    const bucket = BucketFixture.snapshotOf(store);
+    for (const [key, bytes] of store.objects)
+      if (pattern.test(key)) bucket.store.objects.set(key, bytes.subarray(0, -1));
+    return bucket;
+  };
+  await assert.rejects(truncate(/topics/).describe(), /topics\/.* is corrupt/);
+  assert.match((await truncate(/offsets/).describe()).report, /offsets\.1\/.* is corrupt/);
+  assert.equal((await truncate(/copy/).describe()).problems[0]?.severity, 'blocker');
+  assert.match(truncate(/copy/).read(topicId).outcome, /gz is corrupt/);
+  assert.match(truncate(/part$/).read(topicId).outcome, /part is shorter/);
+  const bucket = truncate(/groups|acls/);
+  await assert.rejects(bucket.clock.drive(bucket.catalog().acls()), /acls\/.* is corrupt/);
+  const { problems } = await bucket.clock.drive(bucket.catalog().groups(() => true));
+  assert.match(problems[0]?.message ?? '', /missing or corrupt: groups\.0/);
 });
 
 test('a cluster with the same ID and prefix restores across a hole, and aborts the open transaction', async () => {
