@@ -19,7 +19,12 @@ export async function startPair(t: TestContext, sourceOptions: StartOptions = {}
     await source.close();
   });
   const settings = { 'bootstrap.servers': source.bootstrapServers, 'sync.interval.ms': '100' };
-  const createMirror = () =>
-    changeMirror(admin, { type: 'create', mirror: 'prod', sourceClusterId: '', settings });
+  const createMirror = (overrides: Record<string, string> = {}) =>
+    changeMirror(admin, {
+      type: 'create',
+      mirror: 'prod',
+      sourceClusterId: '',
+      settings: { ...settings, ...overrides },
+    });
   return { source, destination, admin, adminPort, createMirror };
 }

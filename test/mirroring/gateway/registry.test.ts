@@ -55,6 +55,29 @@ describe('a mirrored schemas topic', { concurrency: true }, () => {
     );
   });
 
+  test('empty batches in place of expired records are skipped', async (t) => {
+    const { source, destination, admin, createMirror } = await startPair(t, { topics: { _schemas: {} } });
+    await source.produce('_schemas', [NOOP, NOOP]);
+    await source.advanceRetention(30 * 86_400_000);
+    await source.produce('_schemas', version('a', 5, A));
+    const { api } = startTestRegistry(t, destination.bootstrapServers);
+    assert.deepEqual(await api.ok('GET /subjects'), []);
+    await createMirror({
+      'topic.config.cleanup.policy': 'compact',
+      retention: 'local',
+      'skip.expired.topics': '.*',
+    });
+    await retryUntilPasses(() => api.ok('GET /schemas/ids/5'));
+
+    source.failNext('Fetch', { error: 'NOT_LEADER_OR_FOLLOWER', times: Infinity });
+    // The first record completes a fetch that is already waiting.
+    for (const record of [NOOP, NOOP]) await source.produce('_schemas', record);
+    await source.advanceRetention(60 * 86_400_000);
+    source.clearFaults();
+    await promote(admin, api);
+    assert.equal((await api.register('b', B)).id, 6);
+  });
+
   test('a stale write stays ignored, also after the topic is deleted and copied again', async (t) => {
     const { source, destination, admin, createMirror } = await startPair(t, SCHEMAS_TOPIC);
     const { ports, close } = realPorts();
