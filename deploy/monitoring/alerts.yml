@@ -172,7 +172,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'Mirror {{ $labels.mirror }} has stopped {{ $value }} partitions until you decide how to continue. Run odradek mirror status.'
-      # A failing partition is briefly starting during each attempt.
+      # A failing partition is starting again after each leader change.
       - alert: OdradekMirrorFailing
         expr: sum by (job, mirror) (odradek_mirror_partitions{state=~"retrying|starting"}) > 0
         for: 5m
