@@ -30,9 +30,9 @@ export interface Session {
   readonly json: boolean;
   readonly admin: Admin;
   /** Writes one line to standard output. */
-  out(line: string): void;
+  readonly out: (line: string) => void;
   /** Writes one diagnostic line to standard error. */
-  note(line: string): void;
+  readonly note: (line: string) => void;
   /** Reports an error without stopping the command. The process will exit with `EXIT_FAILURE`. */
   fail(error: Error): void;
   hasFailed(): boolean;

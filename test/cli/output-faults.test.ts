@@ -34,6 +34,16 @@ const LINES = `--help
   replay copy t --to t --dry-run
   replay import records.jsonl --to t -y --json
   ! replay dead-letters missing -y
+  mirror check
+  mirror status --json
+  ! mirror create m --source ./missing
+  ! mirror alter m --throttle 1MB
+  ! mirror pause m
+  ! mirror resume m
+  ! mirror verify m
+  ! mirror promote m -y
+  ! mirror failover m -y
+  ! mirror delete m -y
   top --json
   topics list
   topics describe t --json
