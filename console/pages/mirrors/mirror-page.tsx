@@ -83,7 +83,7 @@ function MirrorView({ mirror, topic }: ViewProps): VNode {
               />
               <Stat
                 label="Group offsets copied"
-                value={orUnknown(groupsSyncedMs, formatAgo)}
+                value={mirror.isPaused || topic?.isPaused ? 'Paused' : orUnknown(groupsSyncedMs, formatAgo)}
                 hint={groupCount !== null && formatCount(groupCount, 'group')}
               />
             </>

@@ -46,6 +46,11 @@ export function TopicPage({ params }: PageProps): VNode {
       {topic.mirror && <Badge tone="info">Read-only</Badge>}
     </>
   );
+  const description = topic && (
+    <>
+      {summary(topic)} · <RelatedLinks topic={name} />
+    </>
+  );
   const actions = topic && (
     <>
       <Button
@@ -62,19 +67,7 @@ export function TopicPage({ params }: PageProps): VNode {
     </>
   );
   return (
-    <Page
-      title={name}
-      breadcrumbs={BREADCRUMBS}
-      badges={badges}
-      description={
-        topic && (
-          <>
-            {summary(topic)} · <RelatedLinks topic={name} />
-          </>
-        )
-      }
-      actions={actions}
-    >
+    <Page title={name} breadcrumbs={BREADCRUMBS} badges={badges} description={description} actions={actions}>
       <QueryView query={query}>
         {(loaded) => (
           <>
