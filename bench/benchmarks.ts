@@ -203,7 +203,6 @@ export const BENCHES: readonly Bench[] = [
   {
     name: 'mirroring',
     title: 'Mirroring, compared with replication',
-    measuresWallClock: false,
     options: MIRRORING_OPTIONS,
     run: mirroringRows,
   },
