@@ -159,7 +159,7 @@ export class PartitionCopy {
     );
   }
 
-  /** Appends the new batches. Returns false if the cleaner may have removed a tombstone or marker from them. */
+  /** Appends the new batches. Returns false if the cleaner may have removed their tombstones or markers. */
   *#extend({ header, rows }: Copy): Steps<boolean> {
     const scan = this.#scan(header.endOffset);
     const startOffset = this.#log.logStartOffset;
