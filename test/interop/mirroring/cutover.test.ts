@@ -52,8 +52,8 @@ class Applications {
     this.#running = [consumer, new MemberProcess(this.#t, tools.java, streamsArgs)];
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.#running.map((process) => process.terminate('SIGTERM')));
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    await Promise.all(this.#running.map((process) => process.terminate(signal)));
   }
 
   async send(cluster: Reachable, rounds: number): Promise<void> {
@@ -102,7 +102,7 @@ for (const [protocol, state] of [
     await source.start();
     const destination = await startOdradek(t, [1, 2, 3]);
     const applications = new Applications(t);
-    t.after(() => applications.stop());
+    t.after(() => applications.stop('SIGKILL'));
     const guide = new Guide(t, { kafka: source.bootstrap, odradek: destination.bootstrap });
     await applications.start(source, protocol, join(guide.directory, 'kept'));
     await applications.send(source, 10);
@@ -110,7 +110,7 @@ for (const [protocol, state] of [
 
     await Promise.all([guide.follow('Migrating', 1), applications.send(source, 50)]);
     await applications.send(source, 50);
-    await applications.stop();
+    await applications.stop('SIGTERM');
     // Leaves a backlog, however fast the applications were.
     await applications.send(source, 4);
     await guide.follow('Migrating', 4);
