@@ -24,6 +24,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   transactions: 500,
   'share-groups': 1000,
   tiering: 1000,
+  mirroring: 1000,
   availability: 500,
   'default-timeouts': 250,
   'rack-loss': 40,

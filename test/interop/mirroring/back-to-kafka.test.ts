@@ -1,10 +1,11 @@
-// Moves promoted topics, with their mapped producer IDs and empty batches, to an Apache Kafka broker.
+// Moves promoted topics, with their mapped producer IDs, gaps and empty batches, to an Apache Kafka broker.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
+import { isEvent } from '../../harness/logged-events.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 import {
   clusterSettings,
@@ -17,7 +18,7 @@ import {
   WAIT,
 } from './clusters.ts';
 import { Guide } from './guide.ts';
-import { assertSameRecords, SourceLoad, TOPICS } from './source-load.ts';
+import { assertSameRecords, mirrorWithLoss, SourceLoad, TOPICS } from './source-load.ts';
 
 test('a Kafka broker is rejected while a mirror exists, and serves its topics afterwards', async (t) => {
   const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
@@ -28,7 +29,7 @@ test('a Kafka broker is rejected while a mirror exists, and serves its topics af
   const cluster = await NodeCluster.prepare(t, {
     voters: 'configured',
     nodes: [
-      // Its cleaner would remove the empty batches before Kafka gets them.
+      // Kafka must get the log as the mirror wrote it.
       {
         id: 1,
         roles: 'broker,controller',
@@ -43,12 +44,13 @@ test('a Kafka broker is rejected while a mirror exists, and serves its topics af
   await cluster.start([1]);
   const destination = cluster.node(1).process;
   const kafka = cluster.node(2).process;
+  const unexpired = await mirrorWithLoss(source, destination);
   const guide = new Guide(t, { kafka: source.bootstrap, odradek: destination.bootstrap });
   await guide.follow('Migrating', 1);
   await guide.follow('Migrating', 4);
 
   kafka.launch();
-  const isRejected = () => destination.lines.some((line) => /regist.*mirror/i.test(line));
+  const isRejected = () => destination.lines.some(isEvent('mirror.node_rejected'));
   await eventually('the controller rejects the Kafka broker', isRejected, WAIT);
   assert.deepEqual(
     (await metadataOf(destination)).brokers.map(({ id }) => id),
@@ -58,9 +60,10 @@ test('a Kafka broker is rejected while a mirror exists, and serves its topics af
 
   await guide.follow('Migrating', 6);
   await cluster.start([2]);
-  await odradek(destination, `topics reassign ${TOPICS.join(' ')} --brokers 2 -r 1`);
+  await odradek(destination, `topics reassign expired ${TOPICS.join(' ')} --brokers 2 -r 1`);
   await assertSameRecords(source, kafka, TOPICS);
   await crash(cluster, 2);
+  assert.deepEqual(await readTopic(kafka, 'expired'), unexpired);
   await assertSameRecords(source, kafka, TOPICS);
 
   await produce(kafka, 'compacted', ['first:new']);

@@ -7,7 +7,16 @@ import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { providePythonClient } from '../../harness/registry-clients/install.ts';
 import { run } from '../../harness/run.ts';
 import { eventually } from '../../harness/wait.ts';
-import { catchUp, crash, odradek, produce, type Reachable, readTopic, WAIT } from './clusters.ts';
+import {
+  catchUp,
+  crash,
+  odradek,
+  produce,
+  type Reachable,
+  type ReadRecord,
+  readTopic,
+  WAIT,
+} from './clusters.ts';
 
 export const TOPICS = ['plain', 'compacted', 'transactional'] as const;
 const COMPACTION = '-c cleanup.policy=compact -c segment.ms=500 -c min.cleanable.dirty.ratio=0';
@@ -121,4 +130,28 @@ export async function assertGroupMoves(source: Reachable, destination: Reachable
     ({ partition, offset }) => `${partition} ${offset}`,
   );
   assert.deepEqual([...before, ...after].sort(), expected.sort());
+}
+
+/** Leaves only the promoted topic `expired`, in which an empty batch stands for the offsets 1 to 6. */
+export async function mirrorWithLoss(source: Reachable, destination: Reachable): Promise<ReadRecord[]> {
+  await odradek(source, 'topics create expired -p 1');
+  await produce(source, 'expired', ['a:before']);
+  const before = await readTopic(source, 'expired');
+  const options = '--topic expired --skip-expired expired --retention local';
+  await odradek(destination, `mirror create prod --source ${source.bootstrap} ${options}`);
+  await catchUp(destination);
+  await odradek(destination, 'mirror pause prod');
+  await produce(
+    source,
+    'expired',
+    Array.from({ length: 6 }, () => 'b:lost'),
+  );
+  await odradek(source, 'topics trim expired --all --yes');
+  await produce(source, 'expired', ['c:after']);
+  const after = await readTopic(source, 'expired');
+  await odradek(destination, 'mirror resume prod');
+  await odradek(destination, 'mirror promote prod --yes --timeout 2m');
+  await odradek(destination, 'mirror delete prod --yes');
+  await odradek(source, 'topics delete expired --yes');
+  return [...before, ...after];
 }

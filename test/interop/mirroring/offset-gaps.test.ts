@@ -1,4 +1,4 @@
-// Reads across the empty batches with which a mirror fills the gaps of a compacted topic.
+// Reads across the offsets that a mirror lacks, because the source had compacted or deleted them.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -18,15 +18,18 @@ import {
   startOdradek,
   WAIT,
 } from './clusters.ts';
+import { mirrorWithLoss } from './source-load.ts';
 
 const READERS = join(import.meta.dirname, 'readers');
 const TOPIC = 'gaps';
-/** A fetch has room for only an empty batch, also for the next header, for a few batches, or for all. */
-const FETCH_SIZES = [61, 150, 700, 1_048_576];
-/** The start of the first gap, and the middle of the second. */
+const DEFAULT_FETCH_BYTES = 1_048_576;
+/** Less than a batch. kafkajs and kafka-go would stall if an empty batch preceded it. */
+const SMALL_FETCH_BYTES = 150;
+/** The start of the log, and the middle of a gap. */
 const FIRST_OFFSETS = [0, 5];
 
 interface Read extends Reachable {
+  readonly topic: string;
   readonly firstOffset: number;
   readonly fetchBytes: number;
   readonly records: readonly ReadRecord[];
@@ -40,15 +43,15 @@ async function provideReaders(tools: KafkaTools): Promise<Record<string, Reader>
   const python = await providePython(['kafka-python==3.0.13', 'aiokafka==0.15.0']);
   const driver =
     (...command: [string, ...string[]]): Reader =>
-    ({ bootstrap, firstOffset, records, fetchBytes }) => [
+    ({ bootstrap, topic, firstOffset, records, fetchBytes }) => [
       ...command,
-      ...[bootstrap, TOPIC, firstOffset, records.at(-1)?.offset, fetchBytes].map(String),
+      ...[bootstrap, topic, firstOffset, records.at(-1)?.offset, fetchBytes].map(String),
     ];
   return {
-    librdkafka: ({ bootstrap, firstOffset, fetchBytes }) => [
+    librdkafka: ({ bootstrap, topic, firstOffset, fetchBytes }) => [
       'kcat',
       `-b${bootstrap}`,
-      `-t${TOPIC}`,
+      `-t${topic}`,
       `-o${firstOffset}`,
       `-Xmax.partition.fetch.bytes=${fetchBytes}`,
       '-Ceqf%o %s\n',
@@ -60,11 +63,11 @@ async function provideReaders(tools: KafkaTools): Promise<Record<string, Reader>
     'franz-go': driver(go, 'franz-go'),
     sarama: driver(go, 'sarama'),
     'kafka-go': driver(go, 'kafka-go'),
-    Java: ({ bootstrap, firstOffset, records, fetchBytes }) => [
+    Java: ({ bootstrap, topic, firstOffset, records, fetchBytes }) => [
       tools.java,
       ...tools.javaArguments('org.apache.kafka.tools.consumer.ConsoleConsumer', [
         `--bootstrap-server=${bootstrap}`,
-        `--topic=${TOPIC}`,
+        `--topic=${topic}`,
         '--partition=0',
         `--offset=${firstOffset}`,
         `--max-messages=${records.length}`,
@@ -91,28 +94,35 @@ async function createGaps(source: Reachable): Promise<void> {
   await eventually('the source has compacted its log', isCompacted, WAIT);
 }
 
-test('third-party consumers read a mirrored compacted topic with any fetch size', async (t) => {
+test('third-party consumers read across the offset gaps of a mirror', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null || ['kcat', 'go', 'python3'].some((tool) => toolOrSkip(t, tool) === null)) return;
   const readers = await provideReaders(tools);
   const source = await startOdradek(t);
-  // The cleaner would remove the empty batches.
+  // Keeps the log as the mirror wrote it.
   const destination = await startOdradek(t, [1], { 'log.cleaner.enable': 'false' });
+  const unexpired = await mirrorWithLoss(source, destination);
   await createGaps(source);
   await odradek(
     destination,
     `mirror create prod --source ${source.bootstrap} --topic-config segment.ms=3600000`,
   );
   await catchUp(destination);
-  const all = await readTopic(source, TOPIC);
+  const compacted = await readTopic(source, TOPIC);
+  const cases = [
+    [TOPIC, compacted, SMALL_FETCH_BYTES],
+    [TOPIC, compacted, DEFAULT_FETCH_BYTES],
+    ['expired', unexpired, DEFAULT_FETCH_BYTES],
+  ] as const;
 
   for (const [name, reader] of Object.entries(readers))
-    for (const fetchBytes of FETCH_SIZES)
-      await t.test(`${name}, ${fetchBytes} bytes`, async () => {
+    for (const [topic, all, fetchBytes] of cases)
+      await t.test(`${name}, ${topic}, ${fetchBytes} bytes`, async () => {
         for (const firstOffset of FIRST_OFFSETS) {
           const records = all.filter(({ offset }) => offset >= firstOffset);
           const [command, ...args] = reader({
             bootstrap: destination.bootstrap,
+            topic,
             firstOffset,
             fetchBytes,
             records,
