@@ -12,7 +12,7 @@ import { clusterSettings, odradek, produce, type Reachable, readTopic, startOdra
 import { Guide } from './guide.ts';
 
 const WORDS = Array.from({ length: 20 }, (_, i) => `word${i}`);
-const SLOW_WAIT = { timeoutMs: 60_000, intervalMs: 500 };
+const SLOW_WAIT = { timeoutMs: 60_000, intervalMs: 1000 };
 
 /** A producer of words, a consumer group that prints their keys, and a Streams application that counts them. */
 class Applications {
@@ -43,6 +43,7 @@ class Applications {
       'application.id=count',
       `group.protocol=${protocol}`,
       'processing.guarantee=exactly_once_v2',
+      ...(protocol === 'classic' ? ['session.timeout.ms=10000'] : []),
       'statestore.cache.max.bytes=0',
       'repartition.purge.interval.ms=100',
       `state.dir=${stateDirectory}`,
@@ -111,6 +112,9 @@ for (const [protocol, state] of [
     await Promise.all([guide.follow('Migrating', 1), applications.send(source, 50)]);
     await applications.send(source, 50);
     await applications.stop('SIGTERM');
+    // With the classic protocol, Streams stays in its group until its session times out.
+    const hasLeft = async () => /^count .*empty/im.test(await odradek(source, 'groups list'));
+    await eventually('the Streams group is empty', hasLeft, SLOW_WAIT);
     // Leaves a backlog, however fast the applications were.
     await applications.send(source, 4);
     await guide.follow('Migrating', 4);
