@@ -94,7 +94,7 @@ export class ClusterCatalog implements SourceCatalog {
 
   /**
    * @param requireStable reports an offset with a pending transactional commit as a blocker (Kafka 2.5 or
-   * later). A running exactly-once application nearly always has one, so polls take the last committed offset.
+   * later). A running exactly-once application nearly always has one, so polls do not set it.
    */
   groups(isSelected: (groupId: string) => boolean, requireStable = false): Promise<SourceGroups> {
     return reading('groups', async () => {

@@ -154,7 +154,8 @@ export class Cutover {
     const groups = await this.#readGroups().catch(asOperationalError);
     if (Array.isArray(groups)) return groups;
     throw new SourceError(
-      `The failover is waiting for the saved group offsets; set groups.exclude=.* to skip them. ${groups.message}`,
+      'The failover is waiting for the saved group offsets; set groups.exclude=.* to skip them. ' +
+        groups.message,
     );
   }
 

@@ -16,6 +16,9 @@ import type { SyncSession } from './sync-session.ts';
  */
 const RESEND_INTERVAL_MS_PER_ENTRY = 10;
 const MAX_RESEND_INTERVAL_MS = 600_000;
+/** While no offset changes, a source with many of them is polled less often than `sync.interval.ms`. */
+const IDLE_INTERVAL_MS_PER_OFFSET = 1.5;
+const MAX_IDLE_INTERVAL_MS = 30_000;
 
 interface SentGroup extends SourceGroup {
   readonly conflicts: readonly OffsetConflict[];
@@ -34,6 +37,8 @@ interface Outcome {
 /** Copies the source's group offsets. If none has changed, a run only reads and compares them. */
 export class GroupSync {
   status: Pick<MirrorSyncStatus, 'groupsSyncedMs' | 'groupCount'> = { groupsSyncedMs: null, groupCount: 0 };
+  /** The least time until the next run. */
+  minIntervalMs = 0;
   readonly #session: SyncSession;
   readonly #sent = new Map<string, SentGroup>();
   #followed: ReadonlyMap<string, MirroredTopic> = new Map();
@@ -69,6 +74,8 @@ export class GroupSync {
       const sent = this.#sent.get(group.groupId);
       return sent?.isSettled !== true || !hasSameOffsets(sent, group);
     });
+    const idleCount = changed.length === 0 ? offsetCount(source.groups) : 0;
+    this.minIntervalMs = Math.min(idleCount * IDLE_INTERVAL_MS_PER_OFFSET, MAX_IDLE_INTERVAL_MS);
     const { failures, withheld, isWaiting } = await this.#send(changed);
     const problems = [...source.problems, ...failures];
     const isComplete = !problems.some(isBlocker);
@@ -133,7 +140,7 @@ export class GroupSync {
   }
 
   #scheduleResend(groups: readonly SourceGroup[]): void {
-    let entries = groups.reduce((sum, { offsets }) => sum + offsets.length, 0);
+    let entries = offsetCount(groups);
     for (const topic of this.#followed.values()) entries += 1 + this.#session.topics.partitionCount(topic);
     this.#nextResendMs =
       this.#session.nowMs + Math.min(entries * RESEND_INTERVAL_MS_PER_ENTRY, MAX_RESEND_INTERVAL_MS);
@@ -157,6 +164,10 @@ export function offsetsFor(
   return groups
     .map(({ groupId, offsets }) => ({ groupId, offsets: offsets.filter(({ topic }) => topics.has(topic)) }))
     .filter(({ offsets }) => offsets.length > 0);
+}
+
+function offsetCount(groups: readonly SourceGroup[]): number {
+  return groups.reduce((sum, { offsets }) => sum + offsets.length, 0);
 }
 
 /** A different order counts as a change, which costs only a request. */

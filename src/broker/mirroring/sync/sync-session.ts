@@ -99,7 +99,7 @@ export class SyncSession {
     await this.within(durationMs, new Promise<never>(() => {}));
   }
 
-  /** Resolves with null after the timeout, or when the session is closed. `work` then continues unobserved. */
+  /** Resolves with null after the timeout, or when the session is closed. `work` is not canceled. */
   async within<T>(timeoutMs: number, work: Promise<T>): Promise<T | null> {
     if (this.#isClosed) return await Promise.race([Promise.resolve(null), work]);
     const { clock } = this.context.ports;

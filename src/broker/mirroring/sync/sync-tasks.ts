@@ -10,7 +10,7 @@ import { TopicSync } from './topic-sync.ts';
 const FIRST_GROUP_SYNC_DELAY_MS = 1000;
 
 interface PeriodicTask {
-  readonly minIntervalMs?: number;
+  readonly minIntervalMs: number;
   run(): Promise<MirrorProblem[]>;
 }
 
@@ -58,7 +58,7 @@ export class SyncTasks {
     while (!session.isClosed) {
       const problems = await task.run().catch((error: unknown) => [session.problemOf(error)]);
       if (!session.isClosed) this.#report(task, summarize(problems));
-      await session.sleep(Math.max(session.context.settings.syncIntervalMs, task.minIntervalMs ?? 0));
+      await session.sleep(Math.max(session.context.settings.syncIntervalMs, task.minIntervalMs));
     }
   }
 

@@ -7,10 +7,10 @@ import { asOperationalError, type SyncSession } from './sync-session.ts';
 import { TopicAttacher } from './topic-attachment.ts';
 import { forTopics, TopicUpdater } from './topic-updater.ts';
 
-/** Large sources are polled less often than `sync.interval.ms`, so that polls take a fixed share of the CPU. */
+/** Large sources are polled less often than `sync.interval.ms`, which bounds the CPU usage. */
 const LISTING_INTERVAL_MS_PER_PARTITION = 2;
 const LISTING_INTERVAL_MS_PER_ENTRY = 5;
-const CONFIG_INTERVAL_MS_PER_TOPIC = 50;
+const CONFIG_INTERVAL_MS_PER_TOPIC = 100;
 
 /** Copies the source's topics, partition counts, configs and ACLs. */
 export class TopicSync {
@@ -84,7 +84,7 @@ export class TopicSync {
     return cluster?.topics(isSelected, needsConfigs) ?? catalog.topics(isSelected);
   }
 
-  /** Ends with the last cutover, so that locking down the old cluster does not lock clients out of this one. */
+  /** Ends with the last cutover, so that locking down the old cluster does not affect this one. */
   async #syncAcls(): Promise<MirrorProblem[]> {
     const session = this.#session;
     const { includesAcl } = session.context.settings;
