@@ -128,6 +128,8 @@ export class LogCore implements SegmentOwner {
   isSwappingSegments = false;
   /** The output of the cleaner or a repair, until it is swapped in or discarded. */
   pendingSegment: Segment | null = null;
+  /** See `LocalTier.keepingTombstones`. */
+  tombstoneReader: { readonly offset: number } | null = null;
   /** See `LogCorruption.isRecreated`. */
   isRecreated = false;
   /** See `LogCorruption.takeMissingOffset`. */

@@ -32,8 +32,8 @@ export interface RecordSink {
    * @param onReleased called when `records` may be reused, since `done` also waits for replication
    */
   write(records: Buffer, offsets: SourceOffsets, done: () => void, onReleased?: () => void): void;
-  /** The source no longer has the offsets from `fetchOffset` up to `endOffset`. */
-  reportMissing(endOffset: number): void;
+  /** The source no longer has the offsets from `fetchOffset` up to `endOffset`. `why` is a sentence. */
+  reportMissing(endOffset: number, why?: string): void;
   /** Retries after a backoff. */
   interrupt(reason: string): void;
   /** Waits for an operator. `reason` is a sentence, to which the options are added. */

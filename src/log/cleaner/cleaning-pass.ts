@@ -376,7 +376,8 @@ export class CleaningPass {
    * replica that missed the tombstone or marker would keep serving the deleted or aborted records.
    */
   #hasExpired(horizonMs: number | null): boolean {
-    const { resources, topic, partition } = this.#core;
+    const { resources, topic, partition, tombstoneReader } = this.#core;
+    if (tombstoneReader !== null && this.#view.endOffset > tombstoneReader.offset) return false;
     return horizonMs !== null && horizonMs <= this.#nowMs && resources.isFullyReplicated(topic, partition);
   }
 

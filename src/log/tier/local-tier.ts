@@ -16,6 +16,7 @@ import { ExportIndexes } from './export-indexes.ts';
 import { isFirstSnapshotNeeded, type LogPrefix } from './log-prefix.ts';
 
 const MAX_WINDOW_BYTES = 256 << 10;
+const SWAP_POLL_MS = 100;
 
 /** The verified batches from some offset to the end of a sealed segment. */
 export interface SegmentExport {
@@ -48,6 +49,23 @@ export class LocalTier {
 
   get epochs(): readonly EpochEntry[] {
     return this.#core.epochs.entries;
+  }
+
+  /** Runs `steps` while the cleaner keeps the tombstones and markers ahead of `reader`. Not reentrant. */
+  *keepingTombstones<T>(reader: { readonly offset: number }, steps: Steps<T>): Steps<T> {
+    const core = this.#core;
+    const { clock } = core.resources.environment;
+    core.tombstoneReader = reader;
+    try {
+      // The cleaner's current output may already lack some.
+      const output = core.pendingSegment;
+      if (output !== null)
+        while (core.pendingSegment === output && !core.offline)
+          yield (resume) => void clock.schedule(clock.monotonicMs() + SWAP_POLL_MS, resume);
+      return yield* steps;
+    } finally {
+      core.tombstoneReader = null;
+    }
   }
 
   /** Adds the epochs before the first known one, which recovery cannot rebuild from local batches. */

@@ -9,6 +9,8 @@ import { parseVersion } from './backup-keys.ts';
 
 const GZIP = 1;
 const NEWLINE = 10;
+/** Leaves room for the time and the last chunk of lines. */
+const MAX_LINES_BYTES = MAX_GET_BYTES - (1 << 20);
 
 type Guard<T> = (value: unknown) => value is T;
 
@@ -121,12 +123,20 @@ export const COPY = {
   }),
 };
 
-export function* encodeLines(header: unknown, rows: Iterable<unknown>): Steps<Buffer> {
+/** @throws RemoteFormatError if `fetchDocument` could not read the document */
+export function* encodeLines(
+  header: unknown,
+  rows: Iterable<unknown>,
+  maxBytes = MAX_LINES_BYTES,
+): Steps<Buffer> {
   const chunks: Buffer[] = [];
+  let sizeBytes = 0;
   let text = `${JSON.stringify(header)}\n`;
   for (const row of rows) {
     text += `${JSON.stringify(row)}\n`;
     if (text.length < 1 << 16) continue;
+    sizeBytes += Buffer.byteLength(text);
+    if (sizeBytes > maxBytes) throw new RemoteFormatError(`A backup document exceeds ${maxBytes} bytes`);
     chunks.push(Buffer.from(text));
     text = '';
     yield;
@@ -134,11 +144,9 @@ export function* encodeLines(header: unknown, rows: Iterable<unknown>): Steps<Bu
   return Buffer.concat([...chunks, Buffer.from(text)]);
 }
 
-/** @throws RemoteFormatError if `fetchDocument` could not read the result */
+/** @throws RemoteFormatError */
 export function* encodeDocument(compute: Compute, savedMs: number, lines: Buffer): Steps<Buffer> {
   const input = Buffer.concat([Buffer.from(`${savedMs}\n`), lines]);
-  if (input.length > MAX_GET_BYTES)
-    throw new RemoteFormatError(`A backup document exceeds ${MAX_GET_BYTES} bytes`);
   const output = yield* awaitResult<Buffer | null>((done) =>
     compute.compress(GZIP, input, null, (_error, bytes) => done(bytes)),
   );

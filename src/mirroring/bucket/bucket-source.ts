@@ -43,6 +43,7 @@ export class BucketSource implements RecordSource {
     this.#context = {
       ...options,
       downloads: new TaskPool(clock, () => MAX_DOWNLOADS),
+      failures: new Map(),
       admit: (reader) => admissions.run(this.#admit(reader)),
     };
   }

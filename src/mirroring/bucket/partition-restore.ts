@@ -1,8 +1,9 @@
 import { awaitResult, runSteps, type Steps, type Wait } from '../../base/steps.ts';
+import { buildEmptyBatch } from '../../records/builder.ts';
 import type { TaskPool } from '../../tiering/tasks/task-pool.ts';
 import type { RecordSink, SourceOffsets } from '../record-source.ts';
 import { SourceError } from '../source-catalog.ts';
-import { isBadObject, isBucketFailure, isNotFound } from './bucket-steps.ts';
+import { isBadObject, isBucketFailure } from './bucket-steps.ts';
 import type { BucketOptions } from './bucket-view.ts';
 import { OldFormatError, SegmentReader, type VerifiedBatch } from './segment-reader.ts';
 import type { Extent, StoredLog } from './stored-log.ts';
@@ -10,12 +11,16 @@ import type { Extent, StoredLog } from './stored-log.ts';
 const MAX_WRITE_BYTES = 1 << 20;
 /** A write waits for replication. If that stalls, the download is dropped to let other partitions proceed. */
 const MAX_WRITE_WAIT_MS = 2000;
+/** A download may be corrupted in transit, and a running cluster may have just replaced the object. */
+const MAX_READ_ATTEMPTS = 5;
 
 export interface RestoreContext extends BucketOptions {
   /** A task holds one download in memory. */
   readonly downloads: TaskPool;
   /** Waits for the throttle, and returns the size of the reader's next download. */
   readonly admit: (reader: SegmentReader) => Steps<number>;
+  /** How often in a row each partition has met the same bad object. Every attempt has a new sink. */
+  readonly failures: Map<string, { readonly message: string; readonly count: number }>;
 }
 
 /** Copies one partition from a bucket to a sink. */
@@ -88,6 +93,18 @@ export class PartitionRestore {
       }
       if (this.#offset >= log.endOffset && log.badTail !== undefined)
         throw new SourceError(log.badTail.message);
+      if (this.#scannedOffset === log.endOffset) yield* this.#fillTail(log);
+    }
+  }
+
+  /** A log cannot end in a gap, so an empty batch replaces a last one that Kafka's cleaner has removed. */
+  *#fillTail(log: StoredLog): Steps<void> {
+    const { endOffset } = log;
+    const epoch = log.objects.history.findLast(({ startOffset }) => startOffset < endOffset)?.epoch ?? -1;
+    while (this.#isActive() && this.#sink.fetchOffset < endOffset) {
+      const batch = buildEmptyBatch(endOffset - 1, endOffset, epoch, this.#context.ports.compute);
+      yield (resume) => this.#sink.write(batch, offsetsOf(log), resume);
+      yield;
     }
   }
 
@@ -129,13 +146,25 @@ export class PartitionRestore {
       } catch (error) {
         if (!isBadObject(error) || error instanceof OldFormatError) throw error;
         if (this.#offset > offset) return;
-        const canSkip = log.objects.copy === null && !isNotFound(error);
-        message =
-          error.message +
-          (canSkip ? '. Replace the object, or remove its manifest to give up its records' : '');
+        message = error.message;
       }
     }
-    throw new SourceError(message);
+    this.#onUnreadable(log, message);
+  }
+
+  /** Retries, and then lets an operator skip to where an object starts or ends. */
+  #onUnreadable(log: StoredLog, message: string): void {
+    const { failures } = this.#context;
+    const id = `${this.#sink.sourceTopicId}/${this.#sink.partition}`;
+    const last = failures.get(id);
+    const count = last?.message === message ? last.count + 1 : 1;
+    failures.set(id, { message, count });
+    if (count < MAX_READ_ATTEMPTS) throw new SourceError(message);
+    failures.delete(id);
+    const nextOffset = log.extents
+      .flatMap(({ segment, endOffset }) => [segment.startOffset, endOffset])
+      .reduce((next, offset) => (offset > this.#offset ? Math.min(next, offset) : next), log.endOffset);
+    this.#sink.reportMissing(nextOffset, `${message}. If you can replace the object, do so and resume.`);
   }
 
   *#copyExtent(log: StoredLog, { segment, endOffset }: Extent): Steps<void> {

@@ -101,12 +101,12 @@ export class CopySession implements RecordSink {
     });
   }
 
-  reportMissing(endOffset: number): void {
+  reportMissing(endOffset: number, why = ''): void {
     if (this.isEnded) return;
     const startOffset = this.#nextOffset;
     if (endOffset <= startOffset) return this.interrupt('The source has just deleted the last copied batch');
     const reason = `The source no longer has offsets ${startOffset} to ${endOffset - 1}, which were not copied.`;
-    this.#end(newStop('records-expired', reason, { startOffset, endOffset }));
+    this.#end(newStop('records-expired', `${why} ${reason}`.trim(), { startOffset, endOffset }));
   }
 
   interrupt(reason: string): void {

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../src/base/random.ts';
+import { finishSteps } from '../../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
+import { encodeLines } from '../../../src/mirroring/bucket/backup-documents.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
+import { commit } from '../sync/sync-helpers.ts';
 import { BucketFixture } from './bucket-fixture.ts';
 
 const LOCATION = 's3://bucket/prefix';
@@ -21,8 +24,8 @@ const settings = {
 /** Tombstones disappear with the second cleaning pass. */
 const EAGER = { 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0', 'segment.ms': '100' };
 
-async function startCompacted(configs = {}, brokers = [1]) {
-  const cluster = await startCluster(0, { settings, brokers });
+async function startCompacted(configs = {}, brokers = [1], overrides = {}) {
+  const cluster = await startCluster(0, { settings: { ...settings, ...overrides }, brokers });
   await cluster.createTopic('t', [brokers], { 'cleanup.policy': 'compact', ...configs });
   const { topicId } = leaderLog(cluster);
   const store = cluster.objectStore;
@@ -58,6 +61,29 @@ function failures(cluster: VirtualBrokers) {
     .node(1)
     .log.flatMap(({ event, why }) => (event === 'backup.failed' ? why : []))
     .join();
+}
+
+async function savedOffsets({ objectStore }: VirtualBrokers) {
+  const bucket = BucketFixture.snapshotOf(objectStore);
+  const { groups } = await bucket.clock.drive(bucket.catalog().groups(() => true));
+  return groups.map(({ groupId, offsets }) => `${groupId}:${offsets[0]?.offset}`);
+}
+
+async function loseLog(cluster: VirtualBrokers, topic: string) {
+  const { path } = leaderLog(cluster, topic);
+  await cluster.stopNode(1);
+  cluster.disk(1).rename(path, '/lost');
+  await cluster.startNode(1);
+}
+
+/** Flips a bit near the end of the first object that matches. */
+function corrupt({ objectStore }: VirtualBrokers, pattern: RegExp) {
+  const [key, bytes] = [...objectStore.objects].find(([name]) => pattern.test(name)) ?? assert.fail();
+  objectStore.objects.set(
+    key,
+    Buffer.from(bytes).fill((bytes.at(-2) ?? 0) ^ 1, bytes.length - 2, bytes.length - 1),
+  );
+  return key;
 }
 
 test('a backup uploads only changes, and removes the copies that are no longer needed', async () => {
@@ -114,7 +140,7 @@ test('a tombstone that expires during an outage does not resurrect its key', asy
 });
 
 for (const retentionMs of ['0', '86400000'])
-  test(`compaction during a copy neither resurrects nor drops a key, with delete.retention.ms=${retentionMs}`, async () => {
+  test(`compaction neither fails a copy nor changes its keys, with delete.retention.ms=${retentionMs}`, async () => {
     const { cluster, store, write, restore, awaitBackup } = await startCompacted({
       ...EAGER,
       'delete.retention.ms': retentionMs,
@@ -127,11 +153,15 @@ for (const retentionMs of ['0', '86400000'])
     store.faults.isFrozen = true;
     store.faults.affects = ({ key }) => key.endsWith('.part');
     await cluster.runFor(2000);
+    const failureCount = async () =>
+      /^odradek_backup_failures_total .*/m.exec(await cluster.metrics(1))?.[0] ?? assert.fail();
+    const earlierCount = await failureCount();
     await write('deleted', null);
     for (const key of ['updated', 'w', 'x', 'y', 'z']) await write(key);
     store.faults.clear();
     await cluster.waitUntil('there is a copy', () => store.keys().some((key) => /copy\..*gz$/.test(key)));
     restore();
+    assert.equal(await failureCount(), earlierCount);
     await awaitBackup();
   });
 
@@ -190,14 +220,90 @@ test('the copy of a partition whose only replica was lost is kept', async () => 
   const { cluster, write, restore, awaitBackup } = await startCompacted();
   await write('a');
   await awaitBackup();
-  const { path } = leaderLog(cluster);
-  await cluster.stopNode(1);
-  cluster.disk(1).rename(path, '/lost');
-  await cluster.startNode(1);
+  await loseLog(cluster, 't');
   await produce(cluster, ['x', 'y']);
   await cluster.runFor(3000);
   assert.equal(restore(), 1);
   assert.match(failures(cluster), /t-0: the log has lost all records of its backup/);
+  const parts = () => cluster.objectStore.keys(COPIES).filter((key) => key.endsWith('.part'));
+  const kept = parts();
+  corrupt(cluster, /copy\..*gz$/);
+  await cluster.runFor(2000);
+  assert.deepEqual(parts(), kept);
+});
+
+test('the offsets of a lost coordinator log are kept until an operator discards them', async () => {
+  const { cluster, store } = await startCompacted();
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await commit(cluster, { t: 1 });
+  await cluster.runFor(3000);
+  await loseLog(cluster, '__consumer_offsets');
+  await commit(cluster, { t: 2 }, 'h');
+  await cluster.createTopic('u', [[1]]);
+  await cluster.runFor(3000);
+  assert.deepEqual(await savedOffsets(cluster), ['g:1']);
+  assert.equal((await BucketFixture.snapshotOf(store).describe()).topics.length, 2);
+  const [, directory] =
+    /__consumer_offsets-0: the log has lost .* delete (\S+)/.exec(failures(cluster)) ?? [];
+  for (const key of store.keys(directory ?? assert.fail())) store.objects.delete(key);
+  await cluster.runFor(2000);
+  assert.deepEqual(await savedOffsets(cluster), ['h:2']);
+});
+
+test('the backup continues after __consumer_offsets was recreated with a lower leader epoch', async () => {
+  const { cluster } = await startCompacted();
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  await commit(cluster, { t: 1 });
+  await cluster.runFor(3000);
+  await cluster.wait(cluster.admin.deleteTopics(['__consumer_offsets']));
+  await cluster.runFor(500);
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await commit(cluster, { t: 2 }, 'h');
+  await cluster.runFor(3000);
+  assert.deepEqual(await savedOffsets(cluster), ['h:2']);
+});
+
+test('an idle broker replaces corrupt parts and documents', async () => {
+  const fast = { 'odradek.remote.backup.interval.ms': '100' };
+  const { cluster, store, write, awaitBackup } = await startCompacted({}, [1], fast);
+  await write('a');
+  await awaitBackup();
+  for (const patterns of [[/part$/, /topics/], [/copy\..*gz$/]]) {
+    const keys = patterns.map((pattern) => corrupt(cluster, pattern));
+    await cluster.waitUntil('they are replaced', () => !keys.some((key) => store.objects.has(key)));
+  }
+  await awaitBackup();
+  assert.equal((await BucketFixture.snapshotOf(store).describe()).report, '');
+});
+
+test('an operator can skip the rest of a corrupt part', async () => {
+  const { cluster, write, awaitBackup } = await startCompacted();
+  await write('a');
+  await write('large', 100_000);
+  await awaitBackup();
+  await write('b');
+  await awaitBackup();
+  for (const node of cluster.nodes) node.kill();
+  const key = corrupt(cluster, /part$/);
+  const f = new MirrorFixture(cluster, await startCluster(1, { settings }, cluster));
+  await f.create({ 'remote.storage': LOCATION });
+  await f.waitUntil('the partition stops', ({ topics }) => Boolean(topics[0]?.partitions[0]?.stop));
+  const { stop } = await f.partition();
+  assert.deepEqual(stop?.loss, { startOffset: 1, endOffset: 2 });
+  assert.ok(stop.message.includes(key));
+  await f.resume(true);
+  await f.catchUp();
+  assert.deepEqual(await consume(f.destination), ['0:0', '2:2']);
+});
+
+test('a document that is too large fails before it fills the memory', () => {
+  function* rows() {
+    for (let i = 0; i < 1000; i++) yield 'x'.repeat(1000);
+    assert.fail('all rows were read');
+  }
+  assert.throws(() => finishSteps(encodeLines({}, rows(), 100_000)), /exceeds/);
 });
 
 test('corrupt backup objects are named', async () => {

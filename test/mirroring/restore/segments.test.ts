@@ -10,6 +10,7 @@ import { buildBatch } from '../../../src/records/builder.ts';
 import { segmentKeys } from '../../../src/tiering/layout/object-keys.ts';
 import { buildSegmentObjects } from '../../../src/tiering/layout/segment-objects.ts';
 import { ROOT_DIRECTORY } from '../../harness/environment.ts';
+import { consume, MirrorFixture, produce, startCluster } from '../mirror-fixture.ts';
 import { BucketFixture, CollectingSink } from './bucket-fixture.ts';
 
 const random = new Random(1);
@@ -159,6 +160,20 @@ test('a corrupt or truncated object is named, and only its valid batches are cop
     f.store.objects.set(log, bytes.subarray(0, BATCH_BYTES));
     assert.ok(f.read(ID).outcome.includes(`${log} is shorter`));
   }
+});
+
+test('a restore completes if compaction had removed the last batches of the last segment', async () => {
+  const cluster = await startCluster(0);
+  const f = new BucketFixture(cluster.clock, cluster.objectStore);
+  const { manifest } = upload(f, '00', 0);
+  const text = String(f.store.objects.get(manifest)).replace('"endOffset":1', '"endOffset":4');
+  f.store.objects.set(manifest, Buffer.from(text));
+  const mirror = new MirrorFixture(cluster, cluster);
+  await mirror.create({ 'remote.storage': 's3://bucket/prefix' });
+  await mirror.catchUp();
+  await mirror.cutOver('failover');
+  await produce(cluster, ['a']);
+  assert.deepEqual(await consume(cluster), ['0:0', '1:0', '5:a']);
 });
 
 test('of several topics with one name, the latest that is not local is chosen', async () => {

@@ -11,6 +11,9 @@ import {
 import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 
+/** Every object is verified or uploaded again within this many intervals: a day by default. */
+export const ROUNDS_PER_REPAIR = 288;
+
 /**
  * Writes the objects of one backup. A document is replaced by writing a higher key and then deleting the
  * lower ones, so neither a crash nor a delayed request can lose its latest version.
@@ -23,7 +26,7 @@ export class BackupStore {
   readonly #context: BackupContext;
   readonly #directory: string;
   readonly #onUploaded: (bytes: number) => void;
-  readonly #saved = new Map<string, { readonly key: string; readonly digest: string }>();
+  readonly #saved = new Map<string, Readonly<{ key: string; digest: string; savedMs: number }>>();
   #sequence = 0;
 
   constructor(context: BackupContext, backupId: string, onUploaded: (bytes: number) => void) {
@@ -47,7 +50,8 @@ export class BackupStore {
     for (const key of keys) {
       const name = parseDocumentKey(keyPrefix, key)?.name;
       if (name === undefined) continue;
-      this.documents.set(name, [...(this.documents.get(name) ?? []), key]);
+      if (!this.documents.has(name)) this.documents.set(name, []);
+      this.documents.get(name)?.push(key);
       this.#sequence = Math.max(this.#sequence, parseVersion(key)?.sequence ?? 0);
       yield;
     }
@@ -70,7 +74,7 @@ export class BackupStore {
     });
   }
 
-  /** Uploads nothing if the header and the rows are unchanged. */
+  /** Uploads nothing if the header and the rows were recently uploaded. */
   *save(
     name: string,
     rank: number,
@@ -84,12 +88,13 @@ export class BackupStore {
     const digest = `${lines.length}/${compute.crc32c(lines, 0, lines.length)}`;
     const saved = this.#saved.get(name);
     const keys = this.documents.get(name) ?? [];
-    if (saved?.key !== newest || saved.digest !== digest) {
+    const oldestMs = document.savedMs - ROUNDS_PER_REPAIR * this.#context.intervalMs;
+    if (saved?.key !== newest || saved.digest !== digest || saved.savedMs < oldestMs) {
       // A failed upload may still arrive, and must then be superseded.
       this.#saved.delete(name);
       const key = `${this.directoryOf(name)}${this.nextVersion(rank)}.jsonl.gz`;
       yield* this.put(key, yield* encodeDocument(compute, document.savedMs, lines));
-      this.#saved.set(name, { key, digest });
+      this.#saved.set(name, { key, digest, savedMs: document.savedMs });
       keys.push(key);
       this.documents.set(name, keys);
     }

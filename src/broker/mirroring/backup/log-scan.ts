@@ -22,8 +22,6 @@ export class LogScan {
   offset: number;
   /** Whether compaction has removed any record from the scanned offsets. */
   hasGaps = false;
-  /** Whether a segment was replaced between the start of the scan and its read. */
-  wasOvertaken = false;
   readonly #log: PartitionLog;
   readonly #compute: Compute;
   readonly #checkLeader: () => void;
@@ -124,7 +122,6 @@ export class LogScan {
       segment.baseOffset < this.#endOffset &&
       !this.#segments.has(segment);
     if (!segments.some(isReplaced)) return;
-    this.wasOvertaken = true;
     this.#segments = new Set(segments);
     // The cleaner may have removed records in favor of some beyond the former end.
     this.#endOffset = highWatermark;

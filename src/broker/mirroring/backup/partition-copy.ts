@@ -10,13 +10,15 @@ import {
 } from '../../../mirroring/bucket/backup-documents.ts';
 import { copyName, parseVersion } from '../../../mirroring/bucket/backup-keys.ts';
 import { unlessCorrupt } from '../../../mirroring/bucket/backup-selection.ts';
+import { SegmentReader } from '../../../mirroring/bucket/segment-reader.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { getConfirmed } from '../../../tiering/layout/segment-objects.ts';
 import { abortUploads } from '../../../tiering/tasks/remote-deleter.ts';
 import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
-import type { BackupStore } from './backup-store.ts';
+import { type BackupStore, ROUNDS_PER_REPAIR } from './backup-store.ts';
 import { LogScan, PART_BYTES, type ScannedPart } from './log-scan.ts';
+import { hasRestartedSince, lostLogError } from './lost-log.ts';
 
 type Copy = DocumentOf<typeof COPY>;
 type Part = RowOf<typeof COPY>;
@@ -59,6 +61,8 @@ export class PartitionCopy {
   #isDirty = true;
   /** Uploaded parts that no document can refer to. */
   #uncommitted: string[] = [];
+  /** Selects the objects to verify. It follows the clock, so that a new leader does not start over. */
+  #round: number;
 
   constructor(context: BackupContext, store: BackupStore, replica: Partition, log: PartitionLog) {
     this.#context = context;
@@ -68,6 +72,7 @@ export class PartitionCopy {
     this.#epoch = replica.leaderEpoch;
     this.#name = copyName(replica);
     this.#directory = `${store.copiesDirectory}${this.#name}/`;
+    this.#round = Math.floor(context.ports.clock.wallMs() / context.intervalMs) + replica.partition;
   }
 
   get isCurrent(): boolean {
@@ -103,7 +108,9 @@ export class PartitionCopy {
       yield* this.#rewrite(
         hasLapsed ? [...lapsedOffsets, copy.header.endOffset].slice(-MAX_LAPSED_OFFSETS) : lapsedOffsets,
       );
-    } else if (this.#isWasteful(this.#copy ?? copy)) yield* this.#rewrite(lapsedOffsets);
+    } else if (this.#isWasteful(this.#copy ?? copy) || (yield* unlessCorrupt(this.#verify())) === null)
+      yield* this.#rewrite(lapsedOffsets);
+    this.#round++;
     this.#synced = started;
   }
 
@@ -121,6 +128,8 @@ export class PartitionCopy {
     const copy = yield* attempt(fetchDocument(store, ports.compute, key, COPY));
     if (copy instanceof TieringError) {
       if (copy.kind !== 'read') throw copy;
+      if (hasRestartedSince(this.#log, parseVersion(key)?.rank ?? 0))
+        throw lostLogError(this.#store.directoryOf(this.#name));
       return;
     }
     this.#checkNotLost(copy);
@@ -128,7 +137,6 @@ export class PartitionCopy {
     if (copy.rows.every(({ name }) => stored.has(this.#directory + name))) this.#copy = copy;
   }
 
-  /** After the loss of all replicas, the copy is all that is left. */
   #checkNotLost({ header, rows }: Copy): void {
     this.#checkLeader();
     const [first] = this.#log.tier.epochs;
@@ -137,10 +145,20 @@ export class PartitionCopy {
       first.startOffset < header.endOffset &&
       first.epoch > (header.epochs.at(-1)?.epoch ?? Infinity);
     if (rows.length === 0 || !(hasRestarted || this.#log.logEndOffset === 0)) return;
-    throw new TieringError(
-      'missing',
-      `the log has lost all records of its backup, which is therefore kept. Restore it to another cluster, or delete ${this.#store.directoryOf(this.#name)} to discard it`,
-    );
+    throw lostLogError(this.#store.directoryOf(this.#name));
+  }
+
+  /** Reads this round's share of the objects, as a restore would. */
+  *#verify(): Steps<'intact'> {
+    const { store, ports } = this.#context;
+    const share = this.#round % ROUNDS_PER_REPAIR;
+    if (share === 0 && this.#key !== undefined) yield* fetchDocument(store, ports.compute, this.#key, COPY);
+    for (const part of this.#copy?.rows.filter((_, i) => i % ROUNDS_PER_REPAIR === share) ?? []) {
+      const key = this.#directory + part.name;
+      const reader = new SegmentReader(this.#context, { ...part, key, uploadedMs: 0, epochs: [] });
+      while (!reader.isAtEnd) yield* reader.read(reader.readBytes(PART_BYTES));
+    }
+    return 'intact';
   }
 
   #isPrefix({ header: { startOffset, endOffset, epochs } }: Copy): boolean {
@@ -199,22 +217,19 @@ export class PartitionCopy {
     const started = this.#observe();
     const startOffset = this.#log.logStartOffset;
     const scan = this.#scan(startOffset);
-    const parts: Part[] = [];
-    while (!scan.isDone) {
-      const part = yield* scan.nextPart();
-      if (scan.wasOvertaken && !this.#keepsTombstones(started))
-        throw new TieringError(
-          'local',
-          'the cleaner may have removed tombstones during the copy; if this repeats, raise delete.retention.ms',
-        );
-      parts.push(yield* this.#upload(part));
-    }
+    const parts = yield* this.#log.tier.keepingTombstones(scan, this.#uploadAll(scan));
     yield* this.#commit(
       this.#describe(
         { startOffset, endOffset: scan.offset, rewrittenMs: started.timeMs, lapsedOffsets },
         parts,
       ),
     );
+  }
+
+  *#uploadAll(scan: LogScan): Steps<Part[]> {
+    const parts: Part[] = [];
+    while (!scan.isDone) parts.push(yield* this.#upload(yield* scan.nextPart()));
+    return parts;
   }
 
   /** A mirror's tombstones may arrive with a delete horizon that is about to expire. */

@@ -10,12 +10,21 @@ import { responseResult } from '../../../coordinator/runtime/coordinator-result.
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { GROUP_METADATA_TOPIC, isBrokerOwnedTopic } from '../../../metadata/topics/internal-topics.ts';
-import type { ACLS, GROUPS, OFFSETS, RowOf, TOPICS } from '../../../mirroring/bucket/backup-documents.ts';
+import {
+  type ACLS,
+  fetchDocument,
+  GROUPS,
+  type OFFSETS,
+  type RowOf,
+  type TOPICS,
+} from '../../../mirroring/bucket/backup-documents.ts';
+import { parseVersion } from '../../../mirroring/bucket/backup-keys.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupCleanup } from './backup-cleanup.ts';
+import { hasRestartedSince, lostLogError } from './lost-log.ts';
 
 type Entries<Key, Value> = Iterable<readonly [Key, Value]>;
 type CommittedOffsets = Entries<string, Entries<string, Entries<number, OffsetAndMetadata>>>;
@@ -24,6 +33,8 @@ export class StateBackup {
   readonly #context: BackupContext;
   readonly #store: BackupStore;
   readonly #cleanup: BackupCleanup;
+  /** The key at which each group document was last found to have no rows. */
+  readonly #emptyKeys = new Map<string, string>();
 
   constructor(context: BackupContext, store: BackupStore) {
     this.#context = context;
@@ -43,8 +54,12 @@ export class StateBackup {
       if (!shard.isLeader) continue;
       const outcome = yield* attempt(this.#saveGroups(shard, savedMs));
       if (!(outcome instanceof TieringError)) confirmed.push(outcome);
-      else if (outcome.kind === 'local') failure = outcome;
-      else throw outcome;
+      else if (outcome.kind === 'store') throw outcome;
+      else
+        failure = new TieringError(
+          outcome.kind,
+          `cannot copy ${GROUP_METADATA_TOPIC}-${shard.partition}: ${outcome.message}`,
+        );
     }
     yield* store.save(`offsets.${nodeId}`, 0, { savedMs, rows: offsetRows(partitions.all()) });
     const isFirstBroker = ![...image.cluster.brokers.keys()].some(
@@ -74,12 +89,31 @@ export class StateBackup {
     yield* this.#store.save('topics', image.provenance.offset, { savedMs, header, rows: topicRows(image) });
   }
 
+  /** Deletes the document of a deleted offsets topic, and throws if it is the only copy of a lost log. */
+  *#checkSavedGroups(name: string, { partition, log }: Partition): Steps<void> {
+    const { store, ports, metadataCache } = this.#context;
+    const key = this.#store.newestKey(name) ?? '';
+    const version = parseVersion(key);
+    if (version === null) return;
+    const { topics, provenance } = metadataCache.image;
+    if (version.rank > (topics.byName(GROUP_METADATA_TOPIC)?.partition(partition)?.leaderEpoch ?? Infinity)) {
+      // If the writer had later metadata, it is this broker's successor.
+      if (version.metadataOffset <= provenance.offset)
+        yield* this.#store.delete(this.#store.documents.get(name)?.splice(0) ?? []);
+      return;
+    }
+    if (log === null || !hasRestartedSince(log, version.rank) || this.#emptyKeys.get(name) === key) return;
+    const { rows } = yield* fetchDocument(store, ports.compute, key, GROUPS);
+    if (rows.length > 0) throw lostLogError(this.#store.directoryOf(name));
+    this.#emptyKeys.set(name, key);
+  }
+
   /** Returns the document's name. */
-  *#saveGroups({ partition, leaderEpoch, log }: Partition, savedMs: number): Steps<string> {
+  *#saveGroups(shard: Partition, savedMs: number): Steps<string> {
+    const { partition, leaderEpoch } = shard;
     const { groups, metadataCache } = this.#context;
     const name = `groups.${partition}`;
-    // An empty log has either never had offsets, or lost them with its disk.
-    if (log?.logEndOffset === 0 && this.#store.documents.has(name)) return name;
+    yield* this.#checkSavedGroups(name, shard);
     const committed = yield* awaitResult<CommittedOffsets | null>((done) =>
       groups.writeToPartition(
         partition,
@@ -87,11 +121,7 @@ export class StateBackup {
         (_errorCode, offsets) => done(offsets),
       ),
     );
-    if (committed === null)
-      throw new TieringError(
-        'local',
-        `the coordinator of ${GROUP_METADATA_TOPIC}-${partition} is not available`,
-      );
+    if (committed === null) throw new TieringError('local', 'the coordinator is not available');
     const known = metadataCache.image.topics;
     function* rows(): Iterable<RowOf<typeof GROUPS>> {
       for (const [groupId, topics] of committed ?? [])
