@@ -205,7 +205,8 @@ export class PartitionLog extends ReadableLog {
   /**
    * Removes all records at or above `offset` and revokes the leases that extend past it. First waits until
    * the log is idle, so the caller must stop appending, and then until the checkpoints are lowered to
-   * `offset`. Appends made during the truncation are applied after it.
+   * `offset`. Appends made during the truncation are applied after it. In a mirror topic, the log end
+   * offset also moves below an uncommitted gap.
    *
    * A failure before the files are modified changes nothing. A later failure takes the log offline.
    * @param isCanceled stops a segment copy (ADR 6) and fails with `ECANCELED`. Once true, it must stay true.

@@ -118,6 +118,11 @@ export class Partition {
     return state.maximalIsr.every((id) => id === this.localId || state.endOffsetOf(id) === endOffset);
   }
 
+  /** False unless this broker is the leader. */
+  get hasMinIsr(): boolean {
+    return this.#leader.state?.hasMinIsr === true;
+  }
+
   get isOffline(): boolean {
     return this.#offline || this.#log?.offline === true;
   }

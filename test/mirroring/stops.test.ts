@@ -111,3 +111,29 @@ for (const retentionMs of [10_000, 600_000])
     await mirror.catchUp();
     assert.deepEqual(await consume(mirror.destination), ['0:a1', '1:b1', '3:c2', '4:d1']);
   });
+
+test('a failover keeps a copy that stopped because the source has deleted its records', async () => {
+  const mirror = await startMirrored({}, { retention: 'source' });
+  await mirror.pause();
+  await produce(mirror.source, ['c1']);
+  await mirror.source.wait(mirror.source.admin.deleteRecords([{ ...T0, offset: 3 }]));
+  await mirror.resume();
+  await expectStop(mirror, 'records-expired', /failover" to keep this copy/);
+  await mirror.cutOver('failover');
+  assert.deepEqual(await consume(mirror.destination), ['0:a1', '1:b1']);
+});
+
+test('the lag in records is unknown while the mirror is paused or the source is silent', async () => {
+  const mirror = await startMirrored();
+  const expectLag = async (lagRecords: number | null) =>
+    assert.partialDeepStrictEqual((await mirror.partition()).progress, { lagRecords, sourceEndOffset: 2 });
+  await mirror.pause();
+  await expectLag(null);
+  assert.doesNotMatch(await mirror.destination.metrics(11), /^odradek_mirror_lag_records/m);
+  await mirror.resume();
+  await mirror.catchUp();
+  await expectLag(0);
+  mirror.source.node(1).freeze();
+  await mirror.source.runFor(11_000);
+  await expectLag(null);
+});

@@ -37,7 +37,7 @@ export function partitionHealth(
   if (progress === null) return 'unknown';
   if (phase !== 'mirroring') return phase;
   if (progress.state === 'retrying' || progress.state === 'paused') return progress.state;
-  if (progress.state !== 'mirroring' || progress.lagRecords === null) return 'unknown';
+  if (progress.state !== 'mirroring') return 'unknown';
   return progress.syncedMs === null ? 'copying' : 'mirroring';
 }
 

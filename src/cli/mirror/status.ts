@@ -123,10 +123,7 @@ function lagOf(partitions: readonly MirrorPartitionDescription[]): Lag {
   if (partitions.length === 0 || partitions.some(({ progress }) => progress === null))
     return { lagRecords: null, lagMs: null };
   return {
-    // A partition that is not fetching has only an outdated end offset of the source.
-    lagRecords: sumOf(
-      partitions.map(({ progress }) => (progress?.state === 'mirroring' ? progress.lagRecords : null)),
-    ),
+    lagRecords: sumOf(partitions.map(({ progress }) => progress?.lagRecords ?? null)),
     lagMs: partitions.reduce((max, { progress }) => Math.max(max, progress?.lagMs ?? 0), 0),
   };
 }

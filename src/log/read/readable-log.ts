@@ -219,6 +219,11 @@ export abstract class ReadableLog {
     return this.#core.epochs.epochOf(offset);
   }
 
+  /** Whether the broker has no room for more producers, except for the margin that clients may use. */
+  get isProducerMemoryFull(): boolean {
+    return this.#core.resources.producerMemory.share.isFull;
+  }
+
   get producerCount(): number {
     return this.#core.producersIfAny?.size ?? 0;
   }

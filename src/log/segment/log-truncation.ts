@@ -70,7 +70,8 @@ export class LogTruncation {
       // Restarting at a remote offset would raise the log start offset, and with it delete remote records.
       if (offset < segments.first.baseOffset)
         return this.truncateFullyAndStartAt(Math.min(offset, offsets.start), done);
-      return this.#truncate({ offset, isFull: false, isCanceled }, done, (prefix) => {
+      const next: DiskCallback = (error) => (error === null ? this.#dropUncommittedGap(done) : done(error));
+      return this.#truncate({ offset, isFull: false, isCanceled }, next, (prefix) => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset ?? offset, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
         offsets.truncateTo(offset);
@@ -78,6 +79,14 @@ export class LogTruncation {
         epochs.truncateFromEnd(offset);
       });
     });
+  }
+
+  /** No follower could reach the end of a log that ends in a gap, which only a mirror has yet to commit. */
+  #dropUncommittedGap(done: DiskCallback): void {
+    const { config, offsets, gaps } = this.#core;
+    if (config.mirror === null) return done(null);
+    const offset = Math.max(gaps.tailGapStart(offsets.end), offsets.highWatermark, offsets.localStart);
+    return offset < offsets.end ? this.truncateTo(offset, done) : done(null);
   }
 
   /**

@@ -164,6 +164,9 @@ export class CopySession implements RecordSink {
       );
     this.#owner.tracker.source = offsets;
     if (offsets.logStartOffset > nextOffset) return this.reportMissing(offsets.logStartOffset);
+    // Every retry would download records only to discard them.
+    if (offsets.highWatermark > nextOffset && !replica.partition.hasMinIsr)
+      return this.interrupt('The partition has fewer in-sync replicas here than min.insync.replicas');
     this.#hasBegun = true;
     if (offsets.highWatermark === nextOffset) yield* this.#pad(nextOffset);
     if (!this.isEnded) yield* this.#commit(offsets);
@@ -227,6 +230,8 @@ export class CopySession implements RecordSink {
     });
     if (copied === null || copied.bytes.length === 0) return this.#onCorruptHeader();
     if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
+    if (!this.#replica.admitsProducers(copied.bytes))
+      return this.interrupt("The broker's memory for producer state is full until some producers expire");
     if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
     const failure = yield* this.#replica.append(copied.bytes);
     if (failure !== null) return this.interrupt(failure);
@@ -303,8 +308,9 @@ export class CopySession implements RecordSink {
     this.#isRecordingEpochs = false;
     if (offsets.highWatermark === this.#nextOffset && replica.log.logEndOffset < this.#nextOffset)
       return this.interrupt('The controller was slow to record the skipped offsets');
+    if (this.#unconfirmed === null) replica.sourceStartOffset = offsets.logStartOffset;
     yield* replica.awaitReplication();
-    if (this.#unconfirmed === null) replica.trim(offsets.logStartOffset);
+    replica.trim();
     this.fetchOffset = this.#unconfirmed?.lastOffset ?? this.#nextOffset;
   }
 }

@@ -16,7 +16,7 @@ import {
   type MirrorTopicState,
   type OpenTransaction,
 } from '../../protocol/mirrors/mirror-state.ts';
-import { assignOffsetAndEpoch } from '../../records/batch.ts';
+import { assignOffsetAndEpoch, BatchView } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { CallbackWaiter } from '../../replication/acknowledgement.ts';
 import { rejectedAppend } from '../../replication/leader-append.ts';
@@ -53,6 +53,8 @@ export class MirrorReplica {
   state: MirrorPartitionState;
   /** Set until the metadata shows that the update has been applied, or that it never will be. */
   proposal: PartitionUpdate | null = null;
+  /** The source's log start offset, as of the last time that the source continued this log. */
+  sourceStartOffset = 0;
   #isClosed = false;
   readonly #sleeper: Sleeper;
 
@@ -153,10 +155,20 @@ export class MirrorReplica {
   }
 
   /** Deletes the offsets before the start of the copy and, if retention follows it, of the source. */
-  trim(sourceStartOffset: number): void {
-    const followed = this.host.settings.retention === 'source' ? sourceStartOffset : 0;
+  trim(): void {
+    const followed = this.host.settings.retention === 'source' ? this.sourceStartOffset : 0;
     const offset = Math.max(this.state.startOffset ?? 0, followed);
     this.log.advanceLogStart(Math.min(offset, this.partition.highWatermark));
+  }
+
+  /** An initial copy brings the producers of months within minutes, and followers cannot reject them. */
+  admitsProducers(batches: Buffer): boolean {
+    if (!this.log.isProducerMemoryFull) return true;
+    const view = new BatchView();
+    for (let position = 0; position < batches.length; position += view.sizeBytes)
+      if (view.moveTo(batches, position).hasProducerId && this.log.producer(view.producerId) === null)
+        return false;
+    return true;
   }
 
   /** The producers with an open transaction, oldest first. */

@@ -232,12 +232,14 @@ export class MirroredPartition implements SessionOwner {
     const { source, synced } = this.tracker;
     const { highWatermark } = partition;
     const state = this.#describeState();
-    const lagRecords =
+    const knownLag =
       source && Math.max(0, source.highWatermark - Math.max(highWatermark, stored.startOffset ?? 0));
     const ageMs = Math.max(
       0,
       host.clock.wallMs() - (synced?.timeMs ?? Math.max(stored.startedMs ?? 0, topic.attachedMs)),
     );
+    const isLagCurrent = state === 'mirroring' && (knownLag !== 0 || ageMs < MAX_SILENCE_MS);
+    const lagRecords = isLagCurrent ? knownLag : null;
     return {
       mirror: host.definition.name,
       topic: partition.topic,
@@ -249,7 +251,7 @@ export class MirroredPartition implements SessionOwner {
       sourceEndOffset: source?.highWatermark ?? null,
       lagRecords,
       syncedMs: synced?.timeMs ?? null,
-      lagMs: state === 'mirroring' && lagRecords === 0 && ageMs < MAX_SILENCE_MS ? 0 : ageMs,
+      lagMs: lagRecords === 0 ? 0 : ageMs,
       openTransactions: replica.openTransactions(),
       problem: stored.stop?.message ?? (state === 'paused' ? null : this.#problem),
     };

@@ -12,7 +12,7 @@ export function isSealed({ state: { seal }, topic, leaderEpoch }: MirrorReplica)
 export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Steps<string | null> {
   // A follower may still have batches that the previous leader did not commit, and could be elected.
   yield* replica.awaitCondition(() => replica.partition.hasConverged);
-  replica.trim(tracker.source?.logStartOffset ?? 0);
+  replica.trim();
   tracker.update(0, replica.partition.highWatermark);
   const { log, state, topic, leaderEpoch } = replica;
   const { synced } = tracker;

@@ -16,8 +16,9 @@ export interface MirrorProgress {
   readonly highWatermark: number;
   /** False on a new leader, whose high watermark may still be behind its predecessor's. */
   readonly hasCurrentHighWatermark: boolean;
-  /** The source's last known high watermark. Null, like `lagRecords`, until this leader has reached it. */
+  /** The source's last known high watermark. Null until this leader has reached it. */
   readonly sourceEndOffset: number | null;
+  /** Null unless the state is `mirroring`, and instead of a 0 that the source has not confirmed lately. */
   readonly lagRecords: number | null;
   /** The partition has every record that the source had at this time. Null during the initial copy. */
   readonly syncedMs: number | null;

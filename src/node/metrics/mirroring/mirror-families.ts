@@ -21,7 +21,7 @@ export const MIRROR_FAMILIES: readonly MirrorFamily[] = [
   {
     kind: 'gauge',
     name: 'odradek_mirror_unknown_lag_partitions',
-    help: 'Partitions whose leader has not reached the source yet.',
+    help: 'Partitions that are not copying, or whose source is silent.',
     labels: ['mirror'],
     overflow: 'sum',
     *series({ mirrors }) {

@@ -1,0 +1,101 @@
+/** Copying while the destination lacks replicas or memory. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { electLeaders } from '../../src/client/admin/elections.ts';
+import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { buildBatch } from '../../src/records/builder.ts';
+import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
+
+/** Writes a batch at each offset, each from another producer. */
+async function appendAt(cluster: VirtualBrokers, offsets: readonly number[]) {
+  const records = [{ key: null, value: Buffer.from('x'), timestampMs: cluster.clock.wallMs() }];
+  const header = { records, partitionLeaderEpoch: 0, producerEpoch: 0, baseSequence: 0 };
+  const buffer = Buffer.concat(
+    offsets.map((baseOffset) =>
+      buildBatch({ ...header, baseOffset, producerId: baseOffset }, cluster.clientPorts.compute),
+    ),
+  );
+  const request = { buffer, start: 0, end: buffer.length, leaderEpoch: 0, produceVersion: 0, nowMs: 0 };
+  await cluster.wait(
+    new Promise((done) => leaderLog(cluster).append({ ...request, origin: 'replica' }, done)),
+  );
+}
+
+test('a replica that has truncated the batch after an uncommitted gap can lead', async () => {
+  const brokers = [11, 12, 13];
+  const mirror = await startPair({}, { brokers, settings: { 'min.insync.replicas': '2' } });
+  const { source, destination } = mirror;
+  const { internet, admin } = destination;
+  const endOf = (id: number) => destination.broker(id).partition('t', 0)?.log?.logEndOffset;
+  const elect = async (leader: number) => {
+    const replicas = [leader, ...brokers.filter((id) => id !== leader)];
+    await destination.wait(alterReassignments(admin, [{ ...T0, replicas }]));
+    await destination.wait(electLeaders(admin, 'preferred', [T0]));
+    await destination.runFor(1500);
+    assert.equal(destination.partition('t').leader, leader);
+  };
+  await source.createTopic('t', [[1]]);
+  await produce(source, ['a']);
+  await mirror.create({ 'replication.factor': '3' });
+  await mirror.catchUp();
+  await elect(11);
+  internet.block('n11', 'n12');
+  internet.block('n11', 'n13');
+  await appendAt(source, [10]);
+  await destination.waitUntil('11 has the batch', () => endOf(11) === 11);
+  await elect(12);
+  // As a follower, 13 saw the epoch of 12 begin after the gap.
+  await elect(13);
+  internet.heal('n11', 'n13');
+  await destination.waitUntil('11 has truncated', () => endOf(11) !== 11);
+  destination.node(13).kill();
+  await elect(11);
+  internet.heal();
+  await mirror.catchUp();
+  assert.deepEqual(await consume(destination), ['0:a', '10:x']);
+});
+
+test('a partition with too few in-sync replicas downloads nothing', async () => {
+  const mirror = await startPair({}, { brokers: [11, 12], settings: { 'min.insync.replicas': '2' } });
+  const { source, destination } = mirror;
+  const bytesOut = () => source.broker(1).partition('t', 0)?.topicTraffic.bytesOut ?? assert.fail();
+  await source.createTopic('t', [[1]]);
+  await mirror.create({ 'replication.factor': '2' });
+  await mirror.catchUp();
+  await destination.stopNode(12);
+  await produce(source, ['a']);
+  await source.runFor(2000);
+  const before = bytesOut();
+  await source.runFor(5000);
+  assert.equal(bytesOut(), before);
+  assert.match((await mirror.partition()).progress?.problem ?? '', /min.insync.replicas/);
+  await destination.startNode(12);
+  await mirror.catchUp();
+});
+
+test('new producers are copied only as fast as their state expires once its memory is full', async () => {
+  const settings = {
+    'producer.id.expiration.ms': '10000',
+    'producer.id.expiration.check.interval.ms': '1000',
+  };
+  const memoryLimits = { heapBytes: () => 500_000, usedHeapBytes: () => 0 };
+  const mirror = await startPair({}, { settings, memoryLimits });
+  const { source, destination } = mirror;
+  const known = source.producer();
+  await source.createTopic('t', [[1]]);
+  await produce(source, ['a'], known);
+  await appendAt(
+    source,
+    Array.from({ length: 999 }, (_, i) => i + 1),
+  );
+  await mirror.create();
+  await mirror.catchUp();
+  await produce(source, ['b'], known);
+  await mirror.catchUp();
+  await appendAt(source, [1001]);
+  await source.runFor(1000);
+  assert.equal(leaderLog(destination).producerCount, 1000);
+  assert.match((await mirror.partition()).progress?.problem ?? '', /memory for producer state/);
+  await mirror.catchUp();
+});
