@@ -72,7 +72,7 @@ test('a recreated mirror has a new salt, which fences the commands of the old on
   assert.equal(h.attach('a', { salt }), 'RESOURCE_NOT_FOUND');
 });
 
-test('create requires support on every broker, controller and voter', () => {
+test('create requires support on every broker and voter, but not on a former voter', () => {
   const h = new MirrorHarness({
     listeners: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
     'controller.quorum.voters': '1@localhost:9093,8@localhost:9094',
@@ -80,10 +80,9 @@ test('create requires support on every broker, controller and voter', () => {
   h.startBroker(2);
   h.send(ApiKey.CONTROLLER_REGISTRATION, CONTROLLER);
   assert.equal(h.run(CREATE), 'UNSUPPORTED_VERSION');
-  assert.match(h.message, /: broker 2, controller 7, controller 8\./);
+  assert.match(h.message, /: broker 2, controller 8\./);
   h.send(ApiKey.UNREGISTER_BROKER, { brokerId: 2 });
-  for (const controllerId of [7, 8])
-    h.send(ApiKey.CONTROLLER_REGISTRATION, { ...CONTROLLER, controllerId, features: [MIRROR_FEATURE] });
+  h.send(ApiKey.CONTROLLER_REGISTRATION, { ...CONTROLLER, controllerId: 8, features: [MIRROR_FEATURE] });
   assert.equal(h.run(CREATE), 'NONE');
 });
 
@@ -291,8 +290,7 @@ test('delete respects delete.topic.enable', () => {
   assert.equal(h.run({ type: 'delete', deletesTopics: true }), 'TOPIC_DELETION_DISABLED');
 });
 
-test('set-acls removes only the ACLs that the mirror created', () => {
-  const h = MirrorHarness.with();
+function aclsOf(h: MirrorHarness) {
   const acl = (resourceName: string) => ({
     resourceType: 2,
     resourceName,
@@ -304,6 +302,12 @@ test('set-acls removes only the ACLs that the mirror created', () => {
   });
   const set = (...names: string[]) => h.run({ type: 'set-acls', acls: names.map(acl) });
   const stored = () => [...h.controller.image.acls.toRecords()].map(({ value }) => value.resourceName).sort();
+  return { acl, set, stored };
+}
+
+test('set-acls removes only the ACLs that the mirror created', () => {
+  const h = MirrorHarness.with();
+  const { acl, set, stored } = aclsOf(h);
   h.send(ApiKey.CREATE_ACLS, { creations: [acl('own')] });
   set('own', 'a', 'a', 'denied');
   assert.equal(set('b', ''), 'INVALID_REQUEST');
@@ -311,4 +315,13 @@ test('set-acls removes only the ACLs that the mirror created', () => {
   set('b');
   h.run({ type: 'delete', deletesTopics: false });
   assert.deepEqual([stored(), h.mirrorResources], [['b', 'own'], []]);
+});
+
+test('locking down a promoted topic on the source does not change its ACLs here', () => {
+  const h = MirrorHarness.with('a', 'b', 'denied');
+  const { set, stored } = aclsOf(h);
+  set('a', 'b');
+  for (const topic of ['a', 'denied']) promote(h, topic);
+  set('denied');
+  assert.deepEqual(stored(), ['a']);
 });

@@ -11,7 +11,18 @@ import type { CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
 import type { MirrorDefinition } from '../../protocol/mirrors/mirror-state.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
-import { attachedTopic, changePartitionStates, MAX_VALUE_BYTES, mirrorOf, nextPart, NO_CHANGE, type Outcome, type RecordGroup, removeEntries, stateRecord } from './mirror-changes.ts';
+import {
+  attachedTopic,
+  changePartitionStates,
+  MAX_VALUE_BYTES,
+  mirrorOf,
+  nextPart,
+  NO_CHANGE,
+  type Outcome,
+  type RecordGroup,
+  removeEntries,
+  stateRecord,
+} from './mirror-changes.ts';
 
 type Settings = MirrorDefinition['settings'];
 
@@ -28,7 +39,10 @@ export function createMirror(
     return isSame ? NO_CHANGE : apiError(ErrorCode.DUPLICATE_RESOURCE, `Mirror ${name} already exists.`);
   }
   if (!VALID_NAME.test(name))
-    return apiError(ErrorCode.INVALID_REQUEST, "A mirror name has 1 to 100 letters, digits, '.', '_' and '-', and starts with a letter or digit.");
+    return apiError(
+      ErrorCode.INVALID_REQUEST,
+      "A mirror name has 1 to 100 letters, digits, '.', '_' and '-', and starts with a letter or digit.",
+    );
   if (mirrorEntries(context.state.image.configs).size >= MAX_MIRRORS)
     return apiError(ErrorCode.POLICY_VIOLATION, `A cluster can have at most ${MAX_MIRRORS} mirrors.`);
   const error = validateSettings(settings) ?? validateNodes(context);
@@ -60,7 +74,8 @@ export function* pauseOrResume(
   const { mirror, topics } = command;
   const isPaused = command.type === 'pause';
   const records: MetadataRecord[] = [];
-  if (topics === null && definition.isPaused !== isPaused) records.push(stateRecord([], mirror, { ...definition, isPaused }));
+  if (topics === null && definition.isPaused !== isPaused)
+    records.push(stateRecord([], mirror, { ...definition, isPaused }));
   for (const topic of new Set(topics ?? readOnlyTopics(context, mirror))) {
     const state = attachedTopic(context, mirror, topic)?.state;
     if (state === undefined || mirrorOf(context, topic) !== mirror)
@@ -95,7 +110,11 @@ export function* deleteMirror(
 }
 
 /** The definition goes last, so that an interrupted deletion can be repeated. Copied ACLs remain. */
-function* deletionRecords({ state }: ControllerContext, definition: MirrorDefinition, names: readonly string[]): IterableIterator<RecordGroup> {
+function* deletionRecords(
+  { state }: ControllerContext,
+  definition: MirrorDefinition,
+  names: readonly string[],
+): IterableIterator<RecordGroup> {
   const { configs, topics } = state.image;
   // A paused mirror attaches no topics between the parts.
   if (!definition.isPaused) yield [stateRecord([], definition.name, { ...definition, isPaused: true })];
@@ -105,7 +124,8 @@ function* deletionRecords({ state }: ControllerContext, definition: MirrorDefini
   }
   for (const key of configs.resources.keys()) {
     const { type, name } = parseConfigResourceKey(key);
-    if (type === MIRROR_RESOURCE_TYPE && name.split('/')[0] === definition.name) yield* removeEntries(configs, name);
+    if (type === MIRROR_RESOURCE_TYPE && name.split('/')[0] === definition.name)
+      yield* removeEntries(configs, name);
     else yield [];
   }
   yield [stateRecord([], definition.name, null)];
@@ -138,14 +158,18 @@ function validateSettings(settings: Settings): ApiError | null {
 
 function validateNodes({ state, nodeId, voterIds }: ControllerContext): ApiError | null {
   const { brokers, controllers } = state.image.cluster;
-  const nodes = [...brokers.values()].filter((broker) => !supportsMirrors(broker)).map(({ id }) => `broker ${id}`);
-  for (const id of new Set([...controllers.keys(), ...voterIds()]))
+  const nodes = [...brokers.values()]
+    .filter((broker) => !supportsMirrors(broker))
+    .map(({ id }) => `broker ${id}`);
+  // A removed voter stays registered, and AddRaftVoter checks it before it can be elected again.
+  for (const id of voterIds())
     if (id !== nodeId && !supportsMirrors(controllers.get(id))) nodes.push(`controller ${id}`);
   if (nodes.length === 0) return null;
   return apiError(
     ErrorCode.UNSUPPORTED_VERSION,
     `Every node must support mirrors, but these have not registered that they do: ${nodes.join(', ')}. ` +
-      'Run this release of Odradek on them, or unregister them.',
+      'Run this release of Odradek on them, or remove them. Controllers register only with ' +
+      'metadata.version 3.7 or later.',
   );
 }
 
