@@ -235,6 +235,16 @@ export class BrokerConfig implements ConfigReader {
     return rereadVariables({ text, unresolvedText: text, origin: '' }, staticSettings, providers);
   }
 
+  /** Whether the path is a pipe or a device, which a running node must not read because it could block. */
+  isSpecialFile(path: string): boolean {
+    try {
+      return this.#hostInfo.providers?.kindOf(path) === 'other';
+    } catch {
+      // Reading it fails too, and reports the reason.
+      return false;
+    }
+  }
+
   #listenerSetting(listenerName: string, name: BrokerConfigName): Setting | undefined {
     return (
       this.#settings.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? this.#settings.get(name)

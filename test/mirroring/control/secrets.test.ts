@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
@@ -7,6 +8,7 @@ import { Broker } from '../../../src/index.ts';
 import { createPorts } from '../../../src/io/node/ports.ts';
 import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
+import { startPair } from '../gateway/broker-pair.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SECRET = 'hunter2';
@@ -70,4 +72,14 @@ test('a mirror authenticates with a secret that no response, log or metadata rec
     .join();
   assert.ok(metadata.includes(reference('right')));
   assert.ok(!(metadata + JSON.stringify(output)).includes(SECRET));
+});
+
+test('a mirror rejects a pipe as a TLS store, because reading it would freeze the broker', async (t) => {
+  const directory = temporaryDirectory('mirror-pipe');
+  t.after(directory.remove);
+  const pipe = `${directory.path}/pipe`;
+  execFileSync('mkfifo', [pipe]);
+  const { createMirror } = await startPair(t);
+  for (const name of ['ssl.keystore.location', 'ssl.truststore.location'])
+    await assert.rejects(createMirror({ [name]: pipe }), /must be a regular file/);
 });

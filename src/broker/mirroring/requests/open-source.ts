@@ -30,6 +30,11 @@ export function openSource(
     const { store, keyPrefix } = bucketSource(settings, config);
     return { kind: 'bucket', store: ports.openObjectStore(store), keyPrefix };
   }
+  for (const name of ['ssl.keystore.location', 'ssl.truststore.location']) {
+    const path = settings.get(name)?.text.trim();
+    if (path !== undefined && config.isSpecialFile(path))
+      throw configError([`${name} must be a regular file, not a pipe or a device`]);
+  }
   const timeout = settings.get('request.timeout.ms');
   const options = {
     bootstrap: listOf(settings, 'bootstrap.servers'),
