@@ -27,6 +27,7 @@ const DIFFERENCES: Readonly<Record<DifferenceKind, string>> = {
   marker: 'the transaction markers differ',
   transaction: 'the records belong to different transactions',
   outcome: 'the transaction outcomes differ',
+  visibility: 'what read_committed consumers see on the destination contradicts this transaction marker',
 };
 
 const REASONS: Readonly<Record<UncomparedRange['reason'], string>> = {

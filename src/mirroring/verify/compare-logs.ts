@@ -37,7 +37,8 @@ export type DifferenceKind =
   | 'timestamp-type'
   | 'marker'
   | 'transaction'
-  | 'outcome';
+  | 'outcome'
+  | 'visibility';
 
 export interface UncomparedRange extends OffsetRange {
   readonly reason: 'not-on-source' | 'deleted-on-destination' | 'not-copied-yet' | 'after-cutover';
@@ -106,6 +107,7 @@ class LogComparer {
     await this.#checkDeleted({ startOffset: source.logStartOffset, endOffset: startOffset });
     const originals = this.#cursor('source', startOffset, this.#endOffset);
     const copies = this.#cursor('destination', startOffset, this.#endOffset);
+    copies.onContradiction = (offset) => this.#report('visibility', offset);
     await this.#merge(originals, copies);
     for (const range of originals.missing) this.#skip('not-on-source', range.startOffset, range.endOffset);
     for (const range of copies.missing) await this.#checkDeleted(range);

@@ -1,4 +1,5 @@
 import { ClientError } from '../../client/client-error.ts';
+import { AbortedTransactionFilter } from '../../client/consumer/aborted-transaction-filter.ts';
 import { isCompleteBatch } from '../../client/consumer/fetch-decoder.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
@@ -28,12 +29,17 @@ export class LogCursor {
   readonly missing: OffsetRange[] = [];
   /** As of the last read. */
   highWatermark = 0;
+  /** Receives the offset of each marker that contradicts what `read_committed` consumers see. */
+  onContradiction: ((offset: number) => void) | null = null;
   readonly #read: LogReader;
   readonly #compute: Compute;
   readonly #endOffset: number;
   #nextOffset: number;
   #chunk: Buffer = Buffer.alloc(0);
   #position = 0;
+  #filter: AbortedTransactionFilter | null = null;
+  /** By producer ID, whether consumers skip the batches of its open transaction. */
+  readonly #skips = new Map<number, Set<boolean>>();
   #entries: Iterator<LogEntry, undefined> | null = null;
 
   constructor(read: LogReader, compute: Compute, range: OffsetRange) {
@@ -61,6 +67,7 @@ export class LogCursor {
     const startOffset = this.#nextOffset;
     const chunk = await this.#read(startOffset);
     if ('missingEndOffset' in chunk) {
+      this.#skips.clear();
       this.#nextOffset = Math.min(chunk.missingEndOffset, this.#endOffset);
       const previous = this.missing.at(-1)?.endOffset === startOffset ? this.missing.pop() : undefined;
       this.missing.push({ startOffset: previous?.startOffset ?? startOffset, endOffset: this.#nextOffset });
@@ -68,6 +75,7 @@ export class LogCursor {
     }
     this.highWatermark = chunk.highWatermark;
     this.#chunk = chunk.records;
+    this.#filter = chunk.aborted === undefined ? null : new AbortedTransactionFilter(chunk.aborted);
     this.#position = 0;
     while (this.#nextOffset === startOffset) await this.#openBatch();
   }
@@ -83,6 +91,7 @@ export class LogCursor {
     this.#position += batch.sizeBytes;
     if (batch.endOffset <= offset) return;
     this.#nextOffset = batch.endOffset;
+    if (batch.isTransactional && batch.baseOffset < this.#endOffset) this.#checkVisibility(batch);
     const block = await new Promise<RecordBlock>((resolve, reject) =>
       openBlock(chunk, position, this.#compute, (error, opened) => {
         if (opened === null) reject(malformed(offset, `cannot be decompressed: ${error?.message}`));
@@ -90,6 +99,17 @@ export class LogCursor {
       }),
     );
     this.#entries = entriesOf(batch, block, offset);
+  }
+
+  #checkVisibility(batch: BatchView): void {
+    const isSkipped = this.#filter?.shouldSkip(batch);
+    const skips = this.#skips.get(batch.producerId) ?? new Set();
+    if (batch.isControl) {
+      const type = readTransactionMarker(batch)?.type;
+      if (type !== undefined && skips.has(type === 'COMMIT')) this.onContradiction?.(batch.baseOffset);
+      this.#skips.delete(batch.producerId);
+    } else if (isSkipped !== undefined && batch.recordCount > 0)
+      this.#skips.set(batch.producerId, skips.add(isSkipped));
   }
 }
 

@@ -124,6 +124,8 @@ async function verifyTopic(
       };
       await compareLogs(comparison, result).finally(() => source.close());
       if (stop !== null && !isWritable) throw new SourceError(`the partition has stopped (${stop.cause})`);
+      if (state.phase === 'promoted' && result.uncompared.some(({ reason }) => reason === 'after-cutover'))
+        throw new SourceError('the source has received records since the promotion');
     }),
   );
 }

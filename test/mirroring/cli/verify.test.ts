@@ -7,7 +7,7 @@ import { SourceReport } from '../../../src/mirroring/check/source-report.ts';
 import { bucketSide, clusterSide, type ReadableSide } from '../../../src/mirroring/verify/readable-side.ts';
 import { verifyMirror } from '../../../src/mirroring/verify/verify-mirror.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
-import { consume, MirrorFixture, produce, startPair } from '../mirror-fixture.ts';
+import { consume, leaderLog, MirrorFixture, produce, startPair } from '../mirror-fixture.ts';
 
 function sideOf({ clientPorts, clientOptions }: VirtualBrokers): ReadableSide {
   return clusterSide(clientPorts, { ...clientOptions, timeoutMs: 2000 });
@@ -120,4 +120,48 @@ test('check and verify read a bucket, and report its gap', async () => {
   );
   assert.equal(report.problems.map(({ code }) => code).join(), 'segments-missing,records-not-uploaded');
   assert.equal(report.sizes.get('t')?.bytes, 3 * 70);
+});
+
+test('verify checks what read_committed consumers see, and reads past an open transaction', async (t) => {
+  const pair = await startPair();
+  const { source, destination } = pair;
+  await source.createTopic('t', [[1]]);
+  const producer = source.producer({ transactionalId: 'x' });
+  for (const end of ['abort', 'commit', null] as const) {
+    await source.wait(producer.begin());
+    await produce(source, ['a'], producer);
+    if (end !== null) await source.wait(producer[end]());
+  }
+  await pair.create();
+  await pair.catchUp();
+  assert.partialDeepStrictEqual(await verify(pair), {
+    verdict: 'identical',
+    partitions: [{ identicalCount: 5 }],
+  });
+  const log = leaderLog(destination);
+  const aborted = log.abortedTransactions.bind(log);
+  // A wrong index, which lists the committed transaction instead of the aborted one.
+  t.mock.method(log, 'abortedTransactions', (...query: Parameters<typeof aborted>) => {
+    const found = aborted(...query);
+    return Array.isArray(found) ? found.map((entry) => ({ ...entry, firstOffset: 2 })) : found;
+  });
+  assert.deepEqual(await consume(destination), ['0:a']);
+  assert.deepEqual(
+    (await verify(pair)).partitions[0]?.differences,
+    [1, 3].map((offset) => ({ kind: 'visibility', offset })),
+  );
+});
+
+test('verify fails if the source was written after a promotion', async () => {
+  const pair = await startPair();
+  await pair.source.createTopic('t', [[1]]);
+  await produce(pair.source, ['a']);
+  await pair.create();
+  await pair.catchUp();
+  await pair.cutOver('promote');
+  await produce(pair.source, ['b']);
+  assert.partialDeepStrictEqual(await verify(pair), {
+    verdict: 'incomplete',
+    errors: ['t-0: the source has received records since the promotion'],
+  });
 });
