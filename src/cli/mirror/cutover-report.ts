@@ -5,6 +5,7 @@ import {
   isWritablePhase,
   type MirrorPhase,
   type OpenTransaction,
+  type StopCause,
 } from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { formatTable } from '../output/table.ts';
@@ -22,6 +23,8 @@ interface PartitionCutover {
   readonly knownLag: number | null;
   readonly syncedMs: number | null;
   readonly skippedCount: number;
+  /** Null if the partition had not stopped. */
+  readonly stopCause: StopCause | null;
   /** A failover aborts them. */
   readonly openTransactions: readonly OpenTransaction[];
   readonly openTransactionCount: number | null;
@@ -44,20 +47,23 @@ export function cutoverReport(
     ),
   );
   const partitions = topics.flatMap(({ name: topic, phase, ...state }) =>
-    state.partitions.map(({ partition, synced, skipped, seal: lastSeal }) => {
+    state.partitions.map(({ partition, synced, skipped, stop, seal: lastSeal }) => {
       const progress = progressBefore.get(partitionKey(topic, partition));
       const seal = isWritablePhase(phase) || lastSeal?.generation === state.generation ? lastSeal : null;
       const endOffset = seal?.endOffset ?? progress?.highWatermark ?? null;
       const sourceEndOffset = seal?.sourceEndOffset ?? progress?.sourceEndOffset ?? null;
+      const lag =
+        endOffset === null || sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset);
       return {
         topic,
         partition,
         phase,
         endOffset,
-        knownLag:
-          endOffset === null || sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset),
+        // A stopped partition no longer follows the source's end offset.
+        knownLag: stop !== null && lag === 0 ? null : lag,
         syncedMs: progress?.syncedMs ?? synced?.timeMs ?? null,
         skippedCount: skipped?.totalCount ?? 0,
+        stopCause: stop?.cause ?? null,
         openTransactions: (seal ?? progress)?.openTransactions ?? [],
         openTransactionCount: seal?.openTransactionCount ?? progress?.openTransactions.length ?? null,
       };
@@ -93,7 +99,8 @@ export function* failoverLines(
     ['TOPIC', 'PARTITION', 'END OFFSET', 'KNOWN LAG', 'SKIPPED', 'ABORTS', 'LAST IN SYNC'],
     rows,
   );
-  for (const { topic, partition, phase, openTransactions, openTransactionCount } of partitions) {
+  for (const { topic, partition, phase, stopCause, openTransactions, openTransactionCount } of partitions) {
+    if (stopCause !== null) yield `${topic}-${partition}: copying had stopped (${stopCause})`;
     const prefix = `${topic}-${partition}: ${isWritablePhase(phase) ? 'aborted' : 'aborts'}`;
     for (const { sourceProducerId, firstOffset } of openTransactions)
       yield `${prefix} the transaction of source producer ${sourceProducerId} that starts at offset ${firstOffset}`;

@@ -2,7 +2,13 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
 import { cutOver } from '../../client/admin/mirror-admin.ts';
-import { blocker, isBlocker, passesByWaiting, someNames } from '../../mirroring/catalog/problems.ts';
+import {
+  blocker,
+  isBlocker,
+  passesByWaiting,
+  someNames,
+  summarize,
+} from '../../mirroring/catalog/problems.ts';
 import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import type {
@@ -57,8 +63,13 @@ export async function executeCutover(session: Session, request: CutoverRequest):
   const outcome = result.isStarted
     ? await awaitCompletion(session, request, before, result)
     : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
-  printOutcome(session, request, before, outcome);
-  if (outcome.status === 'ready' || outcome.status === 'completed') return;
+  const isSuccess = outcome.status === 'ready' || outcome.status === 'completed';
+  const warnings = isSuccess ? syncWarnings(before, request) : [];
+  printOutcome(session, request, before, {
+    ...outcome,
+    problems: summarize([...outcome.problems, ...warnings]),
+  });
+  if (isSuccess) return;
   throw new BrokerError(
     'CUTOVER_FAILED',
     `the ${mode === 'promote' ? 'promotion' : mode} ${FAILURES[outcome.status]}`,
@@ -76,7 +87,17 @@ async function confirmCutover(
   if (request.mode === 'promote')
     return await confirm(flags, `Stop mirroring ${listed(topics)} and allow writes`);
   printLines(session.note, lossLines(session, mirror, topics));
+  printLines(session.note, problemLines(syncWarnings(mirror, request)));
   return await confirm(flags, `Fail over ${listed(topics)} and give up the records that are not copied`);
+}
+
+/** The topics, configs, group offsets and ACLs that were not copied. Only a new promotion checks them. */
+function syncWarnings(mirror: MirrorDescription, { mode, topics }: CutoverRequest): MirrorProblem[] {
+  if (mode === 'promote' && selectTopics(mirror, topics).some(({ phase }) => phase === 'mirroring'))
+    return [];
+  return (mirror.sync?.problems ?? [])
+    .filter(({ topic }) => topic === null || (topics?.includes(topic) ?? true))
+    .map((problem) => ({ ...problem, severity: 'warning' }));
 }
 
 /** Repeats the request while all of its blockers can pass by themselves. */
@@ -169,9 +190,9 @@ function printOutcome(
     return;
   }
   if (mode === 'failover') printLines(session.out, lossLines(session, before, topics));
-  // The table has the final lag and transactions of a failover.
+  // The table has the final lag, stops and transactions of a failover.
   const shown = problems.filter(
-    ({ code }) => mode === 'promote' || (code !== 'lag' && code !== 'open-transactions'),
+    ({ code }) => mode === 'promote' || !['lag', 'stopped', 'open-transactions'].includes(code),
   );
   printLines(session.out, problemLines(shown));
   const [verb, past] = mode === 'promote' ? ['promote', 'Promoted'] : ['fail over', 'Failed over'];

@@ -55,21 +55,15 @@ export function mirrorHealth({ isPaused, sync, topics }: MirrorDescription): Mir
   return worstOf(states);
 }
 
-/**
- * Whether the mirror has everything that the source had `agoMs` ago.
- * @param localMs this machine's time, which is used only if no leader reveals the brokers' time
- */
-export function isCaughtUp(mirror: MirrorDescription, agoMs: number, localMs: number): boolean {
+/** Whether the mirror has everything that the source had at `timeMs`, by the brokers' clocks. */
+export function isCaughtUp(mirror: MirrorDescription, timeMs: number): boolean {
   if (isFailing(mirrorHealth(mirror))) return false;
   if (isCutOver(mirror.topics)) return true;
-  let nowMs = localMs;
   for (const { phase, partitions } of mirror.topics)
-    for (const { progress } of isWritablePhase(phase) ? [] : partitions) {
-      if (progress === null || progress.syncedMs === null || progress.lagMs > agoMs) return false;
-      nowMs = progress.syncedMs + progress.lagMs;
-    }
+    for (const { progress } of isWritablePhase(phase) ? [] : partitions)
+      if ((progress?.syncedMs ?? 0) < timeMs) return false;
   const syncedMs = Math.min(mirror.sync?.topicsSyncedMs ?? 0, mirror.sync?.groupsSyncedMs ?? 0);
-  return mirror.topics.length > 0 && syncedMs >= nowMs - agoMs;
+  return mirror.topics.length > 0 && syncedMs >= timeMs;
 }
 
 function isCutOver(topics: readonly MirrorTopicDescription[]): boolean {

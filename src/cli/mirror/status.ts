@@ -82,12 +82,12 @@ async function waitUntilCaughtUp(
   topics: readonly string[] | null,
 ): Promise<{ readonly mirrors: MirrorDescription[]; readonly isBehind: boolean }> {
   const poller = new Poller(session);
+  let startMs: number | undefined;
   for (;;) {
     const { elapsedMs } = poller;
     const mirror = narrow(await describeMirror(session, name), topics);
-    const isBehind =
-      mirror.topics.length < (topics?.length ?? 0) ||
-      !isCaughtUp(mirror, elapsedMs, session.ports.clock.wallMs());
+    startMs ??= mirror.describedMs;
+    const isBehind = mirror.topics.length < (topics?.length ?? 0) || !isCaughtUp(mirror, startMs);
     const state = mirrorHealth(mirror);
     const isStuck =
       state === 'stopped' ||

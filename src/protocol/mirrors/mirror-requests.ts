@@ -4,10 +4,10 @@ import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { MirrorResult } from '../extensions/mirror-messages.ts';
 import type { OperatorCommand } from './mirror-commands.ts';
-import type { MirrorDefinition } from './mirror-state.ts';
 import type {
   CutoverRequest,
   CutoverResult,
+  MirrorDescription,
   MirrorPartitionDescription,
   MirrorProgress,
   MirrorSyncStatus,
@@ -27,7 +27,7 @@ export type MirrorRequest =
 
 /** A topic belongs to the preceding mirror, and a partition to the preceding topic. */
 export type StateItem =
-  | { readonly mirror: MirrorDefinition }
+  | { readonly mirror: Omit<MirrorDescription, 'sync' | 'topics'> }
   | { readonly topic: Omit<MirrorTopicDescription, 'partitions'> }
   | { readonly partition: Omit<MirrorPartitionDescription, 'progress'>; readonly leaderId: number };
 

@@ -70,6 +70,8 @@ export interface MirrorTopicDescription extends MirrorTopicState {
 
 /** The values of sensitive settings are hidden. */
 export interface MirrorDescription extends MirrorDefinition {
+  /** By a broker's clock, like the other times. */
+  readonly describedMs: number;
   /** Null if the responsible broker did not respond. */
   readonly sync: MirrorSyncStatus | null;
   readonly topics: readonly MirrorTopicDescription[];

@@ -109,3 +109,40 @@ test('status shows a stop and the skipped offsets', async () => {
   await pair.resume(true);
   assert.match(await status(pair, true), /t:0 last skipped offsets 3 to 4$/);
 });
+
+test('status --wait does not succeed on what the mirror knew before the command started', async () => {
+  const pair = await startPair();
+  const { source } = pair;
+  await source.createTopic('t', [[1]]);
+  await pair.create({ 'sync.interval.ms': '200' });
+  await pair.catchUp();
+  await source.runFor(2000);
+  source.internet.stallResponses('odradek-mirror-m');
+  await produce(source, ['a']);
+  assert.match(await status(pair, true), /FAILED: mirror m has not caught up/);
+});
+
+test('a cutover of the whole mirror names the topics that it leaves behind', async () => {
+  const pair = await startPair();
+  const { source, destination } = pair;
+  for (const topic of ['t', 'u']) await source.createTopic(topic, [[1]]);
+  await destination.createTopic('u', [[11]]);
+  await pair.create();
+  await pair.catchUp();
+  assert.match(await source.wait(cutOver(pair, 'failover', true)), /^warning \(topic-exists\): Topic u/m);
+  await pair.cutOver('promote', ['t']);
+  assert.match(await source.wait(cutOver(pair, 'promote')), /\(topic-exists\): Topic u/);
+});
+
+test('failover does not report a stopped partition as having no lag', async () => {
+  const { pair, source } = await startWithOpenTransaction();
+  await source.wait(source.admin.deleteTopics(['t']));
+  await source.createTopic('t', [[1]]);
+  await produce(source, ['c']);
+  await pair.waitUntil('t has stopped', ({ topics }) => topics[0]?.partitions[0]?.stop !== null);
+  for (let i = 0; i < 2; i++)
+    assert.match(
+      await source.wait(cutOver(pair, 'failover')),
+      /^t +0 +2 +unknown .*^t-0: copying had stopped \(source-recreated\)/ms,
+    );
+});

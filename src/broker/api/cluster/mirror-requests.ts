@@ -6,15 +6,31 @@ import { ClientError } from '../../../client/client-error.ts';
 import { mirrorEntries } from '../../../metadata/mirrors/mirror-records.ts';
 import { SourceError } from '../../../mirroring/source-catalog.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import { MirrorReadRequest, MirrorReadResponse, type MirrorResult, MirrorWriteRequest, MirrorWriteResponse } from '../../../protocol/extensions/mirror-messages.ts';
-import { emptyResult, encodeItems, isWrite, type MirrorRequest } from '../../../protocol/mirrors/mirror-requests.ts';
+import {
+  MirrorReadRequest,
+  MirrorReadResponse,
+  type MirrorResult,
+  MirrorWriteRequest,
+  MirrorWriteResponse,
+} from '../../../protocol/extensions/mirror-messages.ts';
+import {
+  emptyResult,
+  encodeItems,
+  isWrite,
+  type MirrorRequest,
+} from '../../../protocol/mirrors/mirror-requests.ts';
 import { parseRequest } from '../../../protocol/mirrors/payload-validation.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { ApiHandler } from '../../../server/dispatch-table.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { applyChange, type ChangeServices, refreshMirror } from '../../mirroring/requests/change-mirror.ts';
-import { completeSteps, localEndOffsets, localProgress, storedState } from '../../mirroring/requests/local-reports.ts';
+import {
+  completeSteps,
+  localEndOffsets,
+  localProgress,
+  storedState,
+} from '../../mirroring/requests/local-reports.ts';
 import { applyOffsetCopy } from '../../mirroring/sync/apply-offset-copy.ts';
 import type { Services } from '../services.ts';
 
@@ -56,8 +72,13 @@ export function withMirrorRequests(services: MirrorServices, handler: ApiHandler
   };
 }
 
-function admit({ authorizer }: Services, context: RequestContext, payload: Buffer): { readonly request: MirrorRequest } | MirrorResult {
-  const permits = (operation: number): boolean => authorizer.permits(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+function admit(
+  { authorizer }: Services,
+  context: RequestContext,
+  payload: Buffer,
+): { readonly request: MirrorRequest } | MirrorResult {
+  const permits = (operation: number): boolean =>
+    authorizer.permits(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   if (payload.length > MAX_CLIENT_PAYLOAD_BYTES && !permits(AclOperation.CLUSTER_ACTION))
     return emptyResult(ErrorCode.INVALID_REQUEST, `The request exceeds ${MAX_CLIENT_PAYLOAD_BYTES} bytes.`);
   const request = parseRequest(payload);
@@ -69,7 +90,11 @@ function admit({ authorizer }: Services, context: RequestContext, payload: Buffe
   return isAllowed ? { request } : emptyResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
 }
 
-async function serve(services: MirrorServices, context: RequestContext, request: MirrorRequest): Promise<MirrorResult> {
+async function serve(
+  services: MirrorServices,
+  context: RequestContext,
+  request: MirrorRequest,
+): Promise<MirrorResult> {
   const { clock, metadataCache, mirrors } = services;
   const list = async (items: Iterable<object>): Promise<MirrorResult> => ({
     ...emptyResult(ErrorCode.NONE),
@@ -77,7 +102,10 @@ async function serve(services: MirrorServices, context: RequestContext, request:
   });
   switch (request.type) {
     case 'state':
-      return (await checkExists(services, request.mirror)) ?? list(storedState(metadataCache.image, request.mirror));
+      return (
+        (await checkExists(services, request.mirror)) ??
+        list(storedState(metadataCache.image, request.mirror, clock.wallMs()))
+      );
     case 'progress':
       return list(localProgress(mirrors, request.mirror));
     case 'syncs':
@@ -93,7 +121,8 @@ async function serve(services: MirrorServices, context: RequestContext, request:
       const found = await refreshMirror(services, request.cutover.mirror);
       if (found.errorCode !== ErrorCode.NONE) return found;
       const sync = mirrors.syncOf(request.cutover.mirror);
-      if (sync === null) return emptyResult(ErrorCode.BROKER_NOT_AVAILABLE, 'The broker is not running this mirror.');
+      if (sync === null)
+        return emptyResult(ErrorCode.BROKER_NOT_AVAILABLE, 'The broker is not running this mirror.');
       return list([await sync.cutOver(request.cutover)]);
     }
     default:
@@ -109,8 +138,11 @@ async function checkExists(services: MirrorServices, mirror: string | null): Pro
 }
 
 function failureResult(error: unknown): MirrorResult {
-  if (error instanceof BrokerError && error.code === 'CONFIG_INVALID') return emptyResult(ErrorCode.INVALID_CONFIG, error.message);
-  if (error instanceof ClientError) return emptyResult(error.errorCode || ErrorCode.BROKER_NOT_AVAILABLE, error.message);
-  if (error instanceof BrokerError || error instanceof SourceError) return emptyResult(ErrorCode.UNKNOWN_SERVER_ERROR, error.message);
+  if (error instanceof BrokerError && error.code === 'CONFIG_INVALID')
+    return emptyResult(ErrorCode.INVALID_CONFIG, error.message);
+  if (error instanceof ClientError)
+    return emptyResult(error.errorCode || ErrorCode.BROKER_NOT_AVAILABLE, error.message);
+  if (error instanceof BrokerError || error instanceof SourceError)
+    return emptyResult(ErrorCode.UNKNOWN_SERVER_ERROR, error.message);
   throw error;
 }

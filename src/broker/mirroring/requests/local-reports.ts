@@ -17,11 +17,12 @@ import type { Partitions } from '../../replicas/partitions.ts';
 export function* storedState(
   { configs, topics }: MetadataImage,
   selected: string | null,
+  describedMs: number,
 ): IterableIterator<StateItem> {
   for (const mirror of selected === null ? [...mirrorEntries(configs).keys()].sort() : [selected]) {
     const definition = mirrorDefinition(configs, mirror);
     if (definition === null) continue;
-    yield { mirror: { ...definition, settings: hideSecrets(definition.settings) } };
+    yield { mirror: { ...definition, describedMs, settings: hideSecrets(definition.settings) } };
     for (const name of [...mirrorEntries(configs, mirror).keys()].sort()) {
       const state = mirrorTopicState(configs, mirror, name);
       const topic = topics.byName(name);

@@ -12,6 +12,7 @@ const MIRROR = {
   settings: {},
   isPaused: false,
   createdMs: 0,
+  describedMs: 0,
   sync: null,
 };
 
