@@ -98,6 +98,10 @@ test('of the existing topics, only an empty schemas topic is adopted', async () 
   await pair.catchUp('_schemas');
   assert.deepEqual(await consume(destination, 'read_committed', '_schemas'), ['0:a']);
   assert.deepEqual(codesOf(await pair.requestCutover('promote')), ['topic-exists t']);
+  source.node(1).kill();
+  await source.runFor(5000);
+  const { sync } = await pair.describe();
+  assert.deepEqual(new Set(sync && codesOf(sync)), new Set(['source-unavailable', 'topic-exists t']));
 });
 
 test('a failback adopts only the topics that still end at their promotion offsets', async () => {

@@ -1,4 +1,4 @@
-import { summarize } from '../../../mirroring/catalog/problems.ts';
+import { passesByWaiting, summarize } from '../../../mirroring/catalog/problems.ts';
 import type { MirrorProblem, MirrorSyncStatus } from '../../../protocol/mirrors/mirror-status.ts';
 import { Cutover } from './cutover.ts';
 import { GroupSync } from './group-sync.ts';
@@ -56,7 +56,9 @@ export class SyncTasks {
     const session = this.#session;
     await session.sleep(initialDelayMs);
     while (!session.isClosed) {
-      const problems = await task.run().catch((error: unknown) => [session.problemOf(error)]);
+      // An outage must not hide the lasting problems, which matter for a failover.
+      const lasting = this.#problems.get(task)?.filter((problem) => !passesByWaiting(problem)) ?? [];
+      const problems = await task.run().catch((error: unknown) => [session.problemOf(error), ...lasting]);
       if (!session.isClosed) this.#report(task, summarize(problems));
       await session.sleep(Math.max(session.context.settings.syncIntervalMs, task.minIntervalMs));
     }
