@@ -45,7 +45,8 @@ export interface ScramPasswordOptions {
  * @throws ClientError including when a named user does not exist.
  */
 export async function describeScramUsers(admin: Admin, names: readonly string[]): Promise<ScramUserInfo[]> {
-  const users = names.length === 0 ? null : names.map((name) => ({ name }));
+  // Null also selects all users, but Kafka 4.4.0 never responds to that if it denies the request.
+  const users = names.map((name) => ({ name }));
   const { errorCode, errorMessage, results } = await admin.request(DESCRIBE_USER_SCRAM_CREDENTIALS, () => ({
     users,
   }));
