@@ -48,7 +48,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults;
                   ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events)
   --nodes N       cluster size (default 5); in the last ten scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
-  --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
+  --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 6000 for mirroring; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        spread the seeds over N processes (default 1)
   --exhaustive    rerun each seed with a crash at every disk operation (default scenarios: segments and topics)
   --part I/N      with --exhaustive, crash only at every N-th operation, starting with the I-th (default 1/1)

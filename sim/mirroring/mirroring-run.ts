@@ -25,7 +25,7 @@ const OPERATION_EVERY_MS = 200;
 const WARM_UP_MS = 300;
 const POLL_MS = 50;
 /** The share of a run's events for which the faults continue once the cutover is due. */
-const CUTOVER_SHARE = 0.4;
+const CUTOVER_SHARE = 0.6;
 const CATCH_UP = 'a mirror catches up after healing';
 const CUTOVER_COMPLETES = 'a cutover completes after healing';
 const USABLE = 'a topic serves new clients after its cutover';
@@ -174,18 +174,22 @@ export class MirroringRun {
       CUTOVER_COMPLETES,
     );
     this.#stage = 'done';
+    if (cutover === 'promote' || ending === 'settled') this.#destroySource('power');
     if (source.logs.some(({ truncationOffset }) => truncationOffset < Infinity))
       world.cover('source truncated');
   }
 
   #onCutover(partition: MirroredPartition): void {
     this.#faults.interruptCutover(partition);
-    if (partition.phase === 'promoting' && this.#random.chance(0.08))
+    if (partition.phase === 'promoting' && this.#random.chance(0.12))
       this.#sourceOperator.writeLate(partition.original);
   }
 
   #destroySource(kind: 'kill' | 'power'): void {
-    const { machines } = this.#clusters.source;
+    const { machines, plan } = this.#clusters.source;
+    // The retries of its clients would only cost time.
+    for (const host of machines.internet.hostNames)
+      if (host.startsWith(plan.clientPrefix)) machines.internet.freeze(host);
     for (const node of machines.nodes) if (!node.isReplacingDisk) machines.takeDown(node, kind);
   }
 

@@ -35,6 +35,7 @@ const COMPACTION_PAUSE_MS = 60;
 type Hazard = (typeof HAZARDS)[number];
 
 export interface SidePlan extends ReplicatedClusterPlan {
+  readonly clientPrefix: string;
   readonly minInsyncReplicas: number;
   readonly reassignEveryMs: number;
 }

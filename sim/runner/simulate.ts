@@ -115,6 +115,7 @@ const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
 const DEFAULT_SHARE_EVENTS = 6_500;
+const DEFAULT_MIRRORING_EVENTS = 6_000;
 const DEFAULT_LONG_EVENTS = 25_000;
 /** Leaves most events of a run to the share group. */
 const SHARE_VARIANT_PAUSE_MS = 300;
@@ -334,7 +335,7 @@ async function simulateMirroring(options: SimulationOptions, random: Random): Pr
     checkers: localWriteCheckers(),
   });
   world.note(`scenario ${JSON.stringify(scenario)}`);
-  await world.run(() => new MirroringRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS));
+  await world.run(() => new MirroringRun(world, scenario).run(options.events ?? DEFAULT_MIRRORING_EVENTS));
   return {
     ...commonResult(world, options.seed, MIRRORING_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
