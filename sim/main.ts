@@ -10,6 +10,7 @@ import { LIMITS_SCENARIO } from './limits/limits-scenario.ts';
 import { MIRRORING_SCENARIO } from './mirroring/mirroring-scenario.ts';
 import { crashTasks, countOperations, type Shard } from './runner/exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
+import { ignoreCrashRejections } from './cli/crash-rejections.ts';
 import { runTasks } from './cli/jobs.ts';
 import { formatReport, type RunReport, toReport, type Task } from './runner/report.ts';
 import { type AnyScenarioName, simulate } from './runner/simulate.ts';
@@ -212,6 +213,7 @@ async function runAll(tasks: Iterable<Task>, totals: Totals): Promise<void> {
 }
 
 async function trace(task: Task): Promise<void> {
+  ignoreCrashRejections();
   const report = toReport(task, await simulate({ ...task, print: (line) => console.log(line) }));
   console.log(formatReport({ ...report, lastLines: [] }));
   process.exit(report.failure === null ? 0 : 1);

@@ -188,6 +188,13 @@ suite('simulator regressions', () => {
       assert.equal(failure, null);
     });
   }
+  for (const seed of [4, 6]) {
+    test(`a mirror copies records and cuts over under the faults of seed ${seed}`, async () => {
+      const { failure, observed } = await simulate({ seed, scenario: 'mirroring' });
+      assert.equal(failure, null);
+      assert.ok(observed > 0, 'no record was mirrored');
+    });
+  }
   for (const { title, seed, scenario } of GROUP_SEEDS) {
     test(title, async () => {
       const { failure } = await simulate({ seed, scenario });

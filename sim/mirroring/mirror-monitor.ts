@@ -102,6 +102,8 @@ export class MirrorMonitor {
       parsePartitionState(mirrorEntries(configs, MIRROR, copy.topic).get(String(copy.partition))),
     );
     if (topic.phase !== partition.phase) this.#onPhase(partition, topic.phase);
+    if (partition.state.seal?.generation === topic.generation && !this.#promotions.has(partition))
+      this.#promotions.set(partition, promotionStart(this.#clusters, partition));
     return partition;
   }
 
@@ -111,7 +113,7 @@ export class MirrorMonitor {
     clusters.world.cover(`phase ${partition.phase} to ${phase}`);
     partition.checkLog();
     partition.phase = phase;
-    if (phase === 'promoting') this.#promotions.set(partition, promotionStart(clusters, partition));
+    if (phase === 'promoting') this.#promotions.delete(partition);
     if (phase === 'promoting' || phase === 'failing-over') this.onCutover?.(partition);
     if (isWritablePhase(phase)) checkCutover(clusters, partition);
     if (phase === 'promoted')

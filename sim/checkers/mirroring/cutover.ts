@@ -8,7 +8,7 @@ const COMPLETE_PROMOTION = 'a promotion loses nothing';
 const CAPPED_OFFSETS = 'group offsets are never ahead of the mirrored records';
 const EXACT_OFFSETS = "group offsets equal the source's after a promotion";
 
-/** What the source had committed when a promotion began. Later writes are the operator's responsibility. */
+/** What the source had committed when a promotion first sealed the partition. Later writes may be missed. */
 export interface PromotionStart {
   readonly leaderEpoch: number;
   readonly highWatermark: number;

@@ -26,6 +26,8 @@ const READ_ONLY = 'a mirror topic is read-only';
 const NO_LATE_APPEND = 'no mirror append follows a local write';
 const DISTINCT_PRODUCERS = 'mirrored and local producers have different IDs';
 const JUSTIFIED_STOP = 'a partition stops only for its stated cause';
+/** A controller may allocate any lower producer ID. */
+const MIN_MIRRORED_PRODUCER_ID = 2 ** 52;
 const COPIED_FIELDS = [
   'codec',
   'isControl',
@@ -151,6 +153,9 @@ export class MirroredPartition {
     const { world } = this.#clusters;
     if (entry.offset > this.#firstLocalOffset || isWritablePhase(this.phase))
       this.fail(NO_LATE_APPEND, `copied offset ${entry.offset}`);
+    const { hasProducerId, producerId } = entry.batch.header;
+    if (hasProducerId && producerId < MIN_MIRRORED_PRODUCER_ID)
+      this.fail(DISTINCT_PRODUCERS, `copied offset ${entry.offset} with producer ${producerId}`);
     this.#mirrored.push(entry);
     world.cover(entry.batch.header.isControl ? 'copied marker' : 'copied record');
     if (entry.batch.header.codec !== 0) world.cover('copied compressed record');
