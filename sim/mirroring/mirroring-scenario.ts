@@ -97,7 +97,7 @@ export function drawMirroringScenario(random: Random): MirroringScenario {
   };
 }
 
-/** Both sides use the same node IDs and producer IDs, as real clusters do. */
+/** Both sides use the same node IDs, as real clusters often do. */
 function drawSide(
   prefix: string,
   replicationFactor: number,
