@@ -224,13 +224,29 @@ test('the copy of a partition whose only replica was lost is kept', async () => 
   await produce(cluster, ['x', 'y']);
   await cluster.runFor(3000);
   assert.equal(restore(), 1);
-  assert.match(failures(cluster), /t-0: the log has lost all records of its backup/);
+  assert.match(failures(cluster), /t-0: the log has lost records of its backup/);
   const parts = () => cluster.objectStore.keys(COPIES).filter((key) => key.endsWith('.part'));
   const kept = parts();
   corrupt(cluster, /copy\..*gz$/);
   await cluster.runFor(2000);
   assert.deepEqual(parts(), kept);
 });
+
+for (const [index, remaining] of ['1', '0'].entries())
+  test(`the copy is kept if the only replica loses segment ${index} of two, until it is discarded`, async () => {
+    const { cluster, store, topicId, write, awaitBackup } = await startCompacted({ 'segment.ms': '100' });
+    for (const key of 'ab') await write(key);
+    await awaitBackup();
+    const { path } = leaderLog(cluster).segments[index]?.file ?? assert.fail();
+    await cluster.stopNode(1);
+    cluster.disk(1).remove(path);
+    await cluster.startNode(1);
+    await awaitBackup();
+    const [, directory] = /t-0: the log has lost .* delete (\S+)/.exec(failures(cluster)) ?? [];
+    for (const key of store.keys(directory ?? assert.fail())) store.objects.delete(key);
+    await cluster.runFor(2000);
+    assert.equal(BucketFixture.snapshotOf(store).read(topicId).values, remaining);
+  });
 
 test('the offsets of a lost coordinator log are kept until an operator discards them', async () => {
   const { cluster, store } = await startCompacted();

@@ -1,4 +1,4 @@
-/** After the loss of all replicas of a partition, its backup is all that is left, and must not be replaced. */
+/** A backup must not be replaced if it has the only copy of lost records. */
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
 
@@ -10,6 +10,6 @@ export function hasRestartedSince(log: PartitionLog, epoch: number): boolean {
 export function lostLogError(directory: string): TieringError {
   return new TieringError(
     'missing',
-    `the log has lost all records of its backup, which is therefore kept. Restore it to another cluster, or delete ${directory} to discard it`,
+    `the log has lost records of its backup, which is therefore kept. Restore it to another cluster, or delete ${directory} to discard it`,
   );
 }

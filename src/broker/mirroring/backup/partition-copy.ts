@@ -63,6 +63,8 @@ export class PartitionCopy {
   #uncommitted: string[] = [];
   /** Selects the objects to verify. It follows the clock, so that a new leader does not start over. */
   #round: number;
+  /** Whether the log had already lost records when it was last copied in full. */
+  #reflectsLoss = false;
 
   constructor(context: BackupContext, store: BackupStore, replica: Partition, log: PartitionLog) {
     this.#context = context;
@@ -148,6 +150,15 @@ export class PartitionCopy {
     throw lostLogError(this.#store.directoryOf(this.#name));
   }
 
+  /** Call before dropping parts, which may have records that a disk fault took from the only replica. */
+  #checkExpendable(): void {
+    if (!this.#log.corruption.wasDamaged || this.#reflectsLoss || (this.#copy?.rows.length ?? 0) === 0)
+      return;
+    const { topicId, partition } = this.#replica;
+    if (this.#context.metadataCache.image.topics.byId(topicId)?.partition(partition)?.replicas.length === 1)
+      throw lostLogError(this.#store.directoryOf(this.#name));
+  }
+
   /** Reads this round's share of the objects, as a restore would. */
   *#verify(): Steps<'intact'> {
     const { store, ports } = this.#context;
@@ -182,6 +193,7 @@ export class PartitionCopy {
     const scan = this.#scan(header.endOffset);
     const startOffset = this.#log.logStartOffset;
     if (scan.isDone && startOffset === header.startOffset && !this.#isDirty) return true;
+    if (startOffset > header.startOffset) this.#checkExpendable();
     const parts = rows.filter(({ endOffset }) => endOffset > startOffset);
     while (!scan.isDone) {
       const part = yield* scan.nextPart();
@@ -214,10 +226,14 @@ export class PartitionCopy {
   }
 
   *#rewrite(lapsedOffsets: readonly number[]): Steps<void> {
+    this.#checkExpendable();
     const started = this.#observe();
     const startOffset = this.#log.logStartOffset;
     const scan = this.#scan(startOffset);
     const parts = yield* this.#log.tier.keepingTombstones(scan, this.#uploadAll(scan));
+    // The scan may have found a loss.
+    this.#checkExpendable();
+    this.#reflectsLoss = this.#log.corruption.wasDamaged;
     yield* this.#commit(
       this.#describe(
         { startOffset, endOffset: scan.offset, rewrittenMs: started.timeMs, lapsedOffsets },

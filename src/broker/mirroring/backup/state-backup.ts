@@ -178,8 +178,11 @@ function* aclRows(image: MetadataImage): Iterable<RowOf<typeof ACLS>> {
 function* offsetRows(replicas: Iterable<Partition>): Iterable<RowOf<typeof OFFSETS>> {
   for (const { topic, topicId, partition, log } of replicas) {
     if (log === null || log.logEndOffset === 0 || isBrokerOwnedTopic(topic)) continue;
-    const { logStartOffset, highWatermark, config } = log;
-    const isUploaded = config.tiering !== null || config.cleanupPolicy.includes('compact');
+    const { highWatermark, config } = log;
+    const isCompacted = config.cleanupPolicy.includes('compact');
+    // The copy has its own start offset, and may have first segments that the log has lost.
+    const logStartOffset = isCompacted && log.hasFoundLoss ? 0 : log.logStartOffset;
+    const isUploaded = config.tiering !== null || isCompacted;
     yield { topicId, partition, leaderEpoch: log.latestEpoch, logStartOffset, highWatermark, isUploaded };
   }
 }
