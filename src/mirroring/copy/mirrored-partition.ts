@@ -238,8 +238,9 @@ export class MirroredPartition implements SessionOwner {
       0,
       host.clock.wallMs() - (synced?.timeMs ?? Math.max(stored.startedMs ?? 0, topic.attachedMs)),
     );
-    const isLagCurrent = state === 'mirroring' && (knownLag !== 0 || ageMs < MAX_SILENCE_MS);
-    const lagRecords = isLagCurrent ? knownLag : null;
+    // A large bucket is listed only rarely.
+    const isSilent = knownLag === 0 && ageMs >= MAX_SILENCE_MS && host.settings.source.kind === 'cluster';
+    const lagRecords = state === 'mirroring' && !isSilent ? knownLag : null;
     return {
       mirror: host.definition.name,
       topic: partition.topic,
@@ -251,7 +252,7 @@ export class MirroredPartition implements SessionOwner {
       sourceEndOffset: source?.highWatermark ?? null,
       lagRecords,
       syncedMs: synced?.timeMs ?? null,
-      lagMs: lagRecords === 0 ? 0 : ageMs,
+      lagMs: lagRecords === 0 && ageMs < MAX_SILENCE_MS ? 0 : ageMs,
       openTransactions: replica.openTransactions(),
       problem: stored.stop?.message ?? (state === 'paused' ? null : this.#problem),
     };

@@ -18,7 +18,7 @@ export interface MirrorProgress {
   readonly hasCurrentHighWatermark: boolean;
   /** The source's last known high watermark. Null until this leader has reached it. */
   readonly sourceEndOffset: number | null;
-  /** Null unless the state is `mirroring`, and instead of a 0 that the source has not confirmed lately. */
+  /** Null unless the state is `mirroring`, and instead of a 0 that a cluster has not confirmed lately. */
   readonly lagRecords: number | null;
   /** The partition has every record that the source had at this time. Null during the initial copy. */
   readonly syncedMs: number | null;

@@ -304,7 +304,7 @@ test('an operator can skip the rest of a corrupt part', async () => {
   for (const node of cluster.nodes) node.kill();
   const key = corrupt(cluster, /part$/);
   const f = new MirrorFixture(cluster, await startCluster(1, { settings }, cluster));
-  await f.create({ 'remote.storage': LOCATION });
+  await f.create({ 'remote.storage': LOCATION, 'sync.interval.ms': '15000' });
   await f.waitUntil('the partition stops', ({ topics }) => Boolean(topics[0]?.partitions[0]?.stop));
   const { stop } = await f.partition();
   assert.deepEqual(stop?.loss, { startOffset: 1, endOffset: 2 });
@@ -312,6 +312,8 @@ test('an operator can skip the rest of a corrupt part', async () => {
   await f.resume(true);
   await f.catchUp();
   assert.deepEqual(await consume(f.destination), ['0:0', '2:2']);
+  await cluster.runFor(11_000);
+  assert.equal((await f.partition()).progress?.lagRecords, 0, 'the lag is known between listings');
 });
 
 test('a document that is too large fails before it fills the memory', () => {
