@@ -1,5 +1,5 @@
 /** Checks whether a cluster can be mirrored, with read-only requests. */
-import { ErrorCode } from '../../base/errors.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
 import { pluralize } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { describeAcls } from '../../client/admin/acls.ts';
@@ -159,7 +159,7 @@ async function checkSecurity(admin: Admin, settings: MirrorSettings, report: Sou
       if (found.length > 0)
         report.warn(code, null, `${pluralize(found.length, noun)} will not be copied. ${advice}`);
     } else if (found.errorCode !== ErrorCode.SECURITY_DISABLED)
-      report.warn(code, null, `${noun}s are not copied, and cannot be listed (${found.message}).`);
+      report.warn(code, null, `${noun}s are not copied, and cannot be listed (${reasonOf(found)}).`);
   };
   const acls = await describeAcls(admin, {}).catch(asClientError);
   if (settings.includesAcl === null) warnIfAny('acls-not-selected', 'ACL', acls, 'Select them with --acls.');
@@ -167,10 +167,15 @@ async function checkSecurity(admin: Admin, settings: MirrorSettings, report: Sou
     report.block(
       'acls-unreadable',
       null,
-      `Cannot ${acls.message}. Grant Describe on the cluster, or omit --acls.`,
+      `Cannot list the ACLs (${reasonOf(acls)}). Grant Describe on the cluster, or omit --acls.`,
     );
   const users = await describeScramUsers(admin, []).catch(asClientError);
   warnIfAny('scram-users', 'SCRAM user', users, 'Recreate them with "odradek users".');
   const quotas = await describeClientQuotas(admin, {}).catch(asClientError);
   warnIfAny('quotas', 'client quota', quotas, 'Recreate them with "odradek quotas".');
+}
+
+/** Kafka's message for a denial quotes the entire request. */
+function reasonOf({ errorCode, message }: ClientError): string {
+  return errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ? errorName(errorCode) : message;
 }
