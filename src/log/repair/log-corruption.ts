@@ -34,7 +34,7 @@ export class LogCorruption {
   }
 
   /** Whether records were missing or corrupt at any time since the log was loaded, including at its end. */
-  get wasDamaged(): boolean {
+  get hasHadLoss(): boolean {
     return this.#core.hasFoundLoss || this.#core.hasAcceptedLostEnd || this.hasLostRecords;
   }
 

@@ -152,7 +152,7 @@ export class PartitionCopy {
 
   /** Call before dropping parts, which may have records that a disk fault took from the only replica. */
   #checkExpendable(): void {
-    if (!this.#log.corruption.wasDamaged || this.#reflectsLoss || (this.#copy?.rows.length ?? 0) === 0)
+    if (!this.#log.corruption.hasHadLoss || this.#reflectsLoss || (this.#copy?.rows.length ?? 0) === 0)
       return;
     const { topicId, partition } = this.#replica;
     if (this.#context.metadataCache.image.topics.byId(topicId)?.partition(partition)?.replicas.length === 1)
@@ -233,7 +233,7 @@ export class PartitionCopy {
     const parts = yield* this.#log.tier.keepingTombstones(scan, this.#uploadAll(scan));
     // The scan may have found a loss.
     this.#checkExpendable();
-    this.#reflectsLoss = this.#log.corruption.wasDamaged;
+    this.#reflectsLoss = this.#log.corruption.hasHadLoss;
     yield* this.#commit(
       this.#describe(
         { startOffset, endOffset: scan.offset, rewrittenMs: started.timeMs, lapsedOffsets },
