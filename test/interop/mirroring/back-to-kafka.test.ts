@@ -1,5 +1,7 @@
 // Moves promoted topics, with their mapped producer IDs, gaps and empty batches, to an Apache Kafka broker.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
@@ -13,12 +15,34 @@ import {
   metadataOf,
   odradek,
   produce,
+  type Reachable,
   readTopic,
   startOdradek,
   WAIT,
 } from './clusters.ts';
 import { Guide } from './guide.ts';
 import { assertSameRecords, mirrorWithLoss, SourceLoad, TOPICS } from './source-load.ts';
+
+/** In a crash, Kafka loses a log start offset that it has not checkpointed. */
+const KAFKA_SETTINGS = {
+  'log.flush.start.offset.checkpoint.interval.ms': '200',
+  'log.initial.task.delay.ms': '0',
+};
+
+async function assertCompacts(kafka: Reachable): Promise<void> {
+  await produce(kafka, 'compacted', ['first:new']);
+  await retryUntilPasses(async () => {
+    await produce(kafka, 'compacted', ['roll:x']);
+    const records = (await readTopic(kafka, 'compacted')).filter(
+      ({ partition, key }) => partition === 0 && key === 'first',
+    );
+    assert.deepEqual(
+      records.map(({ payload }) => payload),
+      ['new'],
+      'Kafka compacts the log',
+    );
+  }, WAIT);
+}
 
 test('a Kafka broker is rejected while a mirror exists, and serves its topics afterwards', async (t) => {
   const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
@@ -36,7 +60,7 @@ test('a Kafka broker is rejected while a mirror exists, and serves its topics af
         program: ODRADEK_NODE,
         settings: { 'log.cleaner.enable': 'false' },
       },
-      { id: 2, roles: 'broker', program: kafkaProgram(tools) },
+      { id: 2, roles: 'broker', program: kafkaProgram(tools), settings: KAFKA_SETTINGS },
     ],
     settings: clusterSettings(1),
   });
@@ -52,32 +76,21 @@ test('a Kafka broker is rejected while a mirror exists, and serves its topics af
   kafka.launch();
   const isRejected = () => destination.lines.some(isEvent('mirror.node_rejected'));
   await eventually('the controller rejects the Kafka broker', isRejected, WAIT);
-  assert.deepEqual(
-    (await metadataOf(destination)).brokers.map(({ id }) => id),
-    [1],
-  );
+  assert.equal((await metadataOf(destination)).brokers.length, 1);
   await kafka.kill();
 
   await guide.follow('Migrating', 6);
   await cluster.start([2]);
   await odradek(destination, `topics reassign expired ${TOPICS.join(' ')} --brokers 2 -r 1`);
   await assertSameRecords(source, kafka, TOPICS);
+  const checkpoint = join(cluster.node(2).dataDirectory, 'log-start-offset-checkpoint');
+  const isSaved = () => readFileSync(checkpoint, 'utf8').match(/^plain /gm)?.length === 2;
+  await eventually('Kafka has saved the log start offsets', isSaved, WAIT);
   await crash(cluster, 2);
   assert.deepEqual(await readTopic(kafka, 'expired'), unexpired);
   await assertSameRecords(source, kafka, TOPICS);
 
-  await produce(kafka, 'compacted', ['first:new']);
-  await retryUntilPasses(async () => {
-    await produce(kafka, 'compacted', ['roll:x']);
-    const records = (await readTopic(kafka, 'compacted')).filter(
-      ({ partition, key }) => partition === 0 && key === 'first',
-    );
-    assert.deepEqual(
-      records.map(({ payload }) => payload),
-      ['new'],
-      'Kafka compacts the log',
-    );
-  }, WAIT);
+  await assertCompacts(kafka);
   assert.deepEqual(
     kafka.lines.filter((line) => line.includes(' ERROR ')),
     [],

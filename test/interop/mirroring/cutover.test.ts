@@ -14,7 +14,7 @@ import { Guide } from './guide.ts';
 const WORDS = Array.from({ length: 20 }, (_, i) => `word${i}`);
 const SLOW_WAIT = { timeoutMs: 60_000, intervalMs: 1000 };
 
-/** A producer of words, a consumer group that prints their keys, and a Streams application that counts them. */
+/** A word producer, a consumer group that prints the keys, and a Streams application that counts them. */
 class Applications {
   readonly #t: TestContext;
   readonly #consumers: MemberProcess[] = [];
