@@ -21,6 +21,7 @@ import { type ActiveGroups, activeGroups } from './active-groups.ts';
 import { chunksOf } from './chunks.ts';
 import { GroupLister } from './group-lister.ts';
 import { readGroupOffsets } from './group-offsets.ts';
+import { type LogEnd, readLogEnds } from './log-ends.ts';
 import { blocker } from './problems.ts';
 import { asClientError, requireSuccess, SourceClient } from './source-client.ts';
 import { SOURCE_CONFIGS } from './topic-configs.ts';
@@ -90,6 +91,10 @@ export class ClusterCatalog implements SourceCatalog {
       }
       return results;
     });
+  }
+
+  logEnds(names: readonly string[]): Promise<LogEnd[]> {
+    return reading('log end offsets', () => readLogEnds(this.#client, names));
   }
 
   /**

@@ -3,6 +3,7 @@ import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
 /** The problems of synchronization and cutover, and whether each can pass without a change to the mirror. */
 const PASSES_BY_WAITING = {
   'acls-not-copied': false,
+  'acls-not-enforced': false,
   'config-rejected': false,
   'configs-unreadable': false,
   'cutover-rejected': false,

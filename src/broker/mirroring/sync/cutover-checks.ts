@@ -2,6 +2,7 @@
 import { blocker, type ProblemCode, someNames, warning } from '../../../mirroring/catalog/problems.ts';
 import type { SourceGroup } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem, MirrorProgress } from '../../../protocol/mirrors/mirror-status.ts';
+import { syncAcls } from './acl-sync.ts';
 import type { MirroredTopic } from './mirrored-topics.ts';
 import { conflictProblems, deliverOffsets, withEndOffsets } from './offset-delivery.ts';
 import {
@@ -10,6 +11,7 @@ import {
   movedEndProblems,
   readEndOffsets,
   readSnapshot,
+  uncommittedProblems,
 } from './source-snapshot.ts';
 import type { SyncSession } from './sync-session.ts';
 import { TopicAttacher } from './topic-attachment.ts';
@@ -63,6 +65,8 @@ export async function promotionProblems(
     ...movedEndProblems(firstEnds, ends),
     ...movedOffsetProblems(first.groups, groups),
     ...topics.flatMap((topic) => copyProblems(session, topic, progress.get(topic.topic) ?? [], ends)),
+    ...(await uncommittedProblems(session, ends)),
+    ...(await syncAcls(session, true)).problems,
     ...failures,
     ...conflictProblems(conflicts),
     ...[...matches.values()].flatMap(({ name, configs }) => updater.changes(name, configs).problems),

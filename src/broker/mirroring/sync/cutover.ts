@@ -3,11 +3,18 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { blocker, isBlocker, type ProblemCode } from '../../../mirroring/catalog/problems.ts';
 import { SourceError, type SourceGroup } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
+import { syncAcls } from './acl-sync.ts';
 import { partitionCheck, stopProblems } from './cutover-checks.ts';
 import { offsetsFor } from './group-sync.ts';
 import { fenceOf, type MirroredTopic } from './mirrored-topics.ts';
 import { clampOffsets, conflictProblems, deliverOffsets, withEndOffsets } from './offset-delivery.ts';
-import { type EndOffsets, movedEndProblems, readEndOffsets, readSnapshot } from './source-snapshot.ts';
+import {
+  type EndOffsets,
+  movedEndProblems,
+  readEndOffsets,
+  readSnapshot,
+  uncommittedProblems,
+} from './source-snapshot.ts';
 import { asOperationalError, type SyncSession } from './sync-session.ts';
 import { forTopics, TopicUpdater } from './topic-updater.ts';
 
@@ -19,6 +26,7 @@ const FAILOVER_SOURCE_TIMEOUT_MS = 3000;
 const MAX_REASON_LENGTH = 500;
 /** A promotion outlasts these for a while. A rebalancing classic group counts as active on every topic. */
 const TRANSIENT: ReadonlySet<string> = new Set<ProblemCode>([
+  'acls-not-copied',
   'destination-unavailable',
   'source-unavailable',
   'offsets-unreadable',
@@ -126,8 +134,10 @@ export class Cutover {
       ...conflictProblems(conflicts),
       ...(await clampOffsets(session, this.#topics)),
       ...(await forTopics(session, [...matches], ([topic, source]) => updater.update(topic, source))),
+      ...(await syncAcls(session)).problems,
       // Last, to leave a producer the least time to write unnoticed.
       ...movedEndProblems(ends, await readEndOffsets(session, matches.values())),
+      ...(await uncommittedProblems(session, ends)),
     ];
   }
 

@@ -64,6 +64,21 @@ export async function readEndOffsets(
   return byTopic;
 }
 
+/** Finds acknowledged records beyond `ends`: those written with acks=1, or to a stale leader's successor. */
+export async function uncommittedProblems(session: SyncSession, ends: EndOffsets): Promise<MirrorProblem[]> {
+  const problems = new Map<string, MirrorProblem>();
+  for (const { topic, partition, broker, offset } of (await session.cluster?.logEnds([...ends.keys()])) ??
+    []) {
+    const end = ends.get(topic)?.[partition] ?? offset;
+    if (offset <= end) continue;
+    const message =
+      `Source broker ${broker} has ${topic}-${partition} up to offset ${offset}, but the high watermark was ` +
+      `${end}. Stop the topic's producers, and check its in-sync replicas on the source.`;
+    problems.set(topic, blocker('lag', topic, message));
+  }
+  return [...problems.values()];
+}
+
 export function movedEndProblems(before: EndOffsets, after: EndOffsets): MirrorProblem[] {
   return [...before].flatMap(([topic, ends]) => {
     const partition = ends.findIndex((end, index) => end !== (after.get(topic)?.[index] ?? end));

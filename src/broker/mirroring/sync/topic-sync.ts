@@ -1,9 +1,9 @@
-import { ErrorCode } from '../../../base/errors.ts';
-import { blocker } from '../../../mirroring/catalog/problems.ts';
+import { isBlocker } from '../../../mirroring/catalog/problems.ts';
 import type { SourceTopics } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem, MirrorSyncStatus } from '../../../protocol/mirrors/mirror-status.ts';
+import { syncAcls } from './acl-sync.ts';
 import { isFollowing } from './mirrored-topics.ts';
-import { asOperationalError, type SyncSession } from './sync-session.ts';
+import type { SyncSession } from './sync-session.ts';
 import { TopicAttacher } from './topic-attachment.ts';
 import { forTopics, TopicUpdater } from './topic-updater.ts';
 
@@ -23,7 +23,6 @@ export class TopicSync {
   minIntervalMs = 0;
   readonly #session: SyncSession;
   #nextConfigsMs = -Infinity;
-  #aclCount = 0;
   /** The topics that had a problem in the last run, whose configs every run reads. */
   #unsettled: ReadonlySet<string | null> = new Set();
 
@@ -41,11 +40,12 @@ export class TopicSync {
     const { matches, problems: listingProblems } = session.match(followed, listing);
     if (session.isOtherCluster(listing)) return [...listingProblems];
     // ACLs come first, so that a new topic already has its DENY rules.
-    const aclProblems = await this.#syncAcls();
+    const acls = await syncAcls(session);
+    const hasAcls = !acls.problems.some(isBlocker);
     const updater = new TopicUpdater(session);
     const attacher = new TopicAttacher(session);
     const added = listing.topics.filter(
-      ({ name }) => topics.get(name) === undefined && context.settings.includesTopic(name),
+      ({ name }) => hasAcls && topics.get(name) === undefined && context.settings.includesTopic(name),
     );
     const candidates = [...matches].filter(
       ([topic, source]) =>
@@ -53,7 +53,7 @@ export class TopicSync {
     );
     const problems = [
       ...listingProblems,
-      ...aclProblems,
+      ...acls.problems,
       ...(await forTopics(session, added, (source) => attacher.attach(source, updater))),
       ...(await forTopics(session, candidates, ([topic, source]) => updater.update(topic, source))),
     ];
@@ -62,7 +62,7 @@ export class TopicSync {
       this.#nextConfigsMs = session.nowMs + listing.topics.length * CONFIG_INTERVAL_MS_PER_TOPIC;
     this.minIntervalMs =
       (session.cluster?.partitionCount ?? 0) * LISTING_INTERVAL_MS_PER_PARTITION +
-      (listing.topics.length + this.#aclCount) * LISTING_INTERVAL_MS_PER_ENTRY;
+      (listing.topics.length + acls.sourceCount) * LISTING_INTERVAL_MS_PER_ENTRY;
     const isComplete = !problems.some(({ code }) => code.endsWith('-unavailable'));
     this.status = {
       topicsSyncedMs: isComplete ? startedMs : this.status.topicsSyncedMs,
@@ -82,21 +82,5 @@ export class TopicSync {
     const needsConfigs = (name: string): boolean =>
       readsAllConfigs || !followed.has(name) || this.#unsettled.has(name);
     return cluster?.topics(isSelected, needsConfigs) ?? catalog.topics(isSelected);
-  }
-
-  /** Ends with the last cutover, so that locking down the old cluster does not affect this one. */
-  async #syncAcls(): Promise<MirrorProblem[]> {
-    const session = this.#session;
-    const { includesAcl } = session.context.settings;
-    if (includesAcl === null || (!session.topics.isEmpty && session.topics.readOnly().length === 0))
-      return [];
-    const all = await session.catalog.acls().catch(asOperationalError);
-    if (all instanceof Error) return [blocker('acls-not-copied', null, all.message)];
-    this.#aclCount = all.length;
-    const acls = all.filter(({ principal }) => includesAcl(principal));
-    const { errorCode, message } = await session.submit({ type: 'set-acls', acls });
-    return errorCode === ErrorCode.NONE
-      ? []
-      : [blocker('acls-not-copied', null, `Cannot copy the ACLs: ${message}`)];
   }
 }
