@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { PRODUCE } from '../../src/client/apis.ts';
+import { ShareConsumer } from '../../src/client/consumer/share/share-consumer.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { buildBatch, buildEmptyBatch } from '../../src/records/builder.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
@@ -196,4 +199,32 @@ test('the throttle limits the copy rate until it is removed', async () => {
   await mirror.change({ type: 'alter', mirror: 'm', settings: { 'throttle.bytes.per.second': null } });
   await source.runFor(2000);
   assert.equal(leaderLog(destination).highWatermark, 100);
+});
+
+test('a dead letter waits until its topic is promoted', async () => {
+  const mirror = await startPair({}, { settings: { 'share.coordinator.state.topic.num.partitions': '1' } });
+  const { source, destination } = mirror;
+  await source.createTopic('t', [[1]]);
+  await source.createTopic('dlq.t', [[1]], { 'errors.deadletterqueue.group.enable': 'true' });
+  await produce(source, ['a']);
+  await mirror.create();
+  await mirror.catchUp();
+  const changes = Object.entries({
+    'share.auto.offset.reset': 'earliest',
+    'errors.deadletterqueue.topic.name': 'dlq.t',
+    'errors.deadletterqueue.copy.record.enable': 'true',
+  }).map(([name, value]) => ({ name, value, operation: ConfigOperation.SET }));
+  await destination.wait(
+    alterConfigs(destination.admin, [{ type: ConfigResourceType.GROUP, name: 'g' }], changes),
+  );
+  const consumer = new ShareConsumer(destination.clientPorts, {
+    ...destination.clientOptions,
+    groupId: 'g',
+    topics: ['t'],
+  });
+  for (const record of await destination.wait(consumer.poll(30_000))) consumer.acknowledge(record, 'reject');
+  await destination.wait(consumer.close());
+  await mirror.cutOver('promote');
+  await destination.runFor(3000);
+  assert.deepEqual(await consume(destination, 'read_committed', 'dlq.t'), ['0:a']);
 });

@@ -20,6 +20,7 @@ import { LedPartitions } from './led-partitions.ts';
 import type { MirrorContext } from './mirror-context.ts';
 
 const MAINTENANCE_INTERVAL_MS = 30_000;
+const RETRY_BYTES_PER_SECOND = 8 << 20;
 
 /** Copies the records of one mirror's partitions that this broker leads. */
 export class MirrorCopier implements CopyHost {
@@ -27,6 +28,7 @@ export class MirrorCopier implements CopyHost {
   readonly clock: Clock;
   readonly compute: Compute;
   readonly partitions: LedPartitions;
+  readonly retryThrottle: ByteThrottle;
   copiedBytes = 0;
   readonly #writer: StateWriter;
   readonly #sleeper: Sleeper;
@@ -40,6 +42,7 @@ export class MirrorCopier implements CopyHost {
     this.clock = context.ports.clock;
     this.compute = context.ports.compute;
     this.#context = context;
+    this.retryThrottle = new ByteThrottle(this.clock, RETRY_BYTES_PER_SECOND);
     this.#sleeper = new Sleeper(this.clock);
     this.#writer = new StateWriter(this.clock, (updates, done) => this.#submit(updates, done));
     this.partitions = new LedPartitions(this, { metadataCache: context.metadataCache, partitions });

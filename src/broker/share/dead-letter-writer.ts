@@ -12,6 +12,7 @@ import type { Compute } from '../../io/compute.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { buildBatch } from '../../records/builder.ts';
+import { READ_ONLY_ERROR } from '../../replication/leader-append.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { defaultTopic, type NewTopicSettings } from '../cluster/topic-creation.ts';
 import { buildDeadLetters, type DeadLetter, type DeadLetterSource } from './dead-letter-batch.ts';
@@ -38,6 +39,10 @@ interface Failure {
 }
 
 const LEADER_CHANGED: Failure = { why: 'the leader has changed', isRetriable: true };
+const NOT_PROMOTED: Failure = {
+  why: 'the topic is read-only until its mirror promotes it',
+  isRetriable: true,
+};
 const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
 const PRODUCE_TIMEOUT_MS = 5000;
 const MIN_BACKOFF_MS = 100;
@@ -136,6 +141,7 @@ export class DeadLetterWriter {
     const { compute, counters } = this.#options;
     const records = buildBatch({ records: batch.map(({ record }) => record) }, compute);
     const errorCode = yield* this.#produce(topic, source.replica.partition % topic.partitionCount, records);
+    if (errorCode === READ_ONLY_ERROR) return NOT_PROMOTED;
     const failure = { why: errorName(errorCode), isRetriable: isRetriable(errorCode) };
     if (errorCode === ErrorCode.NONE) this.#onWritten(source, batch);
     else if (!RECORD_ERRORS.has(errorCode)) return failure;

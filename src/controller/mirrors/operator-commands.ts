@@ -6,7 +6,11 @@ import { alteredSettings, parseMirrorSettings } from '../../config/mirror/mirror
 import { parseConfigResourceKey } from '../../metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { supportsMirrors } from '../../metadata/mirrors/mirror-support.ts';
-import { MIRROR_RESOURCE_TYPE, mirrorEntries } from '../../metadata/mirrors/mirror-records.ts';
+import {
+  MIRROR_RESOURCE_TYPE,
+  mirrorEntries,
+  parsePartitionState,
+} from '../../metadata/mirrors/mirror-records.ts';
 import type { CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
 import type { MirrorDefinition } from '../../protocol/mirrors/mirror-state.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -106,6 +110,17 @@ export function* deleteMirror(
     );
   if (topics.length > 0 && !context.configRules.deleteTopicEnable)
     return apiError(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.');
+  for (const topic of topics) {
+    for (const text of mirrorEntries(context.state.image.configs, mirror, topic).values()) {
+      if ((parsePartitionState(text).adoptedOffset ?? 0) > 0)
+        return apiError(
+          ErrorCode.INVALID_REQUEST,
+          `Topic ${topic} had records before mirror ${mirror} adopted it. Fail it over to keep them, or ` +
+            'pause the mirror and delete the topic first.',
+        );
+      yield;
+    }
+  }
   return yield* nextPart(deletionRecords(context, definition, topics));
 }
 

@@ -34,6 +34,8 @@ export class CopySession implements RecordSink {
   readonly sourceTopicId: Uuid;
   readonly lastCopied: RecordSink['lastCopied'];
   fetchOffset = 0;
+  /** The size of the last records, unless they have been appended. */
+  unappendedBytes = 0;
   readonly #owner: SessionOwner;
   readonly #replica: MirrorReplica;
   readonly #source: RecordSource;
@@ -175,6 +177,7 @@ export class CopySession implements RecordSink {
   *#write(fetched: Buffer, offsets: SourceOffsets): Steps<void> {
     this.updateTracker();
     this.#owner.tracker.source = offsets;
+    this.unappendedBytes = fetched.length;
     const records = this.#unconfirmed === null ? fetched : this.#confirm(this.#unconfirmed, fetched);
     if (this.isEnded || this.#unconfirmed !== null) return;
     const nextOffset = this.#nextOffset;
@@ -235,6 +238,7 @@ export class CopySession implements RecordSink {
     if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
     const failure = yield* this.#replica.append(copied.bytes);
     if (failure !== null) return this.interrupt(failure);
+    this.unappendedBytes = 0;
     host.copiedBytes += copied.bytes.length;
     this.#owner.onProgress();
   }

@@ -21,7 +21,7 @@ import { buildControlBatch } from '../../records/control-records.ts';
 import { CallbackWaiter } from '../../replication/acknowledgement.ts';
 import { rejectedAppend } from '../../replication/leader-append.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { RecordSource } from '../record-source.ts';
+import type { RecordSource, SourceThrottle } from '../record-source.ts';
 import { Sleeper } from '../sleeper.ts';
 import { sourceProducerId } from './source-batches.ts';
 
@@ -38,6 +38,8 @@ export interface CopyHost {
   readonly definition: MirrorDefinition;
   readonly settings: MirrorSettings;
   copiedBytes: number;
+  /** Spaces out the retries that download records in vain, as with a full disk. */
+  readonly retryThrottle: SourceThrottle;
   /** Returns the reason if this broker cannot use the source's settings. */
   source(): RecordSource | string;
   /** Sends the replica's `proposal` to the controller for as long as it has one. */

@@ -43,6 +43,7 @@ export class MirroredPartition implements SessionOwner {
   #outcome: MirrorStop | string | null = null;
   #problem: string | null = null;
   #failures = 0;
+  #discardedBytes = 0;
 
   constructor(replica: MirrorReplica) {
     const { synced } = replica.state;
@@ -99,6 +100,7 @@ export class MirroredPartition implements SessionOwner {
 
   onSessionEnded(outcome: MirrorStop | string): void {
     this.#outcome = outcome;
+    this.#discardedBytes = this.#session?.unappendedBytes ?? 0;
     this.#problem = typeof outcome === 'string' ? outcome : outcome.message;
     this.#endSession();
     this.#reconcile();
@@ -158,7 +160,13 @@ export class MirroredPartition implements SessionOwner {
         ...replica.logFields,
         why,
       });
-    yield* replica.sleep(backoffMsFor(this.#failures++, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS));
+    const { retryThrottle } = replica.host;
+    retryThrottle.record(this.#discardedBytes);
+    const throttleMs = this.#discardedBytes > 0 ? retryThrottle.delayMs() : 0;
+    this.#discardedBytes = 0;
+    yield* replica.sleep(
+      Math.max(throttleMs, backoffMsFor(this.#failures++, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS)),
+    );
   }
 
   *#stop(stop: MirrorStop): Steps<void> {

@@ -117,6 +117,10 @@ test('a failback adopts only the topics that still end at their promotion offset
   await back.create({ ...FAST, failback: 'true' });
   await back.catchUp();
   assert.deepEqual(await synchronize(back), ['topic-exists u', 'topic-exists unrelated']);
+  await assert.rejects(
+    back.change({ type: 'delete', mirror: 'm', deletesTopics: true }),
+    /t had records before/,
+  );
   await back.cutOver('promote', ['t']);
   assert.deepEqual(await consume(old), ['0:a', '1:b', '2:c', '3:d']);
   assert.deepEqual(await committed(old), { t: 4, u: 1 });
