@@ -63,6 +63,10 @@ export class MirrorCopier implements CopyHost {
     return this.#context.settings;
   }
 
+  get schemasTopic(): string {
+    return this.#context.config.get('odradek.schema.registry.topic');
+  }
+
   get logger(): Logger {
     return this.#context.logger;
   }

@@ -37,6 +37,7 @@ export interface CopyHost {
   readonly logger: Logger;
   readonly definition: MirrorDefinition;
   readonly settings: MirrorSettings;
+  readonly schemasTopic: string;
   copiedBytes: number;
   /** Spaces out the retries that download records in vain, as with a full disk. */
   readonly retryThrottle: SourceThrottle;

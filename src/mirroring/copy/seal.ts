@@ -1,6 +1,9 @@
 /** Ends the copy of a partition for a promotion or a failover. */
 import type { Steps } from '../../base/steps.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
+import { SCHEMA_ID_GAP } from '../../protocol/mirrors/schema-id-gap.ts';
+import { assignOffsetAndEpoch } from '../../records/batch.ts';
+import { buildBatch } from '../../records/builder.ts';
 import type { MirrorReplica } from './mirror-replica.ts';
 import type { SyncTracker } from './sync-tracker.ts';
 
@@ -30,8 +33,14 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
         openTransactions: replica.openTransactions(),
         openTransactionCount: log.openTransactionCount,
       };
-  if (isFailover && log.openTransactionCount > 0) {
-    if (isResumed) return yield* replica.abort(replica.openProducers());
+  const lacksIdGap =
+    replica.partition.topic === replica.host.schemasTopic &&
+    log.logEndOffset <= seal.endOffset + seal.openTransactionCount;
+  if (isFailover && (log.openTransactionCount > 0 || lacksIdGap)) {
+    if (isResumed)
+      return yield* log.openTransactionCount > 0
+        ? replica.abort(replica.openProducers())
+        : appendIdGap(replica);
     yield* replica.record({ seal, synced });
     return null;
   }
@@ -43,4 +52,18 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   if (error !== null) return `Cannot flush the local log: ${error.message}`;
   yield* replica.record({ seal: { ...seal, leaderEpoch }, synced });
   return null;
+}
+
+function appendIdGap(replica: MirrorReplica): Steps<string | null> {
+  const { clock, compute } = replica.host;
+  const { key, value } = SCHEMA_ID_GAP;
+  const record = {
+    key: Buffer.from(key),
+    value: Buffer.from(value),
+    timestampMs: clock.wallMs(),
+    headers: [],
+  };
+  const batch = buildBatch({ records: [record] }, compute);
+  assignOffsetAndEpoch(batch, 0, replica.log.logEndOffset, replica.leaderEpoch);
+  return replica.append(batch);
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Admin } from '../../../src/client/admin/admin.ts';
-import { cutOver } from '../../../src/client/admin/mirror-admin.ts';
+import { changeMirror, cutOver } from '../../../src/client/admin/mirror-admin.ts';
 import { avroRecord, type RegistryApi, startTestRegistry } from '../../harness/gateway/registry.ts';
 import { retryUntilPasses } from '../../harness/wait.ts';
 import { SchemasPartition } from '../../../src/gateway/registry/store/schemas-partition.ts';
@@ -53,6 +53,23 @@ describe('a mirrored schemas topic', { concurrency: true }, () => {
         'min.compaction.lag.ms': '9223372036854775807',
       },
     );
+  });
+
+  test('a failover skips the IDs of lost schemas, even if no registry ever saw the mirror', async (t) => {
+    const { source, destination, admin, createMirror } = await startPair(t, SCHEMAS_TOPIC);
+    await source.produce('_schemas', version('a', 7, A));
+    await createMirror();
+    await retryUntilPasses(async () => assert.equal((await destination.records('_schemas')).length, 1));
+    await cutOver(admin, { mirror: 'prod', mode: 'failover', topics: null, isPreview: false });
+    await retryUntilPasses(() =>
+      changeMirror(admin, { type: 'delete', mirror: 'prod', deletesTopics: false }),
+    );
+    const { api } = startTestRegistry(t, destination.bootstrapServers);
+    assert.equal((await api.register('b', B)).id, 100_008);
+    assert.equal((await api.register(':.lost:b', B)).id, 100_001);
+    const { api: restarted } = startTestRegistry(t, destination.bootstrapServers);
+    assert.equal((await restarted.register('c', C)).id, 100_009);
+    assert.equal((await restarted.register('a', A)).id, 7);
   });
 
   test('empty batches in place of expired records are skipped', async (t) => {

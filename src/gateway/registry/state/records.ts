@@ -89,6 +89,7 @@ const VALUES = {
   CLEAR_SUBJECT: z.object({}),
   CONTEXT: z.object({}),
   MAX_ID: z.object({ id: z.int32() }),
+  ID_GAP: z.object({ count: z.int32().positive() }),
   COMMIT: z.object({ writeId: z.string(), restoredUpTo: LogPosition.optional() }),
 };
 
@@ -103,6 +104,8 @@ export type RecordKey =
   | { readonly type: 'CONTEXT'; readonly context: string }
   /** Preserves a context's highest ID after compaction has removed its schema. */
   | { readonly type: 'MAX_ID'; readonly context: string }
+  /** See `SCHEMA_ID_GAP`. */
+  | { readonly type: 'ID_GAP' }
   /** Ends every batch and identifies its writer. A restore adds how far it had read the lost log. */
   | { readonly type: 'COMMIT' };
 
@@ -169,7 +172,7 @@ function fromWireKey(key: z.infer<typeof WireKey>): RecordKey | null {
   if (key.keytype === 'DELETE_SUBJECT') return { type: 'DELETE_SUBJECT', subject: key.subject };
   if (key.keytype !== 'NOOP') return { type: key.keytype, subject: key.subject };
   if (key.odradek === 'MAX_ID' && key.context !== undefined) return { type: 'MAX_ID', context: key.context };
-  return key.odradek === 'COMMIT' ? { type: 'COMMIT' } : null;
+  return key.odradek === 'COMMIT' || key.odradek === 'ID_GAP' ? { type: key.odradek } : null;
 }
 
 /** Returns the key as current versions of Confluent spell it. Compaction compares keys byte by byte. */
@@ -179,7 +182,8 @@ export function encodeKey(key: RecordKey): string {
     return JSON.stringify({ keytype, subject: key.subject, version: key.version, magic: 1 });
   if (key.type === 'CONTEXT')
     return JSON.stringify({ keytype, tenant: TENANT, context: key.context, magic: 0 });
-  if (key.type === 'COMMIT') return JSON.stringify({ keytype: 'NOOP', magic: 0, odradek: keytype });
+  if (key.type === 'COMMIT' || key.type === 'ID_GAP')
+    return JSON.stringify({ keytype: 'NOOP', magic: 0, odradek: keytype });
   if (key.type === 'MAX_ID')
     return JSON.stringify({ keytype: 'NOOP', magic: 0, odradek: keytype, context: key.context });
   return JSON.stringify({ keytype, subject: key.subject ?? undefined, magic: 0 });

@@ -41,6 +41,7 @@ export const DEFAULT_COMPATIBILITY_LEVEL = 'BACKWARD';
 export const DEFAULT_MODE = 'READWRITE';
 /** The version number that stands for a subject's latest version. */
 export const LATEST = -1;
+const MAX_ID = 0x7fff_ffff;
 
 export class RegistryState {
   readonly #timeline = new Timeline();
@@ -57,6 +58,8 @@ export class RegistryState {
   /** By context: the highest ID ever seen, and the highest ID in a `MAX_ID` record. */
   readonly #maxIds = this.#timeline.createMap<string, number>();
   readonly #recordedMaxIds = this.#timeline.createMap<string, number>();
+  /** Applies to contexts without IDs. Only brokers write `ID_GAP`, so it is never speculated. */
+  #skippedIds = 0;
   /** For each key, its spellings that have a value in the log, as Latin-1 so that any bytes survive. */
   readonly #spellings = this.#timeline.createMap<string, readonly string[]>();
 
@@ -115,7 +118,7 @@ export class RegistryState {
   }
 
   maxId(context: string): number {
-    return this.#maxIds.get(context) ?? 0;
+    return this.#maxIds.get(context) ?? this.#skippedIds;
   }
 
   /** Includes deleted contexts. */
@@ -186,6 +189,7 @@ export class RegistryState {
     else if (record.type === 'MODE') setOrDelete(this.#modes, record.subject ?? '', record.value?.mode);
     else if (record.type === 'CONTEXT')
       setOrDelete(this.#contexts, record.context, record.value === null ? undefined : true);
+    else if (record.type === 'ID_GAP') this.#skipIds(record.value?.count ?? 0);
     else if (record.type === 'MAX_ID') {
       setOrDelete(this.#recordedMaxIds, record.context, record.value?.id);
       this.#observeId(record.context, record.value?.id ?? 0);
@@ -217,6 +221,13 @@ export class RegistryState {
     this.#contexts.set(context, true);
     this.#replace(previous, { ...value, subject, version, guid: guidOf(value), timestampMs });
     return null;
+  }
+
+  /** Takes at most half of the IDs that remain. */
+  #skipIds(count: number): void {
+    const advance = (id: number): number => id + Math.min(count, Math.floor((MAX_ID - id) / 2));
+    for (const context of this.contextsWithIds()) this.#observeId(context, advance(this.maxId(context)));
+    this.#skippedIds = advance(this.#skippedIds);
   }
 
   #observeId(context: string, id: number): void {
