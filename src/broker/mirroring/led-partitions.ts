@@ -129,7 +129,7 @@ export class LedPartitions {
       let entry = led.partitions.get(index);
       if (entry === undefined) {
         const local = this.#options.partitions.get(name, index);
-        // The state must be from an image that has the replica's epoch, or a predecessor's updates are missing.
+        // Only an image with the replica's epoch is sure to have its predecessor's updates.
         if (local?.topicId !== image.id || local.checkLeader(leaderEpoch) !== ErrorCode.NONE) {
           isComplete = false;
           continue;

@@ -110,7 +110,7 @@ function appendMarker(
   done: (errorCode: ErrorCode) => void,
 ): void {
   const { producerId, producerEpoch, coordinatorEpoch, transactionVersion } = marker;
-  // A transaction may include a mirror topic although its writes were rejected, and must still be able to end.
+  // A transaction may include a mirror topic although its writes were rejected, and must still end.
   if (partition.mirror !== null && partition.log?.producer(producerId)?.hasOpenTransaction !== true)
     return done(partition.checkLeader(-1));
   const type = marker.transactionResult ? 'COMMIT' : 'ABORT';
