@@ -43,7 +43,7 @@ export class World {
   /** Called with the partition name of each acknowledged record. */
   onAcknowledged: ((partition: string) => void) | null = null;
 
-  /** The upkeep of each cluster, which must run between any two events, whichever cluster drives the clock. */
+  /** The upkeep of each cluster, which runs between any two events, whichever cluster drives the clock. */
   readonly clusterSteps: (() => void)[] = [];
 
   #internet: VirtualInternet | null = null;

@@ -32,8 +32,8 @@ const USABLE = 'a topic serves new clients after its cutover';
 const COVERED_EVENTS = /"event":"(mirror\.\w+)"/;
 
 /**
- * Simulates a mirror from its creation to its promotion or failover, while both clusters and the links between
- * them fail. New producers then write to the destination, and a consumer reads it all.
+ * Simulates a mirror from its creation to its promotion or failover, while both clusters and the links
+ * between them fail. New producers then write to the destination, and a consumer reads it all.
  */
 export class MirroringRun {
   readonly #clusters: MirroredClusters;

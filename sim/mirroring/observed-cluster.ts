@@ -100,7 +100,7 @@ export class ObservedCluster extends ReplicatedCluster {
   }
 }
 
-/** The key has a type, group, topic and partition. The value starts with a version, offset and leader epoch. */
+/** The key has a type, group, topic and partition. The value starts with a version, offset and epoch. */
 function parseCommit({ key, value }: Entry, logs: readonly ObservedLog[]): OffsetCommit | null {
   if (key?.readInt16BE(0) !== OFFSET_COMMIT_KEY_TYPE) return null;
   const topicEnd = key.length - 4;

@@ -12,7 +12,7 @@ export function isLocalRecord({ key }: RecordView): boolean {
   return (parseRecordKey(String(key))?.producer ?? 0) >= FIRST_LOCAL_PRODUCER;
 }
 
-/** Returns the checkers for the destination's own producers. `MirrorMonitor` runs the others in this folder. */
+/** Returns the checkers for the destination's own producers. `MirrorMonitor` runs the others. */
 export function localWriteCheckers(): Checker[] {
   return [
     new AcknowledgedRecordsChecker(),
