@@ -20,9 +20,9 @@ import {
 import { type ActiveGroups, activeGroups } from './active-groups.ts';
 import { chunksOf } from './chunks.ts';
 import { GroupLister } from './group-lister.ts';
-import { readGroupOffsets } from './group-offsets.ts';
+import { findPendingOffsets, readGroupOffsets } from './group-offsets.ts';
 import { type LogEnd, readLogEnds } from './log-ends.ts';
-import { blocker } from './problems.ts';
+import { blocker, isBlocker } from './problems.ts';
 import { asClientError, requireSuccess, SourceClient } from './source-client.ts';
 import { SOURCE_CONFIGS } from './topic-configs.ts';
 
@@ -98,14 +98,28 @@ export class ClusterCatalog implements SourceCatalog {
   }
 
   /**
-   * @param requireStable reports an offset with a pending transactional commit as a blocker (Kafka 2.5 or
-   * later). A running exactly-once application nearly always has one, so polls do not set it.
+   * @param promoted if set, an offset with a pending transactional commit is a blocker (Kafka 2.5 or later).
+   * A running exactly-once application nearly always has one, so polls omit it.
    */
-  groups(isSelected: (groupId: string) => boolean, requireStable = false): Promise<SourceGroups> {
+  groups(
+    isSelected: (groupId: string) => boolean,
+    promoted?: readonly Pick<SourceTopic, 'name' | 'partitionCount'>[],
+  ): Promise<SourceGroups> {
     return reading('groups', async () => {
       const listing = await this.#lister.list(isSelected);
-      const { groups, problems } = await readGroupOffsets(this.#client, listing.groups, requireStable);
-      const result = { groups, problems: [...listing.problems, ...problems] };
+      const { groups, problems } = await readGroupOffsets(
+        this.#client,
+        listing.groups,
+        promoted !== undefined,
+      );
+      const unblocked = promoted?.filter(
+        ({ name }) => !problems.some((problem) => isBlocker(problem) && (problem.topic ?? name) === name),
+      );
+      const pending =
+        unblocked === undefined
+          ? []
+          : await findPendingOffsets(this.#client, listing.groups, groups, unblocked);
+      const result = { groups, problems: [...listing.problems, ...problems, ...pending] };
       this.#lister.expect(result);
       return result;
     });

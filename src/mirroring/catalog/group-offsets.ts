@@ -4,16 +4,24 @@ import { ClientError, responseError } from '../../client/client-error.ts';
 import { OFFSET_FETCH } from '../../client/group-apis.ts';
 import type { OffsetFetchResponse } from '../../protocol/messages/offset-fetch.ts';
 import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
-import type { SourceGroup, SourceGroups } from '../source-catalog.ts';
+import type { SourceGroup, SourceGroups, SourceTopic } from '../source-catalog.ts';
 import { chunksOf } from './chunks.ts';
 import { unreadableGroups } from './group-lister.ts';
 import { blocker, someNames, warning } from './problems.ts';
-import { asClientError, type SourceClient } from './source-client.ts';
+import { asClientError, requireSuccess, type SourceClient } from './source-client.ts';
 
 const FETCH_BY_NAME = { ...OFFSET_FETCH, maxVersion: OFFSET_FETCH_MAX_VERSION };
 const FIRST_STABLE_VERSION = 7;
 const FIRST_BATCHED_VERSION = 8;
 const GROUPS_PER_REQUEST = 100;
+/** With more pairs of a group and a partition, each group is probed only for the topics it has read. */
+const MAX_PROBED_OFFSETS = 200_000;
+
+interface OffsetQuery {
+  readonly requireStable: boolean;
+  /** Null for all. */
+  readonly topics: { readonly name: string; readonly partitionIndexes: number[] }[] | null;
+}
 
 type FetchedGroup = Pick<OffsetFetchResponse, 'errorCode' | 'topics'> & { readonly groupId: string };
 
@@ -30,7 +38,7 @@ export async function readGroupOffsets(
     try {
       for (const chunk of chunksOf(listings, GROUPS_PER_REQUEST)) {
         const ids = chunk.map(({ groupId }) => groupId);
-        for (const fetched of await fetchGroups(client, broker, ids, requireStable)) {
+        for (const fetched of await fetchGroups(client, broker, ids, { requireStable, topics: null })) {
           const { groupId, errorCode } = fetched;
           const offsets = errorCode === ErrorCode.NONE ? offsetsOf(fetched, problems) : [];
           if (offsets.length > 0) groups.set(groupId, { groupId, offsets });
@@ -56,6 +64,44 @@ export async function readGroupOffsets(
   return { groups: [...groups.values()], problems };
 }
 
+/** A request for all offsets omits a partition whose first offset is still in a transaction. */
+export async function findPendingOffsets(
+  client: SourceClient,
+  listed: readonly GroupListing[],
+  known: readonly SourceGroup[],
+  topics: readonly Pick<SourceTopic, 'name' | 'partitionCount'>[],
+): Promise<MirrorProblem[]> {
+  const probesAll =
+    listed.length * topics.reduce((sum, topic) => sum + topic.partitionCount, 0) <= MAX_PROBED_OFFSETS;
+  const byGroup = new Map(known.map(({ groupId, offsets }) => [groupId, offsets]));
+  const problems: MirrorProblem[] = [];
+  const probe = async ({ groupId, coordinator, type }: GroupListing): Promise<void> => {
+    const byTopic = Map.groupBy(byGroup.get(groupId) ?? [], ({ topic }) => topic);
+    const missing = topics.flatMap(({ name, partitionCount }) => {
+      if (!probesAll && !byTopic.has(name)) return [];
+      const committed = new Set(byTopic.get(name)?.map(({ partition }) => partition));
+      const partitionIndexes = Array.from({ length: partitionCount }, (_, i) => i).filter(
+        (i) => !committed.has(i),
+      );
+      return partitionIndexes.length === 0 ? [] : [{ name, partitionIndexes }];
+    });
+    if (type === 'share' || missing.length === 0) return;
+    for (const fetched of await fetchGroups(client, coordinator, [groupId], {
+      requireStable: true,
+      topics: missing,
+    })) {
+      if (fetched.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) continue;
+      requireSuccess(`OffsetFetch for ${groupId}`, fetched.errorCode);
+      for (const topic of new Set(offsetsOf(fetched, problems).map((offset) => offset.topic)))
+        problems.push(
+          blocker('offsets-unstable', topic, `Group ${groupId} has just committed offsets for ${topic}.`),
+        );
+    }
+  };
+  for (const chunk of chunksOf(listed, GROUPS_PER_REQUEST)) await Promise.all(chunk.map(probe));
+  return problems;
+}
+
 function namesOf(groups: readonly { readonly groupId: string }[]): string {
   return someNames(groups.map(({ groupId }) => groupId).sort());
 }
@@ -65,17 +111,17 @@ async function fetchGroups(
   client: SourceClient,
   broker: number,
   ids: readonly string[],
-  requireStable: boolean,
+  { requireStable, topics }: OffsetQuery,
 ): Promise<readonly FetchedGroup[]> {
   const groupId = ids[0] as string;
   let isBatched = false;
   const response = await client.send(broker, FETCH_BY_NAME, (version) => {
     isBatched = version >= FIRST_BATCHED_VERSION;
     return isBatched
-      ? { groups: ids.map((id) => ({ groupId: id, topics: null })), requireStable }
+      ? { groups: ids.map((id) => ({ groupId: id, topics })), requireStable }
       : {
           groupId,
-          topics: null,
+          topics,
           groups: [],
           requireStable: requireStable && version >= FIRST_STABLE_VERSION,
         };
@@ -85,7 +131,7 @@ async function fetchGroups(
     throw new ClientError('MALFORMED_RESPONSE', 'OffsetFetch: groups are missing from the response');
   }
   const others = await Promise.all(
-    ids.slice(1).map((id) => fetchGroups(client, broker, [id], requireStable)),
+    ids.slice(1).map((id) => fetchGroups(client, broker, [id], { requireStable, topics })),
   );
   return [{ ...response, groupId }, ...others.flat()];
 }

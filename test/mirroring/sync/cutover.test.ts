@@ -61,6 +61,15 @@ test('a blocked promotion changes nothing, and one that passes copies the final 
   assert.deepEqual(configsOf(destination, 't'), { 'retention.ms': '-1' });
 });
 
+test("a group's first offset blocks a promotion while its transaction is open", async () => {
+  const pair = await startMirroring();
+  const { source } = pair;
+  const producer = source.producer({ transactionalId: 'tx' });
+  await source.wait(producer.begin());
+  await source.wait(producer.sendOffsets([{ ...T0, offset: 3 }], { groupId: 'new' }));
+  assert.deepEqual(codesOf(await pair.requestCutover('promote')), ['offsets-unstable t']);
+});
+
 test('lag and a stopped partition block a promotion', async () => {
   const pair = await startMirroring();
   const { source } = pair;

@@ -22,7 +22,11 @@ export async function readSnapshot(
   const { includesGroup } = session.context.settings;
   const names = new Set(topics.map(({ topic }) => topic));
   const active = await cluster?.activeGroups(includesGroup);
-  const source = await (cluster?.groups(includesGroup, true) ?? catalog.groups(includesGroup));
+  const promoted = topics.map((topic) => ({
+    name: topic.topic,
+    partitionCount: session.topics.partitionCount(topic),
+  }));
+  const source = await (cluster?.groups(includesGroup, promoted) ?? catalog.groups(includesGroup));
   const groups = offsetsFor(source.groups, names);
   const { matches, problems: topicProblems } = session.match(
     topics,
