@@ -28,7 +28,7 @@ test('the API versions of Kafka 2.1 suffice, also for more groups than one reque
     ),
   );
   await join(source, 't');
-  const latest = await source.wait(catalog.groups(all, true));
+  const latest = await source.wait(catalog.groups(all, [{ name: 't', partitionCount: 2 }]));
   assert.equal(latest.groups.length, 122);
   useOldApiVersions(t);
   const { topics } = await source.wait(catalog.topics((name) => name === 't'));
@@ -36,7 +36,7 @@ test('the API versions of Kafka 2.1 suffice, also for more groups than one reque
   assert.deepEqual(await source.wait(catalog.offsets(topics)), [
     { ...T0, logStartOffset: 0, highWatermark: 1 },
   ]);
-  assert.deepEqual(await source.wait(catalog.groups(all, true)), latest);
+  assert.deepEqual(await source.wait(catalog.groups(all, [{ name: 't', partitionCount: 2 }])), latest);
   assert.deepEqual((await source.wait(catalog.activeGroups(all))).groups, [
     { groupId: 'g', assignedTopics: new Set(['t']), isRebalancing: false },
   ]);
