@@ -228,3 +228,24 @@ test('a dead letter waits until its topic is promoted', async () => {
   await destination.runFor(3000);
   assert.deepEqual(await consume(destination, 'read_committed', 'dlq.t'), ['0:a']);
 });
+
+test('compaction keeps the schema ID gap of every failover', async () => {
+  const first = await startPair();
+  const second = new MirrorFixture(first.destination, await startCluster(2, {}, first.source));
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' };
+  await first.source.createTopic('_schemas', [[1]], configs);
+  for (const mirror of [first, second]) {
+    await mirror.create();
+    await mirror.catchUp('_schemas');
+    await mirror.cutOver('failover');
+    await mirror.source.stop();
+  }
+  const { destination } = second;
+  await produce(destination, ['x'], destination.producer(), '_schemas');
+  await destination.runFor(35_000);
+  assert.deepEqual(await consume(destination, 'read_committed', '_schemas'), [
+    '0:{"count":100000}',
+    '1:{"count":100000}',
+    '2:x',
+  ]);
+});

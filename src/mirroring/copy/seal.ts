@@ -56,9 +56,9 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
 
 function appendIdGap(replica: MirrorReplica): Steps<string | null> {
   const { clock, compute } = replica.host;
-  const { key, value } = SCHEMA_ID_GAP;
+  const { keyAt, value } = SCHEMA_ID_GAP;
   const record = {
-    key: Buffer.from(key),
+    key: Buffer.from(keyAt(replica.log.logEndOffset)),
     value: Buffer.from(value),
     timestampMs: clock.wallMs(),
     headers: [],
