@@ -113,6 +113,8 @@ export const COPY = {
     rewrittenMs: isInteger,
     /** The ends of earlier copies, after which tombstones may have expired before the next backup. */
     lapsedOffsets: listOf(isCount),
+    /** Whether the partition's only replica may have lost some of these records. */
+    predatesLoss: isFlag,
   }),
   row: objectOf({
     name: isPartName,

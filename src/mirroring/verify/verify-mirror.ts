@@ -2,13 +2,15 @@ import { isOperationalError } from '../../base/printable.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import type { Compute } from '../../io/compute.ts';
-import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import { isWritablePhase, type OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { isBlocker } from '../catalog/problems.ts';
 import { sourceProducerId } from '../copy/source-batches.ts';
 import { SourceError, type SourceTopic } from '../source-catalog.ts';
 import { type ComparedLog, compareLogs, type ComparisonResult, emptyResult } from './compare-logs.ts';
 import { forEachConcurrently } from './for-each-concurrently.ts';
+import { contains } from './log-cursor.ts';
+import type { LogReader } from './log-reader.ts';
 import type { ReadableSide } from './readable-side.ts';
 
 export interface VerifyOptions {
@@ -104,7 +106,12 @@ async function verifyTopic(
   await forEachConcurrently(indexes, isCompacted ? 1 : MAX_CONCURRENT_PARTITIONS, (partition) =>
     collectError(errors, `${state.name}-${partition}`, async () => {
       const [source, destination] = [originals.get(partition), copies.get(partition)];
-      const { seal = null, stop = null, adoptedOffset = null } = state.partitions[partition] ?? {};
+      const {
+        seal = null,
+        stop = null,
+        skipped = null,
+        adoptedOffset = null,
+      } = state.partitions[partition] ?? {};
       const isWritable = isWritablePhase(state.phase);
       if (source === undefined) throw new SourceError('the partition is unavailable on the source');
       if (destination === undefined || (isWritable && seal === null))
@@ -113,7 +120,7 @@ async function verifyTopic(
       partitions.push(result);
       const comparison = {
         compute,
-        source,
+        source: skipped === null ? source : { ...source, read: tolerating(skipped, source.read) },
         destination,
         isCompacted,
         sealOffset: isWritable || seal?.generation === state.generation ? (seal?.endOffset ?? null) : null,
@@ -128,6 +135,15 @@ async function verifyTopic(
         throw new SourceError('the source has received records since the promotion');
     }),
   );
+}
+
+/** An operator may have skipped offsets because their object is corrupt. */
+function tolerating(skipped: OffsetRange, read: LogReader): LogReader {
+  return (offset) =>
+    read(offset).catch((error: unknown) => {
+      if (!(error instanceof SourceError) || !contains([skipped], offset)) throw error;
+      return { missingEndOffset: skipped.endOffset };
+    });
 }
 
 async function openLogs(

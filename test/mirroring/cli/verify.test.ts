@@ -4,21 +4,9 @@ import { parseMirrorSettings } from '../../../src/config/mirror/mirror-settings.
 import { BucketCatalog } from '../../../src/mirroring/bucket/bucket-catalog.ts';
 import { checkBucket } from '../../../src/mirroring/check/check-bucket.ts';
 import { SourceReport } from '../../../src/mirroring/check/source-report.ts';
-import { bucketSide, clusterSide, type ReadableSide } from '../../../src/mirroring/verify/readable-side.ts';
-import { verifyMirror } from '../../../src/mirroring/verify/verify-mirror.ts';
-import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
+import { bucketSide } from '../../../src/mirroring/verify/readable-side.ts';
 import { consume, leaderLog, MirrorFixture, produce, startPair } from '../mirror-fixture.ts';
-
-function sideOf({ clientPorts, clientOptions }: VirtualBrokers): ReadableSide {
-  return clusterSide(clientPorts, { ...clientOptions, timeoutMs: 2000 });
-}
-
-async function verify(pair: MirrorFixture, source = sideOf(pair.source), onRead = (): void => undefined) {
-  const mirror = await pair.describe();
-  const { compute } = pair.source.clientPorts;
-  const options = { compute, mirror, settings: parseMirrorSettings(mirror.settings), topics: null, onRead };
-  return await pair.source.wait(verifyMirror({ ...options, source, destination: sideOf(pair.destination) }));
-}
+import { sideOf, verify } from './verify-fixture.ts';
 
 test('verify accepts independent compaction, a promotion and a failback', async () => {
   const pair = await startPair({}, { settings: { 'log.cleaner.enable': 'false' } });

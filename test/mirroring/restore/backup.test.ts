@@ -5,7 +5,9 @@ import { finishSteps } from '../../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
 import { encodeLines } from '../../../src/mirroring/bucket/backup-documents.ts';
+import { bucketSide } from '../../../src/mirroring/verify/readable-side.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
+import { verify } from '../cli/verify-fixture.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
 import { commit } from '../sync/sync-helpers.ts';
 import { BucketFixture } from './bucket-fixture.ts';
@@ -241,12 +243,31 @@ for (const [index, remaining] of ['1', '0'].entries())
     await cluster.stopNode(1);
     cluster.disk(1).remove(path);
     await cluster.startNode(1);
+    // A lost end is evident even if no backup runs before the next restart.
+    if (index === 0) await awaitBackup();
+    await cluster.stopNode(1);
+    await cluster.startNode(1);
     await awaitBackup();
     const [, directory] = /t-0: the log has lost .* delete (\S+)/.exec(failures(cluster)) ?? [];
     for (const key of store.keys(directory ?? assert.fail())) store.objects.delete(key);
     await cluster.runFor(2000);
     assert.equal(BucketFixture.snapshotOf(store).read(topicId).values, remaining);
   });
+
+test('the backup continues after the only replica has lost power', async () => {
+  const { cluster, write, awaitBackup } = await startCompacted();
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  for (let offset = 1; offset <= 4; offset++) {
+    await write(String(offset));
+    await commit(cluster, { t: offset });
+    await awaitBackup();
+    assert.deepEqual(await savedOffsets(cluster), [`g:${offset}`]);
+    cluster.node(1).kill('power');
+    await cluster.startNode(1);
+    await cluster.runFor(3000);
+    assert.doesNotMatch(failures(cluster), /has lost/);
+  }
+});
 
 test('the offsets of a lost coordinator log are kept until an operator discards them', async () => {
   const { cluster, store } = await startCompacted();
@@ -314,6 +335,12 @@ test('an operator can skip the rest of a corrupt part', async () => {
   assert.deepEqual(await consume(f.destination), ['0:0', '2:2']);
   await cluster.runFor(11_000);
   assert.equal((await f.partition()).progress?.lagRecords, 0, 'the lag is known between listings');
+  const isLocalTopic = (topicId: string) => f.destination.image.topics.byId(topicId) !== undefined;
+  const bucket = new BucketFixture(cluster.clock, cluster.objectStore);
+  assert.partialDeepStrictEqual(await verify(f, bucketSide({ ...bucket.options(), isLocalTopic }, 2000)), {
+    verdict: 'identical',
+    partitions: [{ identicalCount: 2, uncompared: [stop.loss] }],
+  });
 });
 
 test('a document that is too large fails before it fills the memory', () => {

@@ -95,13 +95,13 @@ export class BucketFixture {
     return fixture;
   }
 
-  #options() {
+  options() {
     const { clock, keyPrefix } = this;
     return { ports: this, keyPrefix, store: this.store.client({ clock, disk: new VirtualDisk({ clock }) }) };
   }
 
   catalog(choice: BackupChoice = {}) {
-    return new BucketCatalog({ ...this.#options(), ...choice });
+    return new BucketCatalog({ ...this.options(), ...choice });
   }
 
   async describe(choice: BackupChoice = {}) {
@@ -110,7 +110,7 @@ export class BucketFixture {
   }
 
   source() {
-    return new BucketSource({ ...this.#options(), throttle: this.throttle, pollMs: 1000 });
+    return new BucketSource({ ...this.options(), throttle: this.throttle, pollMs: 1000 });
   }
 
   read(topicId: string, lastCopied: RecordSink['lastCopied'] = null) {

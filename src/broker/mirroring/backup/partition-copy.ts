@@ -18,7 +18,7 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import { type BackupStore, ROUNDS_PER_REPAIR } from './backup-store.ts';
 import { LogScan, PART_BYTES, type ScannedPart } from './log-scan.ts';
-import { hasRestartedSince, lostLogError } from './lost-log.ts';
+import { flushOnlyReplica, hasRestartedSince, isOnlyReplica, lostLogError } from './lost-log.ts';
 
 type Copy = DocumentOf<typeof COPY>;
 type Part = RowOf<typeof COPY>;
@@ -94,10 +94,19 @@ export class PartitionCopy {
     this.#checkLeader();
     if (!this.#replica.hasCurrentHighWatermark)
       throw new TieringError('local', 'the high watermark is not current');
+    yield* this.#recordLoss();
+    this.#checkLeader();
     const started = this.#observe();
     const copy = this.#copy;
     if (!log.config.cleanupPolicy.includes('compact')) {
-      const header = { startOffset: 0, endOffset: 0, epochs: [], rewrittenMs: 0, lapsedOffsets: [] };
+      const header = {
+        startOffset: 0,
+        endOffset: 0,
+        epochs: [],
+        rewrittenMs: 0,
+        lapsedOffsets: [],
+        predatesLoss: false,
+      };
       if (this.#isDirty || copy?.rows.length !== 0)
         yield* this.#commit({ savedMs: started.timeMs, header, rows: [] });
       return;
@@ -150,13 +159,24 @@ export class PartitionCopy {
     throw lostLogError(this.#store.directoryOf(this.#name));
   }
 
-  /** Call before dropping parts, which may have records that a disk fault took from the only replica. */
-  #checkExpendable(): void {
-    if (!this.#log.corruption.hasHadLoss || this.#reflectsLoss || (this.#copy?.rows.length ?? 0) === 0)
-      return;
-    const { topicId, partition } = this.#replica;
-    if (this.#context.metadataCache.image.topics.byId(topicId)?.partition(partition)?.replicas.length === 1)
-      throw lostLogError(this.#store.directoryOf(this.#name));
+  /** Marks a copy that may have records that a disk fault took from the only replica. The log forgets that. */
+  *#recordLoss(): Steps<void> {
+    const log = this.#log;
+    const copy = this.#copy;
+    if (copy === null || copy.rows.length === 0 || copy.header.predatesLoss) return;
+    const { endOffset, epochs } = copy.header;
+    const hasLoss =
+      (log.corruption.hasHadLoss && !this.#reflectsLoss) ||
+      endOffset > log.logEndOffset ||
+      log.epochOfOffset(endOffset - 1) > (epochs.at(-1)?.epoch ?? Infinity);
+    if (hasLoss && isOnlyReplica(this.#context, this.#replica))
+      yield* this.#commit({ ...copy, header: { ...copy.header, predatesLoss: true } });
+  }
+
+  /** Call before dropping parts. */
+  *#checkExpendable(): Steps<void> {
+    yield* this.#recordLoss();
+    if (this.#copy?.header.predatesLoss === true) throw lostLogError(this.#store.directoryOf(this.#name));
   }
 
   /** Reads this round's share of the objects, as a restore would. */
@@ -193,7 +213,7 @@ export class PartitionCopy {
     const scan = this.#scan(header.endOffset);
     const startOffset = this.#log.logStartOffset;
     if (scan.isDone && startOffset === header.startOffset && !this.#isDirty) return true;
-    if (startOffset > header.startOffset) this.#checkExpendable();
+    if (startOffset > header.startOffset) yield* this.#checkExpendable();
     const parts = rows.filter(({ endOffset }) => endOffset > startOffset);
     while (!scan.isDone) {
       const part = yield* scan.nextPart();
@@ -226,17 +246,23 @@ export class PartitionCopy {
   }
 
   *#rewrite(lapsedOffsets: readonly number[]): Steps<void> {
-    this.#checkExpendable();
+    yield* this.#checkExpendable();
     const started = this.#observe();
     const startOffset = this.#log.logStartOffset;
     const scan = this.#scan(startOffset);
     const parts = yield* this.#log.tier.keepingTombstones(scan, this.#uploadAll(scan));
     // The scan may have found a loss.
-    this.#checkExpendable();
+    yield* this.#checkExpendable();
     this.#reflectsLoss = this.#log.corruption.hasHadLoss;
     yield* this.#commit(
       this.#describe(
-        { startOffset, endOffset: scan.offset, rewrittenMs: started.timeMs, lapsedOffsets },
+        {
+          startOffset,
+          endOffset: scan.offset,
+          rewrittenMs: started.timeMs,
+          lapsedOffsets,
+          predatesLoss: false,
+        },
         parts,
       ),
     );
@@ -271,6 +297,7 @@ export class PartitionCopy {
 
   *#commit(copy: Copy): Steps<void> {
     const { store } = this.#context;
+    yield* flushOnlyReplica(this.#context, this.#replica);
     this.#checkLeader();
     const used = new Set([this.#claim, ...copy.rows.map(({ name }) => this.#directory + name)]);
     const wasDirty = this.#isDirty;

@@ -24,7 +24,7 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupCleanup } from './backup-cleanup.ts';
-import { hasRestartedSince, lostLogError } from './lost-log.ts';
+import { flushOnlyReplica, hasRestartedSince, lostLogError } from './lost-log.ts';
 
 type Entries<Key, Value> = Iterable<readonly [Key, Value]>;
 type CommittedOffsets = Entries<string, Entries<string, Entries<number, OffsetAndMetadata>>>;
@@ -122,6 +122,7 @@ export class StateBackup {
       ),
     );
     if (committed === null) throw new TieringError('local', 'the coordinator is not available');
+    yield* flushOnlyReplica(this.#context, shard);
     const known = metadataCache.image.topics;
     function* rows(): Iterable<RowOf<typeof GROUPS>> {
       for (const [groupId, topics] of committed ?? [])
