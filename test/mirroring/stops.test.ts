@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StopCause } from '../../src/protocol/mirrors/mirror-state.ts';
-import { consume, type MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
+import { consume, leaderLog, MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
 
 async function startMirrored(configs = {}, settings = {}) {
   const mirror = await startPair();
@@ -51,6 +51,27 @@ test('an unclean election is detected after a restart, although the source has g
   assert.deepEqual(await consume(destination), ['0:a1', '1:x', '2:y', '3:z']);
 });
 
+test('a divergence prevents a failback, even after a resume while the source was down', async () => {
+  const mirror = await startMirrored({ 'internal.segment.bytes': '100' });
+  const { source, destination } = mirror;
+  const { path } = leaderLog(source).segments[1]?.file ?? assert.fail();
+  await source.stopNode(1);
+  source.disk(1).remove(path);
+  await source.startNode(1);
+  await produce(source, ['x']);
+  assert.deepEqual(await consume(source), ['0:a1', '1:x']);
+  await expectStop(mirror, 'source-truncated', /offset 1/);
+  await source.stopNode(1);
+  await mirror.resume();
+  await source.runFor(2000);
+  await mirror.cutOver('failover');
+  await source.startNode(1);
+  const back = new MirrorFixture(destination, source);
+  await back.create({ failback: 'true' });
+  await source.runFor(6000);
+  assert.match(JSON.stringify(await back.describe()), /had diverged before the failover/);
+});
+
 test('a recreated topic is not appended to the old one', async () => {
   const mirror = await startMirrored();
   await mirror.source.wait(mirror.source.admin.deleteTopics(['t']));
@@ -66,6 +87,12 @@ test('another cluster at the address of the source is not copied', async () => {
   await other.createTopic('t', [[1]]);
   await produce(other, ['x', 'y', 'z']);
   await expectStop(mirror, 'source-cluster-changed', /cluster ID is now cluster2/);
+  await other.stop();
+  await mirror.resume();
+  await mirror.source.startNode(9);
+  await mirror.source.startNode(1);
+  await mirror.catchUp();
+  await mirror.cutOver('promote');
 });
 
 for (const isAutomatic of [false, true])

@@ -99,7 +99,7 @@ export class MirroredPartition {
       if (!this.#hasCause(stop)) this.fail(JUSTIFIED_STOP, JSON.stringify(stop));
       world.cover(`stop ${stop.cause}`);
     }
-    if (stop?.isAccepted === true) this.#acceptedCause = stop.cause;
+    if (stop?.isAccepted === true && stop.loss !== null) this.#acceptedCause = stop.cause;
     if (state.uncheckedEndOffset > before.uncheckedEndOffset && this.#acceptedCause === null)
       this.fail(NOTHING_MISSING, 'gives up tombstones without consent');
     if (skipped === null || skipped.totalCount === before.skipped?.totalCount) return;

@@ -192,7 +192,7 @@ test('resume accepts or clears stops under a new version', () => {
   assert.deepEqual(stops(), [[1, STOP], accepted]);
   h.run({ type: 'resume', topics: null, acceptsLoss: false });
   assert.deepEqual(paused(), [false, false, false]);
-  assert.deepEqual(stops(), [[2, null], accepted]);
+  assert.deepEqual(stops(), [[2, { ...STOP, isAccepted: true }], accepted]);
 });
 
 test('a promotion requires current seals on all topics, no stop and no open transaction', () => {

@@ -89,8 +89,9 @@ export function* pauseOrResume(
     if (command.type === 'pause') continue;
     yield* changePartitionStates(context, [mirror, topic], records, ({ stop }) => {
       if (stop === null || stop.isAccepted) return null;
-      if (!command.acceptsLoss) return { stop: null };
-      return stop.loss === null ? null : { stop: { ...stop, isAccepted: true } };
+      const accepted = { stop: { ...stop, isAccepted: true } };
+      if (stop.loss === null) return command.acceptsLoss ? null : accepted;
+      return command.acceptsLoss ? accepted : { stop: null };
     });
   }
   return { records };

@@ -6,7 +6,7 @@ import { buildEmptyBatch } from '../../records/builder.ts';
 import type { RecordSink, RecordSource, SourceOffsets } from '../record-source.ts';
 import { matchesLastBatch, readLastBatch } from './last-batch.ts';
 import type { MirrorReplica } from './mirror-replica.ts';
-import { convertBatches, MAX_APPEND_OFFSETS } from './source-batches.ts';
+import { convertBatches, intactPrefix, MAX_APPEND_OFFSETS } from './source-batches.ts';
 import { sourceEpochOf, UNKNOWN_EPOCH, withEpoch } from './source-epochs.ts';
 import { newStop, nextSourceOffset } from './stops.ts';
 import type { SyncTracker } from './sync-tracker.ts';
@@ -236,10 +236,13 @@ export class CopySession implements RecordSink {
     if (!this.#replica.admitsProducers(copied.bytes))
       return this.interrupt("The broker's memory for producer state is full until some producers expire");
     if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
-    const failure = yield* this.#replica.append(copied.bytes);
+    let { bytes } = copied;
+    let failure = yield* this.#replica.append(bytes);
+    if (failure !== null) bytes = intactPrefix(bytes, host.compute);
+    if (bytes.length > 0 && bytes.length < copied.bytes.length) failure = yield* this.#replica.append(bytes);
     if (failure !== null) return this.interrupt(failure);
     this.unappendedBytes = 0;
-    host.copiedBytes += copied.bytes.length;
+    host.copiedBytes += bytes.length;
     this.#owner.onProgress();
   }
 
@@ -312,6 +315,7 @@ export class CopySession implements RecordSink {
     this.#isRecordingEpochs = false;
     if (offsets.highWatermark === this.#nextOffset && replica.log.logEndOffset < this.#nextOffset)
       return this.interrupt('The controller was slow to record the skipped offsets');
+    while (this.isValidated && replica.state.stop !== null) yield* replica.record({ stop: null });
     if (this.#unconfirmed === null) replica.sourceStartOffset = offsets.logStartOffset;
     yield* replica.awaitReplication();
     replica.trim();

@@ -12,7 +12,7 @@ import { FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import { CopySession, type SessionOwner } from './copy-session.ts';
 import type { MirrorReplica } from './mirror-replica.ts';
 import { advanceSeal, isSealed } from './seal.ts';
-import { acceptLoss, newStop } from './stops.ts';
+import { acceptLoss, isStopped, newStop } from './stops.ts';
 import { SyncTracker } from './sync-tracker.ts';
 
 const INITIAL_BACKOFF_MS = 50;
@@ -108,7 +108,7 @@ export class MirroredPartition implements SessionOwner {
 
   get #shouldCopy(): boolean {
     const { isCurrent, topic, state } = this.replica;
-    return isCurrent && topic.phase === 'mirroring' && state.stop === null && !topic.isPaused;
+    return isCurrent && topic.phase === 'mirroring' && !isStopped(state) && !topic.isPaused;
   }
 
   #reconcile(): void {
@@ -143,7 +143,8 @@ export class MirroredPartition implements SessionOwner {
     if (outcome !== null) return this.#stop(outcome);
     if (phase !== 'mirroring')
       return isSealed(replica) ? null : this.#attempt(advanceSeal(replica, this.tracker));
-    if (replica.state.stop?.isAccepted === true) return this.#accept(replica.state.stop);
+    const { stop } = replica.state;
+    if (stop?.isAccepted === true && stop.loss !== null) return this.#accept(stop);
     return this.#shouldCopy ? this.#prepareSession() : null;
   }
 
@@ -262,14 +263,15 @@ export class MirroredPartition implements SessionOwner {
       syncedMs: synced?.timeMs ?? null,
       lagMs: lagRecords === 0 && ageMs < MAX_SILENCE_MS ? 0 : ageMs,
       openTransactions: replica.openTransactions(),
-      problem: stored.stop?.message ?? (state === 'paused' ? null : this.#problem),
+      problem:
+        (isStopped(stored) ? stored.stop?.message : null) ?? (state === 'paused' ? null : this.#problem),
     };
   }
 
   #describeState(): MirrorProgress['state'] {
     const { replica } = this;
     if (replica.topic.phase !== 'mirroring') return isSealed(replica) ? 'sealed' : 'sealing';
-    if (replica.state.stop !== null) return 'stopped';
+    if (isStopped(replica.state)) return 'stopped';
     if (replica.topic.isPaused) return 'paused';
     if (this.#problem !== null) return 'retrying';
     return this.#session?.isValidated === true ? 'mirroring' : 'starting';

@@ -50,6 +50,7 @@ test('a corrupt batch keeps an invalid CRC', () => {
 test('a corrupt base offset does not pass for a compaction gap', () => {
   const { sizeBytes } = new BatchView().moveTo(batch(0), 0);
   assert.equal(convert([batch(0), batch(65), batch(2)])?.bytes.length, sizeBytes);
+  assert.equal(convert([batch(0), batch(0)])?.bytes.length, sizeBytes);
   assert.equal(convert([batch(65), batch(2)], { endOffset: 1 }), null);
   assert.equal(convert([batch(129)], { endOffset: 1 })?.bytes.length, 0);
 });

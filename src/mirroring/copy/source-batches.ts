@@ -1,4 +1,5 @@
 /** Turns the source's batches into batches of the local log. */
+import type { Compute } from '../../io/compute.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
 import type { SourceEpoch } from '../../protocol/mirrors/mirror-state.ts';
 import {
@@ -8,6 +9,7 @@ import {
   BatchView,
   CURRENT_MAGIC,
   FIRST_IMPORTED_PRODUCER_ID,
+  isCrcValid,
   REGISTRY_PRODUCER_ID,
 } from '../../records/batch.ts';
 import { fromHalves } from '../../records/int64.ts';
@@ -33,7 +35,7 @@ export interface CopiedBatches {
   readonly sparseEndOffset: number;
 }
 
-/** Converts a prefix of `fetched` in place. Returns null if a header is corrupt. The log checks the CRCs. */
+/** Converts a prefix of `fetched` in place. Returns null if a gap is doubtful. The log checks the CRCs. */
 export function convertBatches(
   fetched: Buffer,
   highWatermark: number,
@@ -44,6 +46,7 @@ export function convertBatches(
   const view = new BatchView();
   let { endOffset: nextOffset, epochs } = target;
   let [position, newEpochs, sparseEndOffset] = [0, 0, -1];
+  let followsGap = false;
   while (position + BATCH_HEADER_BYTES <= records.length) {
     const {
       magic,
@@ -53,8 +56,12 @@ export function convertBatches(
       partitionLeaderEpoch: epoch,
     } = view.moveTo(records, position);
     if (magic !== CURRENT_MAGIC) break;
-    if (sizeBytes < BATCH_HEADER_BYTES || baseOffset < nextOffset || endOffset <= baseOffset) return null;
-    const followsGap = baseOffset > nextOffset;
+    if (sizeBytes < BATCH_HEADER_BYTES || baseOffset < nextOffset || endOffset <= baseOffset) {
+      // The previous batch's base offset may be the corrupt one.
+      if (followsGap) return null;
+      break;
+    }
+    followsGap = baseOffset > nextOffset;
     // No CRC covers the base offset.
     if (position + sizeBytes > records.length || (followsGap && endOffset > highWatermark)) break;
     if (position > 0 && endOffset - target.endOffset > MAX_APPEND_OFFSETS) break;
@@ -72,6 +79,14 @@ export function convertBatches(
     position += sizeBytes;
   }
   return { bytes: records.subarray(0, position), epochs, sparseEndOffset };
+}
+
+/** Returns the converted batches that precede the first one with an invalid CRC. */
+export function intactPrefix(batches: Buffer, compute: Compute): Buffer {
+  const view = new BatchView().moveTo(batches, 0);
+  while (view.start < batches.length && isCrcValid(compute, batches, view.start, view.sizeBytes))
+    view.start += view.sizeBytes;
+  return batches.subarray(0, view.start);
 }
 
 /**

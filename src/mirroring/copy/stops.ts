@@ -28,6 +28,11 @@ export function newStop(cause: StopCause, reason: string, loss: OffsetRange | nu
   return { cause, message: `${reason} Either ${options.join(', or ')}.`, loss, isAccepted: false };
 }
 
+/** False once an operator has asked to check the source again. */
+export function isStopped({ stop }: MirrorPartitionState): boolean {
+  return stop !== null && !(stop.isAccepted && stop.loss === null);
+}
+
 /** Returns the changes with which the partition continues past the loss. */
 export function acceptLoss(
   { skipped }: MirrorPartitionState,

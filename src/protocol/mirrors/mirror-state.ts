@@ -63,7 +63,10 @@ export interface MirrorStop {
   readonly message: string;
   /** The offsets that `resume --accept-loss` gives up on, or null if it does not apply. */
   readonly loss: OffsetRange | null;
-  /** Set by the controller. The leader then clears the stop. */
+  /**
+   * Set by the controller. The leader then clears the stop. Without a `loss`, it first validates the source,
+   * so that a failover cannot forget a divergence.
+   */
   readonly isAccepted: boolean;
 }
 
