@@ -159,7 +159,7 @@ export class PartitionCopy {
     throw lostLogError(this.#store.directoryOf(this.#name));
   }
 
-  /** Marks a copy that may have records that a disk fault took from the only replica. The log forgets that. */
+  /** Marks a copy that may have records that the only replica has lost. The log forgets that. */
   *#recordLoss(): Steps<void> {
     const log = this.#log;
     const copy = this.#copy;
