@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { Kafka, logLevel } from 'kafkajs';
 import { MemberProcess } from '../../harness/clients/member-process.ts';
 import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { providePythonClient } from '../../harness/registry-clients/install.ts';
@@ -18,8 +19,12 @@ import {
   WAIT,
 } from './clusters.ts';
 
-export const TOPICS = ['plain', 'compacted', 'transactional'] as const;
-const COMPACTION = '-c cleanup.policy=compact -c segment.ms=500 -c min.cleanable.dirty.ratio=0';
+const TOPIC_CONFIGS: Record<string, Record<string, string>> = {
+  plain: {},
+  compacted: { 'cleanup.policy': 'compact', 'segment.ms': '500', 'min.cleanable.dirty.ratio': '0' },
+  transactional: { 'message.timestamp.type': 'LogAppendTime' },
+};
+export const TOPICS: readonly string[] = Object.keys(TOPIC_CONFIGS);
 /** Inside a batch. */
 const START_OFFSET = 32;
 
@@ -35,10 +40,7 @@ export class SourceLoad {
 
   /** Resolves once `plain` is trimmed and `compacted` has been cleaned. */
   static async start(t: TestContext, source: NodeCluster): Promise<SourceLoad> {
-    const layout = `-p 2 -r ${source.nodes.length}`;
-    await odradek(source, `topics create plain ${layout}`);
-    await odradek(source, `topics create transactional ${layout} -c message.timestamp.type=LogAppendTime`);
-    await odradek(source, `topics create compacted ${layout} ${COMPACTION}`);
+    await createTopics(source);
     const args = [join(import.meta.dirname, 'load.py'), source.bootstrap];
     const load = new SourceLoad(source, new MemberProcess(t, await providePythonClient(), args));
     await load.#advance(10);
@@ -96,6 +98,27 @@ export class SourceLoad {
     };
     const target = completed() + rounds;
     await eventually('the load makes progress', () => completed() >= target, WAIT);
+  }
+}
+
+/** Unlike the CLI, kafkajs sends the request to the controller, as a ZooKeeper cluster requires. */
+async function createTopics({ bootstrap, nodes }: NodeCluster): Promise<void> {
+  const admin = new Kafka({
+    brokers: bootstrap.split(','),
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: WAIT.timeoutMs,
+  }).admin();
+  const topics = Object.entries(TOPIC_CONFIGS).map(([topic, configs]) => ({
+    topic,
+    numPartitions: 2,
+    replicationFactor: nodes.length,
+    configEntries: Object.entries(configs).map(([name, value]) => ({ name, value })),
+  }));
+  try {
+    await admin.connect();
+    await admin.createTopics({ topics, timeout: WAIT.timeoutMs, waitForLeaders: false });
+  } finally {
+    await admin.disconnect();
   }
 }
 
