@@ -2,6 +2,7 @@
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import { awaitResult, type Steps } from '../../base/steps.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
 import { LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -91,10 +92,11 @@ function* validateEpochs(
       result.leaderEpoch === sourceEpoch
         ? `that epoch ends before offset ${result.endOffset}`
         : 'that epoch is missing';
+    const alternative = sink.sourceTopicId === ZERO_UUID ? ' Its topic may also have been recreated.' : '';
     sink.stop(
       'source-truncated',
       `The source has lost records that were copied, as after an unclean leader election: offset ${endOffset - 1} ` +
-        `was copied from leader epoch ${sourceEpoch}, but now ${evidence}.`,
+        `was copied from leader epoch ${sourceEpoch}, but now ${evidence}.${alternative}`,
     );
   }
 }
