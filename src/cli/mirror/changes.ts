@@ -1,7 +1,11 @@
 /** Implements `odradek mirror create`, `alter`, `pause`, `resume` and `delete`. */
 import { BrokerError } from '../../base/broker-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { printable } from '../../base/printable.ts';
 import { pluralize } from '../../base/units.ts';
-import { changeMirror } from '../../client/admin/mirror-admin.ts';
+import { changeMirror, describeMirrors } from '../../client/admin/mirror-admin.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { configError } from '../../config/settings.ts';
 import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
 import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { someNames } from '../../mirroring/catalog/problems.ts';
@@ -9,8 +13,9 @@ import type { OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts'
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { confirm, type Session, withSession } from '../session.ts';
+import { isCutOver } from './health.ts';
 import { describeMirror, parseTopics, selectTopics, type TopicFlags } from './mirror-session.ts';
-import { formatRange, printLines } from './output.ts';
+import { formatRange, MAX_LINE_LENGTH, printLines } from './output.ts';
 import { hasSource, type SettingFlags, settingsFromFlags } from './settings.ts';
 
 /** These parts of a client's file apply only on this machine. Brokers use their own config providers. */
@@ -22,11 +27,20 @@ export async function createMirror(mirror: string, flags: ConnectionFlags & Sett
     throw new UsageError('--source is required; --bootstrap-server is the destination');
   const { source } = parseMirrorSettings(settings);
   await withSession(flags, async (session) => {
+    // The controller treats an identical definition as a retry.
+    const existing = (await describeMirrors(session.admin, null)).find(({ name }) => name === mirror);
+    if (existing !== undefined && isCutOver(existing.topics))
+      throw new BrokerError(
+        'MIRROR_IN_USE',
+        `mirror ${mirror} already exists and no longer copies its topics; delete it first`,
+      );
     // The broker pins the cluster ID, because this machine may lack the secrets or a route to the source.
     await apply(
       session,
       { type: 'create', mirror, sourceClusterId: flags.backup ?? '', settings },
-      `Created mirror ${mirror} of ${source.location}.`,
+      existing === undefined
+        ? `Created mirror ${mirror} of ${source.location}.`
+        : `Mirror ${mirror} already exists with these settings.`,
     );
   });
 }
@@ -117,7 +131,12 @@ function storedSettings(flags: SettingFlags): Record<string, string> {
 }
 
 async function apply(session: Session, command: OperatorCommand, message: string): Promise<void> {
-  await changeMirror(session.admin, command);
+  await changeMirror(session.admin, command).catch((error: unknown) => {
+    if (!(error instanceof ClientError) || error.errorCode !== ErrorCode.INVALID_CONFIG) throw error;
+    // A broker's instructions span several lines, and only a config error is printed that way.
+    const lines = error.message.split('\n').map((line) => printable(line, MAX_LINE_LENGTH));
+    throw lines.length > 1 ? configError(lines) : error;
+  });
   session.out(
     session.json ? JSON.stringify({ mirror: command.mirror, action: command.type }, null, 2) : message,
   );

@@ -189,17 +189,16 @@ function printOutcome(
     );
     return;
   }
-  if (mode === 'failover') printLines(session.out, lossLines(session, before, topics));
+  const readOnly = topics.filter(({ phase }) => !isWritablePhase(phase));
+  const affected = status === 'ready' && readOnly.length > 0 ? readOnly : topics;
+  if (mode === 'failover') printLines(session.out, lossLines(session, before, affected));
   // The table has the final lag, stops and transactions of a failover.
   const shown = problems.filter(
     ({ code }) => mode === 'promote' || !['lag', 'stopped', 'open-transactions'].includes(code),
   );
   printLines(session.out, problemLines(shown));
   const [verb, past] = mode === 'promote' ? ['promote', 'Promoted'] : ['fail over', 'Failed over'];
-  if (status === 'ready')
-    session.out(
-      `Would ${verb} ${listed(topics.filter(({ phase }) => !isWritablePhase(phase)))}. No changes were made.`,
-    );
+  if (status === 'ready') session.out(`Would ${verb} ${listed(readOnly)}. No changes were made.`);
   if (status === 'completed') session.out(`${past} ${listed(topics)}. Restart the clients on this cluster.`);
 }
 

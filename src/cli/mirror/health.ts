@@ -66,6 +66,6 @@ export function isCaughtUp(mirror: MirrorDescription, timeMs: number): boolean {
   return mirror.topics.length > 0 && syncedMs >= timeMs;
 }
 
-function isCutOver(topics: readonly MirrorTopicDescription[]): boolean {
+export function isCutOver(topics: readonly MirrorTopicDescription[]): boolean {
   return topics.length > 0 && topics.every(({ phase }) => isWritablePhase(phase));
 }

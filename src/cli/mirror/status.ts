@@ -17,6 +17,7 @@ import { type Session, withSession } from '../session.ts';
 import { isCaughtUp, isFailing, mirrorHealth, partitionHealth, worstOf } from './health.ts';
 import { describeMirror, parseTopics, Poller, selectTopics, type TopicFlags } from './mirror-session.ts';
 import { formatAge, formatRange, printLines, problemLines, sumOf } from './output.ts';
+import { namedTopics } from './settings.ts';
 import { parseSelection } from './source-access.ts';
 
 interface StatusFlags extends TopicFlags {
@@ -70,6 +71,8 @@ export async function printStatus(
       session.fail(new BrokerError('UNHEALTHY', `mirror ${mirror.name} ${problem}`));
     const unknown = topics?.find((topic) => !mirror.topics.some((known) => known.name === topic));
     if (unknown !== undefined) fail(`has no topic ${unknown}`);
+    else if (isBehind && mirror.state === 'empty')
+      fail('has no topics; check its patterns and its permissions on the source');
     else if (isBehind) fail(`has not caught up; its state is ${mirror.state}`);
     else if (isFailing(mirror.state)) fail(`is not healthy; its state is ${mirror.state}`);
   }
@@ -92,6 +95,7 @@ async function waitUntilCaughtUp(
     const isStuck =
       state === 'stopped' ||
       state === 'paused' ||
+      (state === 'empty' && (mirror.sync?.topicsSyncedMs ?? 0) >= startMs) ||
       mirror.sync?.problems.some((problem) => isBlocker(problem) && !passesByWaiting(problem)) === true;
     showProgress(`State: ${state}, lag: ${mirrorLag(mirror).lagRecords ?? 'unknown'}`);
     if (!isBehind || (isStuck && elapsedMs > graceMs(mirror)) || !(await poller.next()))
@@ -163,6 +167,17 @@ function* mirrorLines(mirror: MirrorDescription, flags: StatusFlags, nowMs: numb
   const table = rows.length === 0 ? [] : formatTable(header, rows);
   for (const line of [...table, ...noteLines(topics), ...problemLines(sync?.problems ?? [])])
     yield `  ${line}`;
+  if (flags.topic === undefined)
+    for (const topic of missingTopics(mirror))
+      yield `  warning (unknown-topic): Topic ${topic} is selected, but was not found on the source.`;
+}
+
+/** Selected names that are probably misspelled. A blocker can be another reason for their absence. */
+function missingTopics({ settings, sync, topics }: MirrorDescription): string[] {
+  if (sync === null || sync.topicsSyncedMs === null || sync.problems.some(isBlocker)) return [];
+  const { includesTopic } = parseSelection(settings);
+  const names = namedTopics({ topic: settings['topics.include']?.replaceAll('\\.', '.') ?? '' });
+  return names.filter((topic) => includesTopic(topic) && !topics.some(({ name }) => name === topic));
 }
 
 function progressCells(

@@ -16,11 +16,16 @@ test('odradek mirror checks, copies, verifies and fails over a cluster', async (
 
   const from = `--source ${source.bootstrapServers}`;
   assert.match(await mirror(1, `check ${from}`), /^blocker \(topic-exists\): a-b exists/m);
-  await mirror(0, `create m ${from} --topic a.b --sync-interval 100ms`);
-  assert.match(await mirror(0, 'status m --wait'), /^m {2}mirroring, 1 topic$.*a\.b +1 +mirroring +0 /ms);
+  const create = `create m ${from} --topic a.b --topic ty.po --sync-interval 100ms`;
+  await mirror(0, create);
+  assert.match(
+    await mirror(0, 'status m --wait'),
+    /^m {2}mirroring, 1 topic$.*a\.b +1 +mirroring +0 .*Topic ty\.po is selected/ms,
+  );
   assert.match(await mirror(1, 'delete m --yes'), /use --delete-topics/);
   assert.match(await mirror(2, 'failover m'), /LAST IN SYNC.*use --yes/s);
   assert.match(await mirror(0, 'failover m --yes'), /^Failed over 1 topic \(a\.b\)/m);
+  assert.match(await mirror(1, create), /no longer copies its topics/);
   await destination.produce('a.b', { value: 'here' });
   await source.produce('a.b', { value: 'there' });
   assert.match(await mirror(0, 'verify m'), /offset 2: ONLY ON THE SOURCE.*\nNo differences in 2 /);

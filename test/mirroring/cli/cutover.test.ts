@@ -146,3 +146,14 @@ test('failover does not report a stopped partition as having no lag', async () =
       /^t +0 +2 +unknown .*^t-0: copying had stopped \(source-recreated\)/ms,
     );
 });
+
+test('status --wait gives up before the timeout if nothing is selected', async () => {
+  const pair = await startPair();
+  await pair.create();
+  let output = '';
+  void run(pair, (session) => printStatus(session, 'm', { timeout: '', wait: true })).then(
+    (text) => (output = text),
+  );
+  await pair.source.runFor(15_000);
+  assert.match(output, /FAILED: mirror m has no topics/);
+});
