@@ -136,7 +136,7 @@ async function checkOverrides(admin: Admin, settings: MirrorSettings, report: So
     report.warn(
       'config-not-copied',
       null,
-      `${config} of ${topics} is not copied. Set it with --topic-config if you need it.`,
+      `${config} of ${topics} is not copied. Set it on the copies if you need it.`,
     );
   }
 }

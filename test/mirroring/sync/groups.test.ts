@@ -31,14 +31,20 @@ test('offsets follow in both directions up to the high watermark, and are writte
   assert.deepEqual(await committed(destination), { t: 4, u: 0 });
 });
 
-test('local commits are kept, and block a promotion while they would repeat records', async () => {
+test('local commits are kept, and block a promotion while they would repeat or skip records', async () => {
   const pair = await startMirroring();
   const { destination } = pair;
   await commit(destination, { t: 0, u: 2 });
   const expected = ['(local-offsets-ahead u)', 'local-offsets-behind t'];
   assert.deepEqual(await synchronize(pair), expected);
-  assert.deepEqual(codesOf(await pair.requestCutover('promote')), expected);
+  assert.deepEqual(codesOf(await pair.requestCutover('promote')), [
+    'local-offsets-ahead u',
+    'local-offsets-behind t',
+  ]);
   await withGroups(destination, (groups) => groups.deleteOffsets('g', [T0]));
+  await pair.cutOver('promote', ['t']);
+  await pair.change({ type: 'alter', mirror: 'm', settings: { 'groups.exclude': 'g' } });
+  await pair.catchUp('u');
   await pair.cutOver('promote');
   assert.deepEqual(await committed(destination), { t: 1, u: 2 });
 });

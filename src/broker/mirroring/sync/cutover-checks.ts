@@ -68,7 +68,7 @@ export async function promotionProblems(
     ...(await uncommittedProblems(session, ends)),
     ...(await syncAcls(session, true)).problems,
     ...failures,
-    ...conflictProblems(conflicts),
+    ...conflictProblems(conflicts, true),
     ...[...matches.values()].flatMap(({ name, configs }) => updater.changes(name, configs).problems),
   ];
 }

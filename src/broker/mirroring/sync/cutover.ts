@@ -131,7 +131,7 @@ export class Cutover {
     const updater = new TopicUpdater(session);
     return [
       ...failures,
-      ...conflictProblems(conflicts),
+      ...conflictProblems(conflicts, true),
       ...(await clampOffsets(session, this.#topics)),
       ...(await forTopics(session, [...matches], ([topic, source]) => updater.update(topic, source))),
       ...(await syncAcls(session)).problems,

@@ -85,7 +85,7 @@ export async function clampOffsets(
   return delivery.failures;
 }
 
-export function conflictProblems(conflicts: readonly OffsetConflict[]): MirrorProblem[] {
+export function conflictProblems(conflicts: readonly OffsetConflict[], isPromotion = false): MirrorProblem[] {
   const relevant = conflicts.filter(({ cause, position }) => cause !== 'committed' || position !== 'equal');
   const alike = Map.groupBy(relevant, ({ topic, cause, position }) => `${topic} ${cause} ${position}`);
   return Array.from(alike.values(), (all) => {
@@ -93,13 +93,18 @@ export function conflictProblems(conflicts: readonly OffsetConflict[]): MirrorPr
     const groups = someNames([...new Set(all.map(({ groupId }) => groupId))].sort());
     const prefix = `The offsets for ${topic} are not copied for ${groups}, because`;
     const remedy =
-      "Delete the group's offsets here to follow the source, or add the group to groups.exclude.";
+      "Delete the group's offsets here to follow the source, or keep them by adding it to groups.exclude.";
     if (cause === 'share-group')
       return warning('share-group', topic, `${prefix} a share group has that ID here.`);
     const reason = `${prefix} clients ${cause === 'active' ? 'consume it' : 'have committed offsets'} here.`;
     if (position === 'equal') return warning('group-active-here', topic, reason);
+    // Only the operator knows whether the group has moved early, or a test has used its ID.
     if (position === 'ahead')
-      return warning('local-offsets-ahead', topic, `${reason} They are ahead of the source. ${remedy}`);
+      return (isPromotion ? blocker : warning)(
+        'local-offsets-ahead',
+        topic,
+        `${reason} They are ahead of the source. ${remedy}`,
+      );
     const code = cause === 'active' ? 'group-active-here' : 'local-offsets-behind';
     return blocker(code, topic, `${reason} They are behind the source and would repeat records. ${remedy}`);
   });

@@ -129,7 +129,8 @@ export class TopicAttacher {
 
 function existsProblem(topic: string, detail: string, offersFailback = false): MirrorProblem {
   const message =
-    `Topic ${topic} already exists here and ${detail}. Delete it here to copy it afresh, or add it to ` +
-    `topics.exclude.${offersFailback ? ' If the source mirrored it from here, set failback=true.' : ''}`;
+    `Topic ${topic} already exists here and ${detail}. Save the records that you need and delete it ` +
+    'here to copy it afresh, or add it to topics.exclude.' +
+    (offersFailback ? ' If the source mirrored it from here, set failback=true.' : '');
   return blocker('topic-exists', topic, message);
 }
