@@ -11,8 +11,8 @@ import { Sleeper } from '../sleeper.ts';
 import type { SourcePosition } from './source-position.ts';
 import { describeError, request, validate } from './validation.ts';
 
-const MAX_PARTITION_BYTES = 4 << 20;
-const MAX_RESPONSE_BYTES = 10 << 20;
+/** The network reuses buffers of up to 4 MiB, which must also hold the partitions' headers. */
+const MAX_RESPONSE_BYTES = 3.5 * 1024 * 1024;
 const MAX_WAIT_MS = 500;
 /** How long the next request waits for busy partitions before it leaves them out. */
 const BUSY_WAIT_MS = 10;
@@ -30,7 +30,7 @@ export class SourceFetcher {
   readonly #leaderId: number;
   readonly #throttle: SourceThrottle;
   readonly #sleeper: Sleeper;
-  readonly #session = new FollowerSession(MAX_PARTITION_BYTES);
+  readonly #session = new FollowerSession(MAX_RESPONSE_BYTES);
   readonly #positions = new Map<string, Map<number, SourcePosition>>();
   readonly #topicNames = new Map<Uuid, string>();
   readonly #unvalidated = new Set<SourcePosition>();
