@@ -151,7 +151,11 @@ async function populate(broker: Server, topics: readonly string[]): Promise<void
 function withBroker<T>(use: (broker: Server) => Promise<T>): Promise<T> {
   return withDirectory(async (directory) => {
     const broker = await startBroker(directory);
-    return await use(broker).finally(() => broker.stop());
+    try {
+      return await use(broker);
+    } finally {
+      await broker.stop();
+    }
   });
 }
 
