@@ -22,6 +22,7 @@ class FakeLog {
   highWatermark = 0;
   offline = false;
   readonly corruption = { hasLostRecords: false };
+  readonly config = { mirror: null };
   epochs: [number, number][] = [];
   epochEnd: EpochEnd | null = null;
   readonly appends: { request: AppendRequest; done: AppendCallback }[] = [];

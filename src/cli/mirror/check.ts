@@ -67,7 +67,7 @@ function checkMechanism(properties: Readonly<Record<string, string>>, report: So
   const mechanism = properties['sasl.mechanism'] ?? '';
   if (!/^SASL/i.test(properties['security.protocol'] ?? '') || !/^[A-Z][\w-]+$/.test(mechanism)) return true;
   if (CLIENT_MECHANISMS.includes(mechanism)) return true;
-  report.block(
+  report.addBlocker(
     'unsupported-authentication',
     null,
     `${mechanism} is not supported. Use a listener with ${CLIENT_MECHANISMS.join(', ')} or mutual TLS.`,

@@ -63,7 +63,7 @@ async function checkBrokers(admin: Admin, connectMs: number, report: SourceRepor
   const checks = admin.knownBrokers.map(async (broker) => {
     const versions = await admin.apiVersions(broker.nodeId, connectMs).catch(asClientError);
     if (versions instanceof ClientError)
-      report.block(
+      report.addBlocker(
         'broker-unreachable',
         null,
         `Broker ${broker.nodeId} advertises ${formatAddress(broker)}, which is unreachable from this machine ` +
@@ -72,33 +72,45 @@ async function checkBrokers(admin: Admin, connectMs: number, report: SourceRepor
     else if (
       !versions.some(({ apiKey, maxVersion }) => apiKey === ApiKey.FETCH && maxVersion >= MIN_FETCH_VERSION)
     )
-      report.block('source-too-old', null, `Broker ${broker.nodeId} is older than Kafka 2.1. Upgrade it.`);
+      report.addBlocker(
+        'source-too-old',
+        null,
+        `Broker ${broker.nodeId} is older than Kafka 2.1. Upgrade it.`,
+      );
   });
   await Promise.all(checks);
 }
 
 function reportConnectionError({ reason, errorCode, message }: ClientError, report: SourceReport): void {
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM)
-    report.block(
+    report.addBlocker(
       'unsupported-authentication',
       null,
       `${message}. A mirror supports SCRAM, PLAIN, OAUTHBEARER and mutual TLS.`,
     );
   else if (errorCode === ErrorCode.SASL_AUTHENTICATION_FAILED)
-    report.block('authentication-failed', null, message);
+    report.addBlocker('authentication-failed', null, message);
   else if (reason === 'VERSION_UNSUPPORTED' || reason === 'MALFORMED_REQUEST')
-    report.block('source-too-old', null, `The source is a controller, or older than Kafka 2.1: ${message}.`);
-  else report.block('source-unavailable', null, `${message}. Check the address and security.protocol.`);
+    report.addBlocker(
+      'source-too-old',
+      null,
+      `The source is a controller, or older than Kafka 2.1: ${message}.`,
+    );
+  else report.addBlocker('source-unavailable', null, `${message}. Check the address and security.protocol.`);
 }
 
 function checkTopics(settings: MirrorSettings, report: SourceReport): void {
   if (report.topics.some(({ topicId }) => topicId === ZERO_UUID))
-    report.warn('no-topic-ids', null, 'The source has no topic IDs, so a recreated topic may go unnoticed.');
+    report.addWarning(
+      'no-topic-ids',
+      null,
+      'The source has no topic IDs, so a recreated topic may go unnoticed.',
+    );
   for (const { name, configs } of report.topics) {
     if (configs === null) continue;
     const warnIfShort = (code: string, config: string, valueMs: number): void => {
       if (valueMs >= 0 && valueMs < SHORT_RETENTION_MS)
-        report.warn(
+        report.addWarning(
           code,
           name,
           `${name} has ${config}=${valueMs}, and stops if the mirror lags by more. Raise it on the source.`,
@@ -107,7 +119,7 @@ function checkTopics(settings: MirrorSettings, report: SourceReport): void {
     warnIfShort('short-delete-retention', 'delete.retention.ms', deleteRetentionMsOf(configs) ?? -1);
     const format = configs.get('message.format.version') ?? '';
     if (/^0\.(8|9|10)\b/.test(format))
-      report.warn(
+      report.addWarning(
         'old-format-configured',
         name,
         `${name} has message.format.version=${format}. Raise it to 0.11 or later.`,
@@ -116,7 +128,7 @@ function checkTopics(settings: MirrorSettings, report: SourceReport): void {
     if (configs.get('cleanup.policy')?.includes('delete') === true)
       warnIfShort('short-retention', 'retention.ms', Number(configs.get('retention.ms')));
     if (name.endsWith('-repartition'))
-      report.warn(
+      report.addWarning(
         'purged-topic',
         name,
         `Kafka Streams may purge ${name} before it is copied. Use --skip-expired '.*-repartition'.`,
@@ -133,7 +145,7 @@ async function checkOverrides(admin: Admin, settings: MirrorSettings, report: So
         if (!isDefault && !handled.has(name)) omitted.push({ topic, config: name });
   for (const [config, uses] of Map.groupBy(omitted, (use) => use.config)) {
     const topics = someNames(uses.map(({ topic }) => topic));
-    report.warn(
+    report.addWarning(
       'config-not-copied',
       null,
       `${config} of ${topics} is not copied. Set it on the copies if you need it.`,
@@ -144,7 +156,7 @@ async function checkOverrides(admin: Admin, settings: MirrorSettings, report: So
 async function checkSecurity(admin: Admin, settings: MirrorSettings, report: SourceReport): Promise<void> {
   const [probe] = await admin.describeTopics([PROBE_TOPIC]);
   if (probe?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    report.warn(
+    report.addWarning(
       'topics-hidden',
       null,
       'The source does not grant Describe on all topics. Topics without it are not copied.',
@@ -157,14 +169,14 @@ async function checkSecurity(admin: Admin, settings: MirrorSettings, report: Sou
   ): void => {
     if (!(found instanceof ClientError)) {
       if (found.length > 0)
-        report.warn(code, null, `${pluralize(found.length, noun)} will not be copied. ${advice}`);
+        report.addWarning(code, null, `${pluralize(found.length, noun)} will not be copied. ${advice}`);
     } else if (found.errorCode !== ErrorCode.SECURITY_DISABLED)
-      report.warn(code, null, `${noun}s are not copied, and cannot be listed (${reasonOf(found)}).`);
+      report.addWarning(code, null, `${noun}s are not copied, and cannot be listed (${reasonOf(found)}).`);
   };
   const acls = await describeAcls(admin, {}).catch(asClientError);
   if (settings.includesAcl === null) warnIfAny('acls-not-selected', 'ACL', acls, 'Select them with --acls.');
   else if (acls instanceof ClientError)
-    report.block(
+    report.addBlocker(
       'acls-unreadable',
       null,
       `Cannot list the ACLs (${reasonOf(acls)}). Grant Describe on the cluster, or omit --acls.`,

@@ -20,18 +20,22 @@ export async function checkDestination(
 ): Promise<void> {
   const { clusterId, brokers } = await admin.describeCluster();
   if (settings.source.kind === 'cluster' && clusterId === report.clusterId)
-    return report.block('same-cluster', null, 'The source and the destination have the same cluster ID.');
+    return report.addBlocker(
+      'same-cluster',
+      null,
+      'The source and the destination have the same cluster ID.',
+    );
   await checkTopicNames(admin, settings, report);
   const copied = new Set(report.groupIds);
   const shared = (await groups.listGroups()).map(({ groupId }) => groupId).filter((id) => copied.has(id));
   if (shared.length > 0)
-    report.warn(
+    report.addWarning(
       'group-exists',
       null,
       `These groups exist on both sides, and are copied only while they are inactive on the destination: ${someNames(shared)}.`,
     );
   if ((settings.replicationFactor ?? 0) > brokers.length)
-    report.block(
+    report.addBlocker(
       'too-few-brokers',
       null,
       `The destination has only ${pluralize(brokers.length, 'broker')}. Lower --replication-factor.`,
@@ -44,7 +48,7 @@ export async function checkDestination(
   for (const { nodeId } of brokers)
     for (const { usableBytes } of await describeLogDirs(admin, nodeId)) freeBytes += usableBytes ?? Infinity;
   if (neededBytes > freeBytes)
-    report.warn(
+    report.addWarning(
       'disk-space',
       null,
       `The replicas need about ${formatBytes(neededBytes)}, but the destination has ${formatBytes(freeBytes)} free.`,
@@ -62,12 +66,12 @@ async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: S
     const local = existing.get(normalizeTopicName(name));
     if (local === undefined) continue;
     if (owners.has(name))
-      report.block('topic-exists', name, `Mirror ${owners.get(name)} already copies ${name}.`);
+      report.addBlocker('topic-exists', name, `Mirror ${owners.get(name)} already copies ${name}.`);
     else if (name === '_schemas' && (await isEmpty(admin, local))) continue;
     else if (settings.isFailback && local.name === name)
-      report.warn('topic-exists', name, `${name} is continued only if it ends where it was promoted.`);
+      report.addWarning('topic-exists', name, `${name} is continued only if it ends where it was promoted.`);
     else
-      report.block(
+      report.addBlocker(
         'topic-exists',
         name,
         `${local.name} exists on the destination. Delete it, or use --exclude-topic ${name}.`,

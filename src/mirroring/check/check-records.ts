@@ -33,7 +33,7 @@ export async function checkRecords(clients: SourceClients, report: SourceReport)
   const { admin, cluster, timeoutMs } = clients;
   const denied = await findUnreadable(admin, report.partitions);
   for (const topic of denied)
-    report.block(
+    report.addBlocker(
       'read-denied',
       topic,
       `The source denies Read on ${topic}. Grant it, or use --exclude-topic.`,
@@ -73,7 +73,7 @@ async function sampleLog(read: LogReader, target: SourcePartition, report: Sourc
     for (; ; position += batch.sizeBytes) {
       const magic = chunk.records[position + BatchField.magic] ?? CURRENT_MAGIC;
       if (magic < CURRENT_MAGIC) {
-        report.block(
+        report.addBlocker(
           'old-message-format',
           topic,
           `${topic}-${partition} has records in message format ${magic}, which cannot be mirrored. ` +
@@ -149,7 +149,7 @@ async function checkTransactions(
   if (!(search instanceof ClientError)) {
     const caveat = search.warning === null ? '' : ` ${search.warning}.`;
     for (const { topic, partition, transactionStart } of search.hanging)
-      report.block(
+      report.addBlocker(
         'hanging-transaction',
         topic,
         `${topic}-${partition} has a hanging transaction, which prevents promotion. On the source, run ` +
@@ -162,7 +162,7 @@ async function checkTransactions(
     const chunk = await clusterReader(cluster, { topic, partition }, { timeoutMs, maxBytes: 1 })(offset);
     if (!('records' in chunk) || !isCompleteBatch(chunk.records, 0)) continue;
     if (new BatchView().moveTo(chunk.records, 0).maxTimestamp > age.nowMs - age.olderThanMs) continue;
-    report.warn(
+    report.addWarning(
       'old-transaction',
       topic,
       `${topic}-${partition} has an old open transaction at offset ${offset}. If a later check reports the ` +

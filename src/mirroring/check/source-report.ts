@@ -27,11 +27,11 @@ export class SourceReport {
   readonly sizes = new Map<string, TopicSize>();
   readonly problems: MirrorProblem[] = [];
 
-  block(code: string, topic: string | null, message: string): void {
+  addBlocker(code: string, topic: string | null, message: string): void {
     this.problems.push({ code, severity: 'blocker', topic, message });
   }
 
-  warn(code: string, topic: string | null, message: string): void {
+  addWarning(code: string, topic: string | null, message: string): void {
     this.problems.push({ code, severity: 'warning', topic, message });
   }
 
@@ -41,7 +41,7 @@ export class SourceReport {
       await check();
     } catch (error) {
       if (!(error instanceof Error) || !isOperationalError(error)) throw error;
-      this.block('check-failed', null, `The check of ${subject} failed: ${error.message}.`);
+      this.addBlocker('check-failed', null, `The check of ${subject} failed: ${error.message}.`);
     }
   }
 }
@@ -62,9 +62,9 @@ export async function checkCatalog(
     const cause = isBucket ? 'is not in the bucket' : 'does not exist or lacks the Describe permission';
     for (const topic of namedTopics)
       if (!topics.some(({ name }) => name === topic))
-        report.block('unknown-topic', topic, `Topic ${topic} ${cause}.`);
+        report.addBlocker('unknown-topic', topic, `Topic ${topic} ${cause}.`);
     if (topics.length === 0)
-      report[isBucket ? 'block' : 'warn']('no-topics', null, 'The source has no selected topics.');
+      report[isBucket ? 'addBlocker' : 'addWarning']('no-topics', null, 'The source has no selected topics.');
     report.partitions = await catalog.offsets(topics);
   });
   if (report.topics.length === 0) return;
