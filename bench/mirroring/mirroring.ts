@@ -37,9 +37,10 @@ const SHAPES = [
 ];
 const IDLE_TOPICS = 200;
 const IDLE_PARTITIONS = 50;
-/** Both span every periodic task of a mirror, except the hourly checkpoint. */
-const IDLE_WARM_UP_SECONDS = 60;
-const IDLE_SECONDS = 120;
+/** Outlasts the first checkpoints, and the GC with which V8 shrinks its heap after the initial copy. */
+const IDLE_WARM_UP_SECONDS = 180;
+/** Spans every periodic task of a mirror, except the hourly checkpoint. */
+const IDLE_SECONDS = 300;
 const MAX_IDLE_PERCENT = 2;
 
 export async function mirroringRows(_baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
