@@ -1,6 +1,7 @@
 /** Ends the copy of a partition for a promotion or a failover. */
 import type { Steps } from '../../base/steps.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
+import type { MirrorSeal } from '../../protocol/mirrors/mirror-state.ts';
 import { SCHEMA_ID_GAP } from '../../protocol/mirrors/schema-id-gap.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
@@ -20,9 +21,8 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   const { log, state, topic, leaderEpoch } = replica;
   const { synced } = tracker;
   const isFailover = topic.phase === 'failing-over';
-  // The log may already end with abort markers. Only an unclean election makes it shorter than the seal.
   const isResumed =
-    isFailover && state.seal?.generation === topic.generation && state.seal.endOffset <= log.logEndOffset;
+    isFailover && state.seal?.generation === topic.generation && continuesSeal(replica, state.seal);
   const seal = isResumed
     ? state.seal
     : {
@@ -52,6 +52,18 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   if (error !== null) return `Cannot flush the local log: ${error.message}`;
   yield* replica.record({ seal: { ...seal, leaderEpoch }, synced });
   return null;
+}
+
+/**
+ * Whether only the seal's own records follow its end offset. An unclean election or a power loss can leave a
+ * log shorter, or bring back copied batches that were truncated.
+ */
+function continuesSeal({ log, host, partition }: MirrorReplica, seal: MirrorSeal): boolean {
+  const markerCount = seal.openTransactionCount - log.openTransactionCount;
+  const otherCount = log.logEndOffset - seal.endOffset - markerCount;
+  return (
+    markerCount >= 0 && (otherCount === 0 || (otherCount === 1 && partition.topic === host.schemasTopic))
+  );
 }
 
 function appendIdGap(replica: MirrorReplica): Steps<string | null> {
