@@ -487,8 +487,9 @@ export class PartitionLog extends ReadableLog {
     epochs.checkInvariants();
     offsets.checkInvariants();
     this.#lifecycle.checkInvariants();
-    // During a rebuild, the producer state may still reflect truncated batches.
-    if (this.#truncation?.isRebuilding !== true) producersIfAny?.checkInvariants(offsets.end);
+    // The producer state may still reflect truncated batches during a rebuild, or after its failure.
+    if (this.#truncation?.isRebuilding !== true && !this.offline)
+      producersIfAny?.checkInvariants(offsets.end);
     assert(
       segments.active.baseOffset <= offsets.end,
       'the active segment must not start above the log end offset',
