@@ -10,7 +10,8 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/features/metadata-version.ts';
 import {
   ADVERTISED_FEATURES,
-  MACHINES_MARKER, MIRRORS_MARKER,
+  MACHINES_MARKER,
+  MIRRORS_MARKER,
   PRODUCT_MARKER,
 } from '../metadata/features/supported-features.ts';
 

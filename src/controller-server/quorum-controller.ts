@@ -116,8 +116,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       random: environment.random.fork(),
       colocatedBrokerId: config.isBroker ? config.nodeId : null,
       kraftVersion: this.quorum,
-voterIds: () => this.quorum.voters.map(({ voterId }) => voterId),
-wallMs: () => environment.clock.wallMs(),
+      voterIds: () => this.quorum.voters.map(({ voterId }) => voterId),
+      wallMs: () => environment.clock.wallMs(),
       onAmbiguousElection: (election) =>
         this.#logger.warn(
           'Cannot tell a new leader epoch from a corrupt one; an unclean election is needed',

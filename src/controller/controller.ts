@@ -106,8 +106,8 @@ export class Controller {
       pendingElections: new Map(),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
-voterIds: options.voterIds ?? (() => options.configRules.staticVoterIds),
-wallMs: options.wallMs ?? (() => 0),
+      voterIds: options.voterIds ?? (() => options.configRules.staticVoterIds),
+      wallMs: options.wallMs ?? (() => 0),
     };
     this.#elections = new PeriodicElections(this.#context);
     this.#tokenSweeper = new ExpiredTokenSweeper(this.#context);
@@ -353,7 +353,8 @@ wallMs: options.wallMs ?? (() => 0),
       case ApiKey.UNREGISTER_CONTROLLER:
         return unregisterController(context, request.body);
       case ApiKey.ASSIGN_REPLICAS_TO_DIRS:
-if (request.body.mirrorCommand) return yield* handleMirrorCommand(context, request.body.mirrorCommand);
+        if (request.body.mirrorCommand)
+          return yield* handleMirrorCommand(context, request.body.mirrorCommand);
         return yield* assignReplicasToDirs(context, request.body);
       default:
         return unreachable(request);

@@ -21,7 +21,11 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
-import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER } from '../../metadata/features/supported-features.ts';
+import {
+  ADVERTISED_FEATURES,
+  LOG_REPORTS_MARKER,
+  MIRRORS_MARKER,
+} from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';

@@ -26,7 +26,11 @@ export function registerController(
   const { controllerId, incarnationId, listeners, features } = request;
   const nodeRejection = mirrorSupportProblem(state.image, controllerId, request);
   if (nodeRejection !== null)
-    return { records: [], nodeRejection, response: responseFor(ErrorCode.UNSUPPORTED_VERSION, nodeRejection) };
+    return {
+      records: [],
+      nodeRejection,
+      response: responseFor(ErrorCode.UNSUPPORTED_VERSION, nodeRejection),
+    };
   const record = metadataRecord('RegisterControllerRecord', {
     controllerId,
     incarnationId,

@@ -21,7 +21,10 @@ export function* handleMirrorCommand(
   payload: Buffer,
 ): Steps<ControllerResult<InputOf<typeof MirrorCommandResponse>>> {
   const command = parseCommand(payload);
-  const outcome = typeof command === 'string' ? apiError(ErrorCode.INVALID_REQUEST, command) : yield* apply(context, command);
+  const outcome =
+    typeof command === 'string'
+      ? apiError(ErrorCode.INVALID_REQUEST, command)
+      : yield* apply(context, command);
   const mirrorResult =
     'errorCode' in outcome
       ? emptyResult(outcome.errorCode, outcome.errorMessage)

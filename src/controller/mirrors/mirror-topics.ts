@@ -3,27 +3,56 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
-import { mirrorEntries, mirrorTopicState, parsePartitionState } from '../../metadata/mirrors/mirror-records.ts';
+import {
+  mirrorEntries,
+  mirrorTopicState,
+  parsePartitionState,
+} from '../../metadata/mirrors/mirror-records.ts';
 import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
 import { MAX_NEW_PARTITIONS } from '../../metadata/topics/topic-limits.ts';
 import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
-import { INITIAL_PARTITION_STATE, isWritablePhase, type MirrorDefinition, type MirrorTopicState } from '../../protocol/mirrors/mirror-state.ts';
+import {
+  INITIAL_PARTITION_STATE,
+  isWritablePhase,
+  type MirrorDefinition,
+  type MirrorTopicState,
+} from '../../protocol/mirrors/mirror-state.ts';
 import { setTopicConfigs } from '../configs/alter-configs.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { apiError } from '../controller-request.ts';
 import { addPartitions, createTopics } from '../topics/topic-requests.ts';
-import { fencedTopic, ITEMS_PER_STEP, markerRecord, MAX_VALUE_BYTES, mirrorOf, nextPart, NO_CHANGE, type Outcome, type RecordGroup, removeEntries, staleError, stateRecord } from './mirror-changes.ts';
+import {
+  fencedTopic,
+  ITEMS_PER_STEP,
+  markerRecord,
+  MAX_VALUE_BYTES,
+  mirrorOf,
+  nextPart,
+  NO_CHANGE,
+  type Outcome,
+  type RecordGroup,
+  removeEntries,
+  staleError,
+  stateRecord,
+} from './mirror-changes.ts';
 
 type Attachment = CommandOf<'attach-topic'>;
 
 /** Bounds what a faulty source can make the controller create. */
 const MAX_PARTITIONS = 200_000;
-const TOO_MANY_PARTITIONS = apiError(ErrorCode.POLICY_VIOLATION, `A mirror topic can have at most ${MAX_PARTITIONS} partitions.`);
+const TOO_MANY_PARTITIONS = apiError(
+  ErrorCode.POLICY_VIOLATION,
+  `A mirror topic can have at most ${MAX_PARTITIONS} partitions.`,
+);
 
 /** The topic becomes read-only in the batch that creates or adopts it. Further partitions may follow. */
-export function* attachTopic(context: ControllerContext, definition: MirrorDefinition, command: Attachment): Steps<Outcome> {
+export function* attachTopic(
+  context: ControllerContext,
+  definition: MirrorDefinition,
+  command: Attachment,
+): Steps<Outcome> {
   const { mirror, topic: name, adoption } = command;
   const { configs, topics } = context.state.image;
   if (!isValidTopicName(name) || isBrokerOwnedTopic(name))
@@ -36,7 +65,8 @@ export function* attachTopic(context: ControllerContext, definition: MirrorDefin
   if (topic !== undefined && state?.topicId === topic.id && state.sourceTopicId === command.sourceTopicId)
     return yield* grow(context, topic, command.partitionCount);
   const owner = mirrorOf(context, name);
-  if (owner !== undefined) return apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic ${name} already exists in mirror ${owner}.`);
+  if (owner !== undefined)
+    return apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic ${name} already exists in mirror ${owner}.`);
   if (definition.isPaused) return apiError(ErrorCode.INVALID_UPDATE_VERSION, `Mirror ${mirror} is paused.`);
   if (adoption === null) return yield* createTopic(context, command);
   if (topic?.id !== adoption.topicId) return staleError(name);
@@ -53,16 +83,22 @@ export function* updateTopic(context: ControllerContext, command: CommandOf<'upd
   if (attached.state.sourceDeleteRetentionMs !== sourceDeleteRetentionMs)
     records.push(stateRecord([mirror], name, { ...attached.state, sourceDeleteRetentionMs }));
   const growth = yield* grow(context, attached.topic, command.partitionCount);
-  return 'errorCode' in growth ? growth : { ...growth, records: [...records, ...growth.records], isAtomic: true };
+  return 'errorCode' in growth
+    ? growth
+    : { ...growth, records: [...records, ...growth.records], isAtomic: true };
 }
 
-export function* updatePartitions(context: ControllerContext, { mirror, updates }: CommandOf<'update-partitions'>): Steps<Outcome> {
+export function* updatePartitions(
+  context: ControllerContext,
+  { mirror, updates }: CommandOf<'update-partitions'>,
+): Steps<Outcome> {
   const records = new Map<string, MetadataRecord>();
   for (const [i, update] of updates.entries()) {
     if ((i + 1) % ITEMS_PER_STEP === 0) yield;
     const { topic, partition, leaderEpoch, state } = update;
     const key = `${topic}-${partition}`;
-    if (fencedTopic(context, mirror, update)?.topic.partition(partition)?.leaderEpoch !== leaderEpoch) continue;
+    if (fencedTopic(context, mirror, update)?.topic.partition(partition)?.leaderEpoch !== leaderEpoch)
+      continue;
     const text = mirrorEntries(context.state.image.configs, mirror, topic).get(String(partition));
     if (state.version !== parsePartitionState(text).version + 1 || records.has(key)) continue;
     if (Buffer.byteLength(JSON.stringify(state)) > MAX_VALUE_BYTES)
@@ -91,9 +127,17 @@ function* createTopic(context: ControllerContext, command: Attachment): Steps<Ou
   };
 }
 
-function* adoptTopic(context: ControllerContext, command: Attachment, topic: TopicImage, endOffsets: readonly number[]): Steps<Outcome> {
+function* adoptTopic(
+  context: ControllerContext,
+  command: Attachment,
+  topic: TopicImage,
+  endOffsets: readonly number[],
+): Steps<Outcome> {
   if (endOffsets.length !== topic.partitionCount || command.partitionCount < topic.partitionCount)
-    return apiError(ErrorCode.INVALID_PARTITIONS, `Cannot adopt ${topic.name}: its ${topic.partitionCount} partition(s) do not match the source's.`);
+    return apiError(
+      ErrorCode.INVALID_PARTITIONS,
+      `Cannot adopt ${topic.name}: its ${topic.partitionCount} partition(s) do not match the source's.`,
+    );
   const configRecords = setTopicConfigs(context, topic.name, configList(command));
   if ('errorCode' in configRecords) return configRecords;
   // Partition states have no effect until the topic is attached, so they can precede it in several parts.
@@ -106,7 +150,11 @@ function* adoptTopic(context: ControllerContext, command: Attachment, topic: Top
   };
 }
 
-function* adoptedStates(context: ControllerContext, { mirror, topic }: Attachment, endOffsets: readonly number[]): IterableIterator<RecordGroup> {
+function* adoptedStates(
+  context: ControllerContext,
+  { mirror, topic }: Attachment,
+  endOffsets: readonly number[],
+): IterableIterator<RecordGroup> {
   const entries = mirrorEntries(context.state.image.configs, mirror, topic);
   for (const partition of entries.keys())
     if (Number(partition) >= endOffsets.length) yield [stateRecord([mirror, topic], partition, null)];
@@ -135,7 +183,11 @@ function attachmentRecords(context: ControllerContext, command: Attachment, topi
 function* grow(context: ControllerContext, topic: TopicImage, partitionCount: number): Steps<Outcome> {
   if (partitionCount <= topic.partitionCount) return NO_CHANGE;
   const count = Math.min(partitionCount, topic.partitionCount + MAX_NEW_PARTITIONS);
-  const records = yield* addPartitions(context, { name: topic.name, count, assignments: null }, MAX_NEW_PARTITIONS);
+  const records = yield* addPartitions(
+    context,
+    { name: topic.name, count, assignments: null },
+    MAX_NEW_PARTITIONS,
+  );
   return 'errorCode' in records ? records : { records, isAtomic: true, isPartial: count < partitionCount };
 }
 

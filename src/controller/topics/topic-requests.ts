@@ -103,7 +103,7 @@ export function deleteTopics(
       });
     } else {
       records.push(metadataRecord('RemoveTopicRecord', { topicId: topic.id }));
-for (const record of deletedTopicRecords(context, topic.name)) records.push(record);
+      for (const record of deletedTopicRecords(context, topic.name)) records.push(record);
       responses.push({ name: topic.name, topicId: topic.id, ...apiError(ErrorCode.NONE) });
     }
   }
@@ -125,7 +125,8 @@ export function* createPartitions(
     reported.add(topic.name);
     const outcome =
       counts.get(topic.name) === 1
-        ? (readOnlyError(context, topic.name) ?? (yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)))
+        ? (readOnlyError(context, topic.name) ??
+          (yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)))
         : apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.');
     if ('errorCode' in outcome) {
       results.push({ name: topic.name, ...outcome });

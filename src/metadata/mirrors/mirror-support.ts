@@ -10,7 +10,11 @@ export function supportsMirrors(node: Registration): boolean {
 }
 
 /** Returns why a node cannot join the cluster, or null. */
-export function mirrorSupportProblem({ configs }: MetadataImage, nodeId: number, node: Registration): string | null {
+export function mirrorSupportProblem(
+  { configs }: MetadataImage,
+  nodeId: number,
+  node: Registration,
+): string | null {
   const [mirror] = mirrorEntries(configs).keys();
   if (mirror === undefined || supportsMirrors(node)) return null;
   return (
