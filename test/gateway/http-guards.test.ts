@@ -150,6 +150,7 @@ test('read-only mode rejects every route that is not declared read-only', async 
     'exportRecordsWithBody',
     'listCompatibilityLevels',
     'planReassignment',
+    'previewCutover',
     'previewOffsetReset',
     'previewReplay',
     'previewSkip',

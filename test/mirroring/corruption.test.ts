@@ -26,6 +26,7 @@ test('the batches before a corrupt one are copied', async () => {
 });
 
 test('the scrubber accepts padding and gaps, and segments that have them are repaired', async () => {
+  expectErrors('replica.corrupt');
   const brokers = [11, 12];
   const settings = { 'odradek.log.scrub.interval.ms': '5000', 'log.cleaner.enable': 'false' };
   const mirror = await startPair({ settings: { 'log.cleaner.backoff.ms': '200' } }, { brokers, settings });

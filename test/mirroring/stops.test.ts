@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StopCause } from '../../src/protocol/mirrors/mirror-state.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
 
 async function startMirrored(configs = {}, settings = {}) {
@@ -52,6 +53,7 @@ test('an unclean election is detected after a restart, although the source has g
 });
 
 test('a divergence prevents a failback, even after a resume while the source was down', async () => {
+  expectErrors('log.records_missing_at_end');
   const mirror = await startMirrored({ 'internal.segment.bytes': '100' });
   const { source, destination } = mirror;
   const { path } = leaderLog(source).segments[1]?.file ?? assert.fail();

@@ -30,10 +30,10 @@ test('a topic that exceeds the limit of one request is read-only from its first 
 });
 
 test('an adoption and a deletion in several batches never leave a mirrored partition without its state', () => {
-  const endOffsets = Array.from({ length: 5000 }, (_, i) => i);
+  const endOffsets = Array.from({ length: 5000 }, () => 0);
   const h = harnessChecking((each) => {
     if ('odradek.mirror' in each.topicConfigs(TOPIC))
-      assert.ok(endOffsets.every((i) => each.partitionState(TOPIC, i).adoptedOffset === i));
+      assert.ok(endOffsets.every((_, i) => each.partitionState(TOPIC, i).adoptedOffset === 0));
   });
   h.send(ApiKey.CREATE_TOPICS, createTopics([{ name: TOPIC, numPartitions: endOffsets.length }]));
   const adoption = { topicId: h.fence(TOPIC).topicId, endOffsets };

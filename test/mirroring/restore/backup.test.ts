@@ -6,6 +6,7 @@ import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs
 import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
 import { encodeLines } from '../../../src/mirroring/bucket/backup-documents.ts';
 import { bucketSide } from '../../../src/mirroring/verify/readable-side.ts';
+import { expectErrors } from '../../harness/error-guard.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { verify } from '../cli/verify-fixture.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
@@ -236,6 +237,7 @@ test('the copy of a partition whose only replica was lost is kept', async () => 
 
 for (const [index, remaining] of ['1', '0'].entries())
   test(`the copy is kept if the only replica loses segment ${index} of two, until it is discarded`, async () => {
+    expectErrors('log.records_missing_between_segments', 'log.records_missing_at_end');
     const { cluster, store, topicId, write, awaitBackup } = await startCompacted({ 'segment.ms': '100' });
     for (const key of 'ab') await write(key);
     await awaitBackup();
