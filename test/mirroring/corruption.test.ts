@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
 
 function corruptLastByte(disk: VirtualDisk, path: string) {
