@@ -111,7 +111,8 @@ export class ThirdPartyTransactions {
     });
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (line === 'done') this.#onTransactionEnd?.();
-      else this.#observe(line, read);
+      // kcat writes each field separately, so killing it can truncate its last line.
+      else if (!this.#isClosed) this.#observe(line, read);
     });
     return child;
   }
