@@ -54,7 +54,7 @@ export interface MirroringScenario {
   readonly cutover: 'promote' | 'failover';
   /**
    * The state of the source at the cutover. With `settled`, the random faults end first and the mirror must
-   * catch up. With `lost`, the source is gone for good.
+   * catch up. With `lost`, the source fails permanently.
    */
   readonly ending: 'settled' | 'draining' | 'writing' | 'lost';
 }

@@ -255,7 +255,7 @@ export function assignMaxTimestamp(
 export const FIRST_IMPORTED_PRODUCER_ID = 2 ** 52;
 /**
  * All schema registries write with this ID and continue its sequence from the log (ADR 47), so a mirror keeps
- * it. Controllers allocate IDs upwards from 0 and never reach it.
+ * it. It is above the IDs that controllers allocate.
  */
 export const REGISTRY_PRODUCER_ID = 0x000f_5343_4845_4d41;
 

@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import type { VerificationGuard } from '../log/producer/verification-guard.ts';
 
-/** Rejects a client's write to a mirror topic. No client retries it. */
+/** Rejects a client's write to a mirror topic. It is not retriable. */
 export const READ_ONLY_ERROR = ErrorCode.POLICY_VIOLATION;
 
 /** An append to the leader by a producer, a coordinator or a mirror. */

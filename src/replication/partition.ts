@@ -110,7 +110,7 @@ export class Partition {
     return this.#log?.config.mirror ?? null;
   }
 
-  /** Whether this is the leader, and the log of every electable replica ends where its own does. */
+  /** Whether this is the leader, and the log of every in-sync replica ends where its own does. */
   get hasConverged(): boolean {
     const { state } = this.#leader;
     const endOffset = this.#log?.logEndOffset;

@@ -42,6 +42,8 @@ export class SourceFetcher {
   #isRunning = false;
   /** How many sinks are still reading the last response. */
   #readerCount = 0;
+  /** A failed write, which ends its sink, may still be reading the response. */
+  #canRecycle = true;
   #requestCount = 0;
   /** The last request whose response covered all partitions of the session. */
   #confirmed = { request: 0, sentMs: 0 };
@@ -146,6 +148,7 @@ export class SourceFetcher {
       throw responseError('Fetch', response.errorCode);
     this.#throttledUntilMs = clock.monotonicMs() + Math.min(response.throttleTimeMs, MAX_THROTTLE_MS);
     let frame: Buffer | null = null;
+    this.#canRecycle = true;
     for (const { topic, topicId, partitions } of response.responses) {
       const positions = this.#positions.get(topic || (this.#topicNames.get(topicId) ?? ''));
       for (const data of partitions) {
@@ -168,7 +171,7 @@ export class SourceFetcher {
         if (position.firstRequest <= sent.request) this.#write(position, NO_RECORDS, sent.sentMs);
     }
     while (this.#readerCount > 0 && !this.#cluster.closed) yield* this.#sleeper.sleep(MAX_WAIT_MS);
-    if (frame !== null && this.#readerCount === 0) network.recycle(frame);
+    if (frame !== null && this.#readerCount === 0 && this.#canRecycle) network.recycle(frame);
     if (this.#writing.size > 0) yield* this.#sleeper.sleep(BUSY_WAIT_MS);
     if (this.#writing.size > 0) this.#lastExclusionMs = clock.monotonicMs();
     for (const position of this.#writing) this.#session.exclude(position);
@@ -193,13 +196,19 @@ export class SourceFetcher {
     this.#unfetched.delete(position);
     this.#writing.add(position);
     this.#readerCount++;
-    position.sink.write(records, position.offsets, () => this.#onReady(position), this.#onReleased);
+    position.sink.write(
+      records,
+      position.offsets,
+      () => this.#onReady(position),
+      () => this.#onReleased(position),
+    );
     position.offsetsMs = sentMs;
   }
 
-  readonly #onReleased = (): void => {
+  #onReleased({ sink }: SourcePosition): void {
+    if (sink.isEnded) this.#canRecycle = false;
     if (--this.#readerCount === 0) this.#sleeper.wake();
-  };
+  }
 
   #onReady(position: SourcePosition): void {
     if (!position.sink.isEnded) {

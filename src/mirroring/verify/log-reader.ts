@@ -12,7 +12,7 @@ export type LogChunk =
   | {
       readonly records: Buffer;
       readonly highWatermark: number;
-      /** What a `read_committed` consumer is told to skip, if it can read these records. */
+      /** The aborted transactions of a `read_committed` fetch, if it can read these records. */
       readonly aborted?: readonly AbortedTransaction[];
     }
   /** The log no longer has the offsets from the requested one up to this one. */

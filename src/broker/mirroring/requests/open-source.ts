@@ -16,7 +16,7 @@ export interface SourcePorts extends SecurityPorts {
 }
 
 /**
- * Reads the mirror's secrets anew, but does not contact the source.
+ * Resolves the mirror's secrets on every call, but does not contact the source.
  * @throws BrokerError `CONFIG_INVALID`, whose message contains no secrets
  */
 export function openSource(
