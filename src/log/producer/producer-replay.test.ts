@@ -83,3 +83,26 @@ test('a later snapshot replaces a replay that meets a corrupt batch', () => {
       assert.equal(harness.log().corruption.takeMissingOffset(), offset);
     }
 });
+
+test('a snapshot from before the first segment does not reopen a finished transaction', () => {
+  const harness = new LogHarness({ config: { segmentBytes: 100 } }).open();
+  const { disk, clock, compute } = harness;
+  const snapshotAt = (offset: number) => `${STEM.slice(0, -1)}${offset}.snapshot`;
+  const records = [{ type: 'COMMIT', coordinatorEpoch: 0 } as const];
+  const marker = buildControlBatch({ ...PRODUCER, timestampMs: clock.wallMs(), records }, compute);
+  const log = harness.log();
+  harness.produce(log, harness.batch(1, { ...PRODUCER, baseSequence: 0, transactional: true }));
+  harness.produce(log, marker, { origin: 'coordinator' });
+  harness.produce(log, harness.batch(1));
+  harness.waitUntilIdle(log);
+  const stale = Buffer.from(disk.readFile(snapshotAt(1)));
+  log.advanceLogStart(2);
+  clock.runFor(1000);
+  harness.crash('process');
+  // As after a crash between the checkpoint of the log start offset and the snapshot of the last roll.
+  disk.remove(snapshotAt(2));
+  disk.replaceFile(snapshotAt(1), stale, assert.ifError);
+  clock.runFor(100);
+  const { logStartOffset, logEndOffset, openTransactionCount } = harness.open().log();
+  assert.deepEqual([logStartOffset, logEndOffset, openTransactionCount], [2, 3, 0]);
+});

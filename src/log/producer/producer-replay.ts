@@ -62,13 +62,13 @@ function applyBatch(
  * @throws DiskError
  */
 export function* dropExpiredProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {
-  if (producers.size === 0 || !snapshots.offsets.includes(offset)) return;
+  if (producers.size === 0) return;
   const retained = new Set<number>();
-  const snapshot = yield* snapshots.newest(offset, ({ producerId }) => {
+  const snapshot = yield* snapshots.at(offset, ({ producerId }) => {
     retained.add(producerId);
     return null;
   });
-  if (snapshot?.offset !== offset) return;
+  if (snapshot === null) return;
   yield* producers.removeIf((entry) => !entry.hasOpenTransaction && !retained.has(entry.producerId));
 }
 
@@ -86,16 +86,16 @@ export function* replayProducers(
   endOffset: number,
 ): Steps<number | null> {
   const { producers, snapshots, scanner, nowMs, filter } = source;
-  const committedOffset = Math.min(
-    endOffset,
-    Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
-  );
+  // An earlier snapshot would reopen the transactions whose markers were in the deleted segments.
+  const startOffset = segments[0]?.baseOffset ?? endOffset;
+  const committedOffset = Math.min(endOffset, Math.max(source.highWatermark, startOffset));
   // If there is no snapshot at or below the high watermark, replay the whole log if the high watermark is in
   // the first segment. Otherwise fall back to the newest snapshot.
   const isCommittedInFirstSegment = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
-  const committedSnapshot = yield* snapshots.newest(committedOffset, filter);
+  const committedSnapshot = yield* snapshots.newest(startOffset, committedOffset, filter);
   const snapshot =
-    committedSnapshot ?? (isCommittedInFirstSegment ? null : yield* snapshots.newest(endOffset, filter));
+    committedSnapshot ??
+    (isCommittedInFirstSegment ? null : yield* snapshots.newest(startOffset, endOffset, filter));
   producers.transactions.setHighWatermark(source.highWatermark);
   yield* producers.load(snapshot?.entries ?? [], nowMs);
   let replayFromOffset = snapshot?.offset ?? 0;
@@ -126,9 +126,8 @@ function* loadSnapshotAbove(
   offset: number,
   endOffset: number,
 ): Steps<number | null> {
-  if (!snapshots.offsets.some((candidate) => candidate > offset && candidate <= endOffset)) return null;
-  const snapshot = yield* snapshots.newest(endOffset, filter);
-  if (snapshot === null || snapshot.offset <= offset) return null;
+  const snapshot = yield* snapshots.newest(offset + 1, endOffset, filter);
+  if (snapshot === null) return null;
   yield* producers.load(snapshot.entries, nowMs);
   return snapshot.offset;
 }

@@ -11,6 +11,12 @@ import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
+interface StoredSnapshot {
+  readonly offset: number;
+  readonly bytes: Buffer;
+  readonly entries: ProducerEntry[];
+}
+
 /** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
   /** Null while the log is being loaded. */
@@ -91,12 +97,11 @@ export class SnapshotStore {
   }
 
   /**
-   * Returns the encoded snapshot for `offset`, or null if it is missing or corrupt.
+   * Returns the snapshot for `offset`, or null if it is missing or corrupt.
    * @throws DiskError
    */
-  *read(offset: number): Steps<Buffer | null> {
-    const snapshot = this.#offsets.includes(offset) ? yield* this.newest(offset, () => null) : null;
-    return snapshot?.offset === offset ? snapshot.bytes : null;
+  at(offset: number, filter?: EntryFilter): Steps<StoredSnapshot | null> {
+    return this.newest(offset, offset, filter);
   }
 
   #replace(
@@ -116,16 +121,13 @@ export class SnapshotStore {
   }
 
   /**
-   * Returns the newest valid snapshot at or below `offset`, or null. Deletes any corrupt snapshots that it
-   * finds.
+   * Returns the newest valid snapshot in `[minOffset, maxOffset]`, or null. Deletes the corrupt snapshots
+   * that it finds.
    * @throws DiskError
    */
-  *newest(
-    offset: number,
-    filter?: EntryFilter,
-  ): Steps<{ readonly offset: number; readonly bytes: Buffer; readonly entries: ProducerEntry[] } | null> {
+  *newest(minOffset: number, maxOffset: number, filter?: EntryFilter): Steps<StoredSnapshot | null> {
     for (const candidate of this.#offsets.toReversed()) {
-      if (candidate > offset) continue;
+      if (candidate < minOffset || candidate > maxOffset) continue;
       for (const path of this.#existingPaths(candidate)) {
         try {
           const bytes = this.#disk.readFile(path);

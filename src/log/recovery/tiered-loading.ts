@@ -69,7 +69,6 @@ export function checkFirstSnapshot(
 export function* skipLostBatches(context: LoadContext, offset: number): Steps<void> {
   const { request, snapshots, producers, resources } = context;
   if (request.config.tiering === null) return;
-  const snapshot = yield* snapshots.newest(offset);
-  if (snapshot?.offset === offset)
-    yield* producers.load(snapshot.entries, resources.environment.clock.wallMs());
+  const snapshot = yield* snapshots.at(offset);
+  if (snapshot !== null) yield* producers.load(snapshot.entries, resources.environment.clock.wallMs());
 }

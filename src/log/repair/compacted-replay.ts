@@ -21,9 +21,9 @@ export function* startingState(
 ): Steps<ProducerEntry[] | null> {
   const isFirst = baseOffset <= core.segments.first.baseOffset;
   // A snapshot above the high watermark omits transactions that still limit the last stable offset.
-  if (!isFirst && (baseOffset > highWatermark || !core.snapshots.offsets.includes(baseOffset))) return null;
-  const snapshot = yield* core.snapshots.newest(baseOffset, filter);
-  if (snapshot?.offset !== baseOffset) return isFirst ? [] : null;
+  if (!isFirst && baseOffset > highWatermark) return null;
+  const snapshot = yield* core.snapshots.at(baseOffset, filter);
+  if (snapshot === null) return isFirst ? [] : null;
   if (!core.gaps.mayBeSparse(baseOffset)) return snapshot.entries;
   // A transaction that has ended since may have been compacted away with its marker, and would stay open.
   for (const entry of snapshot.entries) {
@@ -57,15 +57,15 @@ export function* mergeSnapshot(
   { producers, snapshots, highWatermark, nowMs, filter }: Required<ReplaySource>,
   offset: number,
 ): Steps<void> {
-  if (offset > highWatermark || !snapshots.offsets.includes(offset)) return;
-  const snapshot = yield* snapshots.newest(offset, (stored) => {
+  if (offset > highWatermark) return;
+  const snapshot = yield* snapshots.at(offset, (stored) => {
     if (stored.hasOpenTransaction) return null;
     const replayed = producers.get(stored.producerId);
     if (replayed === null) return filter(stored);
     // Even an expired entry supersedes the replayed one.
     return isAhead(stored, replayed) ? (filter(stored) ?? stored) : null;
   });
-  if (snapshot?.offset !== offset) return;
+  if (snapshot === null) return;
   const superseded = new Set(snapshot.entries.map(({ producerId }) => producerId));
   const others = [...producers.entries()].filter(({ producerId }) => !superseded.has(producerId));
   yield* producers.load(others.concat(snapshot.entries), nowMs);

@@ -245,9 +245,10 @@ export class LocalTier {
     try {
       if (core.offline || offset < segments.first.baseOffset) throw this.#canceled();
       const earlier = segments.all().filter(({ baseOffset }) => baseOffset < offset);
-      bytes = yield* snapshots.read(offset);
+      bytes = (yield* snapshots.at(offset, () => null))?.bytes ?? null;
       if (bytes === null) {
-        if (isFirstSnapshotNeeded(core) && !snapshots.offsets.some((other) => other <= offset))
+        const baseOffset = earlier[0]?.baseOffset ?? offset;
+        if (isFirstSnapshotNeeded(core) && (yield* snapshots.newest(baseOffset, offset, () => null)) === null)
           throw this.#corrupt('the first producer snapshot is lost');
         const producers = new ProducerStateManager<never>(resources.producerExpiration);
         const nowMs = resources.environment.clock.wallMs();
