@@ -8,7 +8,7 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 import { cachedQuota } from './connection-quota-cache.ts';
 import type { ResolvedQuota, QuotaName, QuotaTable } from './resolve-quota.ts';
 import { QuotaMeters } from './quota-meters.ts';
-import { TokenBucket } from './token-bucket.ts';
+import { TokenBucket } from '../../base/token-bucket.ts';
 import { TokenBucketMutationQuota } from './mutation-quota.ts';
 
 /** CPU milliseconds per second that correspond to a `request_percentage` of 1. */

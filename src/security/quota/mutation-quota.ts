@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MAX_THROTTLE_MS, type MeteredRequest, type MutationQuota } from '../quotas.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import type { Metered } from './quota-meters.ts';
-import type { TokenBucket } from './token-bucket.ts';
+import type { TokenBucket } from '../../base/token-bucket.ts';
 
 /** The first version of each API that supports THROTTLING_QUOTA_EXCEEDED. */
 const FIRST_STRICT_VERSIONS: Readonly<Record<number, number>> = {

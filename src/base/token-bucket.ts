@@ -1,7 +1,6 @@
 /**
- * The token bucket behind the controller mutation quota (KIP-599). It refills at a constant rate, up to a
- * window's worth of tokens. The balance may go negative, and callers use `debtMs` to reject or throttle
- * requests until the debt is repaid.
+ * Refills at a constant rate, up to a window's worth of tokens (as in KIP-599). The balance may go negative,
+ * and callers use `debtMs` to reject or throttle requests until the debt is repaid.
  */
 export class TokenBucket {
   readonly #windowSeconds: number;
