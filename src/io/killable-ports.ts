@@ -109,7 +109,7 @@ export class KillablePorts implements NodePorts {
 
   #guardedNetwork(): Network {
     const { network } = this.#ports;
-    // Promise continuations from startup can still run after the kill.
+    // Promise continuations can still run after the kill.
     const networkIfAlive = (): Network => {
       if (!this.#liveness.isAlive) throw new BrokerError('KILLED', 'the node was killed');
       return network;
@@ -119,7 +119,8 @@ export class KillablePorts implements NodePorts {
       socketBytes: (usesTls) => network.socketBytes?.(usesTls) ?? 0,
       listen: (options) =>
         networkIfAlive().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
-      connect: (options) => network.connect({ ...options, handler: this.#guardedHandler(options.handler) }),
+      connect: (options) =>
+        networkIfAlive().connect({ ...options, handler: this.#guardedHandler(options.handler) }),
       send: (connection, parts) => network.send(connection, parts),
       setCredits: (connection, credits) => network.setCredits(connection, credits),
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
