@@ -5,6 +5,8 @@ import type { StopCause } from '../protocol/mirrors/mirror-state.ts';
 export interface SourceOffsets {
   readonly logStartOffset: number;
   readonly highWatermark: number;
+  /** Only for a cluster: the replica that was read. */
+  readonly brokerId?: number;
   /** Only for a bucket: no record was removed after this time. */
   readonly compactedMs?: number;
 }

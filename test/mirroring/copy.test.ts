@@ -249,3 +249,18 @@ test('compaction keeps the schema ID gap of every failover', async () => {
     '2:x',
   ]);
 });
+
+test('batches that add up to more than a fetch, or exceed one, are copied intact', async () => {
+  const mirror = await startPair();
+  const { source, destination } = mirror;
+  await source.createTopic('t', [[1]], { 'max.message.bytes': '6000000' });
+  const values = [1, 1, 1, 1, 5, 1].map((megabytes, i) => String(i).repeat(megabytes * 1e6));
+  await produce(source, values);
+  await mirror.create();
+  await mirror.catchUp();
+  const copied = await consume(destination);
+  assert.deepEqual(
+    copied.map((record, i) => record === `${i}:${values[i]}`),
+    values.map(() => true),
+  );
+});

@@ -1,10 +1,11 @@
-/** Copying while the destination lacks replicas or memory. */
+/** Copying while the destination lacks replicas, memory or disk space. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
 
 /** Writes a batch at each offset, each from another producer. */
@@ -97,5 +98,55 @@ test('new producers are copied only as fast as their state expires once its memo
   await source.runFor(1000);
   assert.equal(leaderLog(destination).producerCount, 1000);
   assert.match((await mirror.partition()).progress?.problem ?? '', /memory for producer state/);
+  await mirror.catchUp();
+});
+
+test("a failover's markers do not count as copied on a leader that knows more transactions", async () => {
+  const mirror = await startPair({}, { brokers: [11, 12] });
+  const { source, destination } = mirror;
+  const logOf = (id: number) => destination.broker(id).partition('t', 0)?.log;
+  await source.createTopic('t', [[1]]);
+  for (const transactionalId of ['x', 'y']) {
+    const producer = source.producer({ transactionalId });
+    await source.wait(producer.begin());
+    await produce(source, ['open'], producer);
+  }
+  await mirror.create();
+  await mirror.catchUp();
+  await source.wait(source.admin.deleteRecords([{ ...T0, offset: 1 }]));
+  await source.runFor(2000);
+  const original = destination.partition('t').leader;
+  const added = original === 11 ? 12 : 11;
+  await destination.wait(alterReassignments(destination.admin, [{ ...T0, replicas: [added, original] }]));
+  await destination.runFor(2000);
+  await destination.wait(electLeaders(destination.admin, 'preferred', [T0]));
+  await mirror.catchUp();
+  assert.deepEqual([logOf(added)?.openTransactionCount, logOf(original)?.openTransactionCount], [1, 2]);
+  const killOnceReplicated = () => {
+    if (logOf(original)?.logEndOffset === 3) destination.node(added).kill();
+    else destination.clock.schedule(destination.nowMs + 0.1, killOnceReplicated);
+  };
+  destination.internet.block('n11', 'n12');
+  await mirror.requestCutover('failover');
+  destination.internet.heal();
+  killOnceReplicated();
+  await destination.runFor(20_000);
+  await mirror.waitUntil('it is writable', ({ topics }) => topics[0]?.phase === 'failed-over');
+  assert.deepEqual([(await mirror.partition()).seal?.endOffset, logOf(original)?.lastStableOffset], [2, 4]);
+});
+
+test('downloads that a full disk makes futile are limited to 8 MiB per second', async () => {
+  expectErrors('log.append_failed');
+  const mirror = await startPair();
+  const { source, destination } = mirror;
+  await source.createTopic('t', [[1]], { 'max.message.bytes': '20000000' });
+  await mirror.create();
+  await mirror.catchUp();
+  destination.disk(11).isFull = (path) => path.includes('/t-0/');
+  await produce(source, ['x'.repeat(12 << 20)]);
+  await source.runFor(2200);
+  const bytesOut = source.broker(1).partition('t', 0)?.topicTraffic.bytesOut ?? assert.fail();
+  assert.equal(Math.round(bytesOut / (12 << 20)), 2);
+  destination.disk(11).isFull = null;
   await mirror.catchUp();
 });

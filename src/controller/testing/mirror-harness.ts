@@ -122,6 +122,7 @@ export class MirrorHarness extends ControllerHarness {
       const seal = {
         generation,
         leaderEpoch,
+        origin: { leaderEpoch, endOffset: 5 },
         endOffset: 5,
         sourceEndOffset: 5,
         openTransactions: [],

@@ -13,6 +13,7 @@ import type { SyncTracker } from './sync-tracker.ts';
 
 /** Other partitions share the fetched buffer, so it is dropped if the controller takes longer. */
 const MAX_EPOCH_WAIT_MS = 250;
+const SEVERAL_BROKERS = -1;
 
 export interface SessionOwner {
   readonly replica: MirrorReplica;
@@ -235,7 +236,9 @@ export class CopySession implements RecordSink {
     if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
     if (!this.#replica.admitsProducers(copied.bytes))
       return this.interrupt("The broker's memory for producer state is full until some producers expire");
-    if (copied.epochs !== state.epochs && !(yield* this.#recordEpochs(copied.epochs))) return;
+    const brokerId = this.#initialBrokerId(offsets);
+    const isRecorded = copied.epochs === state.epochs && brokerId === state.sourceBrokerId;
+    if (!isRecorded && !(yield* this.#recordEpochs(copied.epochs, brokerId))) return;
     let { bytes } = copied;
     let failure = yield* this.#replica.append(bytes);
     if (failure !== null) bytes = intactPrefix(bytes, host.compute);
@@ -250,6 +253,15 @@ export class CopySession implements RecordSink {
     this.interrupt(`The source sent a corrupt batch header at or after offset ${this.#nextOffset}`);
   }
 
+  /** What `sourceBrokerId` must be before records with these offsets are appended. */
+  #initialBrokerId({ brokerId }: SourceOffsets): number | null {
+    const { state, topic } = this.#replica;
+    const isInitial = this.#owner.tracker.synced === null;
+    if (brokerId === undefined || topic.sourceDeleteRetentionMs === null || !isInitial)
+      return state.sourceBrokerId;
+    return this.#isEmpty || brokerId === state.sourceBrokerId ? brokerId : SEVERAL_BROKERS;
+  }
+
   /**
    * Stops and returns false if the records that the source has removed below `sparseEndOffset` may include
    * the tombstone or the marker of a record that was copied.
@@ -259,13 +271,24 @@ export class CopySession implements RecordSink {
     const retentionMs = topic.sourceDeleteRetentionMs;
     if (sparseEndOffset < 0 || retentionMs === null || this.#isEmpty) return true;
     if (sparseEndOffset <= state.uncheckedEndOffset) return true;
-    const behindMs =
-      (offsets.compactedMs ?? host.clock.wallMs()) -
-      Math.max(this.#owner.tracker.synced?.timeMs ?? 0, state.startedMs ?? 0);
-    if (behindMs <= retentionMs) return true;
+    const { synced } = this.#owner.tracker;
+    const horizonMs = (offsets.compactedMs ?? host.clock.wallMs()) - retentionMs;
+    const isBehind = Math.max(synced?.timeMs ?? 0, state.startedMs ?? 0) < horizonMs;
+    // Replicas compact independently: this one may have removed a record and its tombstone long ago.
+    const hasSwitched =
+      synced === null &&
+      this.#initialBrokerId(offsets) === SEVERAL_BROKERS &&
+      (log.segments.findLast(({ sizeBytes }) => sizeBytes > 0)?.maxTimestampMs ?? -1) < horizonMs;
+    if (!isBehind && !hasSwitched) return true;
+    const retention = `delete.retention.ms (${retentionMs})`;
+    const condition = isBehind
+      ? `while this copy was more than ${retention} behind`
+      : `and changed its leader during the initial copy of records older than ${retention}`;
+    const firstId = isBehind ? SEVERAL_BROKERS : (state.sourceBrokerId ?? SEVERAL_BROKERS);
     const reason =
-      `The source has compacted records after offset ${log.logEndOffset - 1} while this copy was more than ` +
-      `delete.retention.ms (${retentionMs}) behind, so tombstones and transaction markers may be gone.`;
+      `The source has compacted records after offset ${log.logEndOffset - 1} ${condition}, so tombstones ` +
+      'and transaction markers may be gone.' +
+      (firstId === SEVERAL_BROKERS ? '' : ` A plain resume works once source broker ${firstId} leads again.`);
     const loss = { startOffset: log.logEndOffset, endOffset: offsets.highWatermark };
     // Without its marker, a transaction would share the outcome of the producer's next one.
     this.#end(newStop('tombstones-expired', reason, log.openTransactionCount > 0 ? null : loss));
@@ -301,12 +324,19 @@ export class CopySession implements RecordSink {
   }
 
   /** Returns false if they have not been recorded in time. */
-  *#recordEpochs(epochs: readonly SourceEpoch[]): Steps<boolean> {
+  *#recordEpochs(
+    epochs: readonly SourceEpoch[],
+    sourceBrokerId = this.#replica.state.sourceBrokerId,
+  ): Steps<boolean> {
     const replica = this.#replica;
     this.#isRecordingEpochs = true;
-    replica.propose(this.#isEmpty ? { epochs, startedMs: replica.host.clock.wallMs() } : { epochs });
+    const startedMs = this.#isEmpty ? replica.host.clock.wallMs() : replica.state.startedMs;
+    replica.propose({ epochs, sourceBrokerId, startedMs });
     yield* replica.sleep(MAX_EPOCH_WAIT_MS);
-    return replica.proposal === null && replica.state.epochs.join() === epochs.join();
+    const { proposal, state } = replica;
+    return (
+      proposal === null && state.epochs.join() === epochs.join() && state.sourceBrokerId === sourceBrokerId
+    );
   }
 
   *#commit(offsets: SourceOffsets): Steps<void> {

@@ -21,18 +21,8 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   const { log, state, topic, leaderEpoch } = replica;
   const { synced } = tracker;
   const isFailover = topic.phase === 'failing-over';
-  const isResumed =
-    isFailover && state.seal?.generation === topic.generation && continuesSeal(replica, state.seal);
-  const seal = isResumed
-    ? state.seal
-    : {
-        generation: topic.generation,
-        leaderEpoch: -1,
-        endOffset: log.logEndOffset,
-        sourceEndOffset: tracker.source?.highWatermark ?? null,
-        openTransactions: replica.openTransactions(),
-        openTransactionCount: log.openTransactionCount,
-      };
+  const seal = currentSeal(replica, tracker);
+  const isResumed = seal === state.seal;
   const lacksIdGap =
     replica.partition.topic === replica.host.schemasTopic &&
     log.logEndOffset <= seal.endOffset + seal.openTransactionCount;
@@ -55,15 +45,30 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
 }
 
 /**
- * Whether only the seal's own records follow its end offset. An unclean election or a power loss can leave a
- * log shorter, or bring back copied batches that were truncated.
+ * Returns the stored seal if it still describes the log. An unclean election or a power loss can leave a log
+ * shorter, or bring back copied batches that were truncated.
  */
-function continuesSeal({ log, host, partition }: MirrorReplica, seal: MirrorSeal): boolean {
-  const markerCount = seal.openTransactionCount - log.openTransactionCount;
-  const otherCount = log.logEndOffset - seal.endOffset - markerCount;
-  return (
-    markerCount >= 0 && (otherCount === 0 || (otherCount === 1 && partition.topic === host.schemasTopic))
-  );
+function currentSeal(replica: MirrorReplica, tracker: SyncTracker): MirrorSeal {
+  const { log, state, topic, leaderEpoch } = replica;
+  const { logEndOffset, openTransactionCount } = log;
+  const stored =
+    topic.phase === 'failing-over' && state.seal?.generation === topic.generation ? state.seal : null;
+  const origin = stored?.origin ?? { leaderEpoch, endOffset: logEndOffset };
+  const { epoch, endOffset: epochEnd = logEndOffset } = log.endOffsetForEpoch(origin.leaderEpoch) ?? {};
+  const endOffset = epoch === origin.leaderEpoch ? Math.min(epochEnd, origin.endOffset) : epochEnd;
+  // Once markers have been written, the log no longer shows which transactions were open.
+  if (stored !== null && endOffset < logEndOffset)
+    return stored.endOffset === endOffset ? stored : { ...stored, leaderEpoch: -1, endOffset };
+  if (stored?.endOffset === endOffset && stored.openTransactionCount === openTransactionCount) return stored;
+  return {
+    generation: topic.generation,
+    leaderEpoch: -1,
+    origin,
+    endOffset,
+    sourceEndOffset: tracker.source?.highWatermark ?? stored?.sourceEndOffset ?? null,
+    openTransactions: replica.openTransactions(),
+    openTransactionCount,
+  };
 }
 
 function appendIdGap(replica: MirrorReplica): Steps<string | null> {

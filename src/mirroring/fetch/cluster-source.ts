@@ -3,15 +3,16 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { METADATA } from '../../client/apis.ts';
 import { ClientError, responseError } from '../../client/client-error.ts';
-import type { Cluster } from '../../client/cluster.ts';
+import type { Cluster, Target } from '../../client/cluster.ts';
 import type { StopCause } from '../../protocol/mirrors/mirror-state.ts';
 import type { RecordSink, RecordSource, SourceThrottle } from '../record-source.ts';
 import { Sleeper } from '../sleeper.ts';
 import { SourceFetcher } from './source-fetcher.ts';
+import { SourceMembership } from './source-membership.ts';
 import { SourcePosition } from './source-position.ts';
 import { describeError, request } from './validation.ts';
 
-/** A deposed leader that is cut off from its controller keeps responding without an error. */
+/** A leader with stale metadata does not know that it has been replaced. */
 const METADATA_MAX_AGE_MS = 30_000;
 const MIN_LOOKUP_INTERVAL_MS = 100;
 /** A broker's metadata may be stale, so it must contradict the copy for this long before that stops. */
@@ -30,6 +31,9 @@ export class ClusterSource implements RecordSource {
   readonly #positions = new Map<RecordSink, SourcePosition>();
   /** When the current series of mismatches began, by topic ID, topic and partition. */
   readonly #mismatches = new Map<string, number>();
+  readonly #membership: SourceMembership;
+  /** A broker that has reported a change of the source's brokers. */
+  #refreshFrom: number | null = null;
   #isIdle = false;
 
   constructor(cluster: Cluster, clusterId: string, throttle: SourceThrottle) {
@@ -37,6 +41,9 @@ export class ClusterSource implements RecordSource {
     this.#clusterId = clusterId;
     this.#throttle = throttle;
     this.#sleeper = new Sleeper(cluster.ports.clock);
+    this.#membership = new SourceMembership(cluster, (brokerId, listed) =>
+      this.#onBrokersListed(brokerId, listed),
+    );
     runSteps(cluster.ports.clock, this.#run(), (error) => {
       if (error !== null) throw error;
     });
@@ -56,12 +63,15 @@ export class ClusterSource implements RecordSource {
 
   confirmedMs(sink: RecordSink): number {
     const position = this.#positions.get(sink);
-    return position === undefined ? 0 : this.#fetcherOf(position).confirmedMs(position);
+    if (position === undefined) return 0;
+    const leaseEndMs = this.#membership.leaseEndMs(position.leaderId);
+    return Math.min(this.#fetcherOf(position).confirmedMs(position), leaseEndMs);
   }
 
   close(): void {
     this.#cluster.close();
     this.#sleeper.close();
+    this.#membership.close();
     for (const fetcher of this.#fetchers.values()) fetcher.close();
   }
 
@@ -72,6 +82,13 @@ export class ClusterSource implements RecordSource {
     return fetcher;
   }
 
+  #onBrokersListed(brokerId: number, listed: ReadonlySet<number>): void {
+    const lacksLeader = [...this.#fetchers].some(([id, { isEmpty }]) => !isEmpty && !listed.has(id));
+    if (!lacksLeader && [...listed].every((id) => this.#cluster.metadata.brokers.has(id))) return;
+    this.#refreshFrom = brokerId;
+    if (this.#isIdle) this.#sleeper.wake();
+  }
+
   *#run(): Steps<void> {
     const { clock } = this.#cluster.ports;
     for (let refreshMs = 0; !this.#cluster.closed; ) {
@@ -79,12 +96,14 @@ export class ClusterSource implements RecordSource {
       if (this.#isIdle) yield* this.#sleeper.sleep(Math.max(0, refreshMs - clock.monotonicMs()));
       this.#isIdle = false;
       yield* this.#sleeper.sleep(MIN_LOOKUP_INTERVAL_MS);
-      const isRefresh = clock.monotonicMs() >= refreshMs;
+      const target = this.#refreshFrom ?? 'any';
+      this.#refreshFrom = null;
+      const isRefresh = target !== 'any' || clock.monotonicMs() >= refreshMs;
       if (isRefresh) refreshMs = clock.monotonicMs() + METADATA_MAX_AGE_MS;
       const sinks = [...this.#unassigned, ...(isRefresh ? this.#positions.keys() : [])];
       this.#unassigned.clear();
       try {
-        if (sinks.length > 0) yield* this.#lookUp(sinks);
+        if (sinks.length > 0) yield* this.#lookUp(target, sinks);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         for (const sink of sinks)
@@ -93,10 +112,10 @@ export class ClusterSource implements RecordSource {
     }
   }
 
-  *#lookUp(sinks: readonly RecordSink[]): Steps<void> {
+  *#lookUp(target: Target, sinks: readonly RecordSink[]): Steps<void> {
     const cluster = this.#cluster;
     const topics = [...new Set(sinks.map(({ topic }) => topic))].map((name) => ({ name }));
-    const response = yield* request(cluster, 'any', METADATA_WITH_EPOCHS, {
+    const response = yield* request(cluster, target, METADATA_WITH_EPOCHS, {
       topics,
       allowAutoTopicCreation: false,
     });
@@ -104,7 +123,7 @@ export class ClusterSource implements RecordSource {
     const clusterId = response.clusterId ?? '';
     if (clusterId === this.#clusterId) {
       cluster.metadata.apply(response);
-      this.#connectToRandomBroker();
+      this.#membership.start();
     }
     for (const sink of sinks) {
       if (sink.isEnded) continue;
@@ -117,21 +136,6 @@ export class ClusterSource implements RecordSource {
         );
       yield;
     }
-  }
-
-  /** Lookups use open connections, which must not all lead to one broker with stale metadata. */
-  #connectToRandomBroker(): void {
-    const cluster = this.#cluster;
-    const ids = [...cluster.metadata.brokers.keys()];
-    const id = ids[cluster.ports.random.below(Math.max(1, ids.length))];
-    if (id !== undefined && cluster.pendingRequestCount(id) === 0)
-      cluster.send(
-        id,
-        METADATA,
-        () => ({ topics: [], allowAutoTopicCreation: false }),
-        {},
-        () => undefined,
-      );
   }
 
   #assign(sink: RecordSink): void {

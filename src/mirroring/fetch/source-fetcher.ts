@@ -57,6 +57,10 @@ export class SourceFetcher {
     this.#sleeper = new Sleeper(cluster.ports.clock);
   }
 
+  get isEmpty(): boolean {
+    return this.#positions.size === 0;
+  }
+
   add(position: SourcePosition): void {
     const { topic, topicId, partition } = position;
     this.#positions.set(
@@ -185,7 +189,7 @@ export class SourceFetcher {
       return position.sink.interrupt(
         "The source's replica.selector.class does not allow fetching from the leader",
       );
-    position.offsets = { logStartOffset, highWatermark };
+    position.offsets = { logStartOffset, highWatermark, brokerId: this.#leaderId };
     this.#write(position, data.records ?? NO_RECORDS, sentMs);
   }
 

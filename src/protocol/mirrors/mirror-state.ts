@@ -82,6 +82,8 @@ export interface MirrorSeal {
   readonly generation: number;
   /** The leader epoch in which the seal was completed, or -1 while abort markers are being written. */
   readonly leaderEpoch: number;
+  /** The leader epoch in which sealing began, and the log end offset then. No later epoch has copies. */
+  readonly origin: { readonly leaderEpoch: number; readonly endOffset: number };
   /** The promotion offset: every record below it was copied from the source. */
   readonly endOffset: number;
   /** The last known high watermark of the source, or null if this leader never reached the source. */
@@ -104,6 +106,8 @@ export interface MirrorPartitionState {
   readonly synced: { readonly offset: number; readonly timeMs: number } | null;
   /** When copying began. */
   readonly startedMs: number | null;
+  /** The source broker of the initial copy, or -1 if it had several. Kept only for a compacted topic. */
+  readonly sourceBrokerId: number | null;
   /** The most recent range of skipped offsets, and the number of all of them. */
   readonly skipped: (OffsetRange & { readonly totalCount: number }) | null;
   /** An operator has accepted that tombstones below this offset may be missing. */
@@ -119,6 +123,7 @@ export const INITIAL_PARTITION_STATE: MirrorPartitionState = {
   epochs: [],
   synced: null,
   startedMs: null,
+  sourceBrokerId: null,
   skipped: null,
   uncheckedEndOffset: 0,
   stop: null,

@@ -41,6 +41,7 @@ const partitionState = struct<MirrorPartitionState>({
   epochs: list(when((value) => Array.isArray(value) && value.length === 3 && value.every(Number.isInteger))),
   synced: nullable(struct({ offset: int64, timeMs: time })),
   startedMs: nullable(time),
+  sourceBrokerId: nullable(int32),
   skipped: nullable(struct({ ...RANGE, totalCount: int64 })),
   uncheckedEndOffset: int64,
   stop: nullable(
@@ -50,6 +51,7 @@ const partitionState = struct<MirrorPartitionState>({
     struct<MirrorSeal>({
       generation: index,
       leaderEpoch: int32,
+      origin: struct({ leaderEpoch: index, endOffset: int64 }),
       endOffset: int64,
       sourceEndOffset: nullable(int64),
       openTransactions: list(struct({ sourceProducerId: int64, firstOffset: int64 })),

@@ -1,0 +1,70 @@
+/** Source brokers that disagree with each other. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { electLeaders } from '../../src/client/admin/elections.ts';
+import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
+
+async function cutOffLeader() {
+  const mirror = await startPair({ brokers: [1, 2] });
+  const { source } = mirror;
+  await source.createTopic('t', [[1, 2]]);
+  await produce(source, ['a']);
+  await mirror.create();
+  await mirror.catchUp();
+  source.internet.block('n1', 'n2');
+  source.internet.block('n1', 'n9');
+  return mirror;
+}
+
+test('the mirror leaves a leader that does not know that it was replaced', async () => {
+  const { source, destination } = await cutOffLeader();
+  await source.waitUntil('2 leads', () => source.partition('t').leader === 2);
+  await produce(source, ['b'], source.producer({ bootstrap: ['n2:9092'], ignoreAdvertisedListeners: true }));
+  await source.runFor(5000);
+  assert.deepEqual(await consume(destination), ['0:a', '1:b']);
+});
+
+test('a leader that no other broker confirms does not count as in sync', async () => {
+  const mirror = await cutOffLeader();
+  const { source } = mirror;
+  source.internet.block('n11', 'n2');
+  await source.waitUntil('2 leads', () => source.partition('t').leader === 2);
+  const replacedMs = source.clock.wallMs();
+  await source.runFor(10_000);
+  const { progress } = await mirror.partition();
+  assert.equal(progress?.lagRecords, null);
+  assert.ok((progress.syncedMs ?? Infinity) < replacedMs);
+});
+
+test('an initial copy does not continue from a replica that has removed a tombstone', async () => {
+  const mirror = await startPair({
+    brokers: [1, 2],
+    nodeSettings: (id) => ({ 'log.cleaner.enable': String(id === 2) }),
+  });
+  const { source, destination } = mirror;
+  await source.createTopic('t', [[1, 2]], {
+    'cleanup.policy': 'compact',
+    'internal.segment.bytes': '1200',
+    'delete.retention.ms': '40000',
+    'min.cleanable.dirty.ratio': '0',
+  });
+  const large = (keys: string) => keys.split('').map((key) => key.repeat(1000));
+  await produce(source, large('abcdefgh'));
+  await source.wait(source.producer().send({ ...T0, key: 'a', value: null }));
+  for (const keys of ['ij', 'kl']) {
+    await produce(source, large(keys));
+    await source.runFor(60_000);
+  }
+  await mirror.create({ 'throttle.bytes.per.second': '1024' });
+  await source.runFor(3000);
+  await source.stopNode(1);
+  await mirror.waitUntil('it stops', ({ topics }) => topics[0]?.partitions[0]?.progress?.state === 'stopped');
+  assert.match((await mirror.partition()).stop?.message ?? '', /changed its leader during the initial copy/);
+  assert.equal(leaderLog(destination).logEndOffset, 8);
+  await source.startNode(1);
+  await source.waitUntil('1 is in sync', () => source.partition('t').isr.length === 2);
+  await source.wait(electLeaders(source.admin, 'preferred', [T0]));
+  await mirror.resume();
+  await mirror.catchUp();
+  assert.ok((await consume(destination)).includes('8:null'));
+});
