@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import type { Admin } from '../../../src/client/admin/admin.ts';
 import { changeMirror, cutOver } from '../../../src/client/admin/mirror-admin.ts';
 import { avroRecord, type RegistryApi, startTestRegistry } from '../../harness/gateway/registry.ts';
+import { expectErrors } from '../../harness/error-guard.ts';
 import { retryUntilPasses } from '../../harness/wait.ts';
 import { SchemasPartition } from '../../../src/gateway/registry/store/schemas-partition.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
@@ -55,7 +56,8 @@ describe('a mirrored schemas topic', { concurrency: true }, () => {
     );
   });
 
-  test('a failover skips the IDs of lost schemas, even if no registry ever saw the mirror', async (t) => {
+  test('a failover skips the IDs of lost schemas, even if no registry saw the mirror or the topic is lost', async (t) => {
+    expectErrors('registry.schemas_lost');
     const { source, destination, admin, createMirror } = await startPair(t, SCHEMAS_TOPIC);
     await source.produce('_schemas', version('a', 7, A));
     await createMirror();
@@ -70,6 +72,13 @@ describe('a mirrored schemas topic', { concurrency: true }, () => {
     const { api: restarted } = startTestRegistry(t, destination.bootstrapServers);
     assert.equal((await restarted.register('c', C)).id, 100_009);
     assert.equal((await restarted.register('a', A)).id, 7);
+
+    await admin.deleteTopics(['_schemas']);
+    await awaitMode(restarted, { mode: 'READONLY' });
+    await restarted.ok('POST /restore');
+    const { api: later } = startTestRegistry(t, destination.bootstrapServers);
+    assert.equal((await later.register(':.unused:b', B)).id, 100_001);
+    assert.equal((await later.register(':.lost:c', C)).id, 100_002);
   });
 
   test('empty batches in place of expired records are skipped', async (t) => {

@@ -42,6 +42,8 @@ export const DEFAULT_MODE = 'READWRITE';
 /** The version number that stands for a subject's latest version. */
 export const LATEST = -1;
 const MAX_ID = 0x7fff_ffff;
+/** Its highest ID is a lower bound for that of every context. Real contexts start with a period. */
+const ALL_CONTEXTS = '*';
 
 export class RegistryState {
   readonly #timeline = new Timeline();
@@ -58,8 +60,6 @@ export class RegistryState {
   /** By context: the highest ID ever seen, and the highest ID in a `MAX_ID` record. */
   readonly #maxIds = this.#timeline.createMap<string, number>();
   readonly #recordedMaxIds = this.#timeline.createMap<string, number>();
-  /** Applies to contexts without IDs. Only brokers write `ID_GAP`, so it is never speculated. */
-  #skippedIds = 0;
   /** For each key, its spellings that have a value in the log, as Latin-1 so that any bytes survive. */
   readonly #spellings = this.#timeline.createMap<string, readonly string[]>();
 
@@ -118,10 +118,10 @@ export class RegistryState {
   }
 
   maxId(context: string): number {
-    return this.#maxIds.get(context) ?? this.#skippedIds;
+    return Math.max(this.#maxIds.get(context) ?? 0, this.#maxIds.get(ALL_CONTEXTS) ?? 0);
   }
 
-  /** Includes deleted contexts. */
+  /** Includes deleted contexts, and `ALL_CONTEXTS` after an ID gap. */
   contextsWithIds(): string[] {
     return [...this.#maxIds.view().keys()];
   }
@@ -226,8 +226,9 @@ export class RegistryState {
   /** Takes at most half of the IDs that remain. */
   #skipIds(count: number): void {
     const advance = (id: number): number => id + Math.min(count, Math.floor((MAX_ID - id) / 2));
-    for (const context of this.contextsWithIds()) this.#observeId(context, advance(this.maxId(context)));
-    this.#skippedIds = advance(this.#skippedIds);
+    const contexts = this.contextsWithIds().filter((context) => context !== ALL_CONTEXTS);
+    // The lower bound moves last, so that no context skips twice.
+    for (const context of [...contexts, ALL_CONTEXTS]) this.#observeId(context, advance(this.maxId(context)));
   }
 
   #observeId(context: string, id: number): void {
