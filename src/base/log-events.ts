@@ -6,6 +6,7 @@ export type LogEvent =
   | 'acl.decision'
   | 'acl.decisions_suppressed'
   | 'backup.failed'
+  | 'backup.kept'
   | 'broker.controlled_shutdown_failed'
   | 'broker.controller_request_failed'
   | 'broker.fenced'

@@ -99,7 +99,13 @@ export class MirrorCopier implements CopyHost {
       const access = openSource();
       if (access.kind === 'cluster')
         return new ClusterSource(new Cluster(ports, access.options), definition.sourceClusterId, throttle);
-      return new BucketSource({ ...access, ports, throttle, pollMs: settings.syncIntervalMs });
+      return new BucketSource({
+        ...access,
+        ports,
+        throttle,
+        backupId: definition.sourceClusterId,
+        pollMs: settings.syncIntervalMs,
+      });
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return `Broker ${this.brokerId} cannot use the mirror's settings: ${error.message}`;

@@ -79,7 +79,7 @@ export const ACLS = {
 };
 
 export const GROUPS = {
-  header: isObject,
+  header: objectOf({ corruptedMs: isInteger }),
   row: objectOf({
     groupId: isText,
     topicId: isUuid,
@@ -113,8 +113,8 @@ export const COPY = {
     rewrittenMs: isInteger,
     /** The ends of earlier copies, after which tombstones may have expired before the next backup. */
     lapsedOffsets: listOf(isCount),
-    /** Whether the partition's only replica may have lost some of these records. */
-    predatesLoss: isFlag,
+    /** The time of the latest corruption marker that has been handled, or 0. */
+    corruptedMs: isInteger,
   }),
   row: objectOf({
     name: isPartName,

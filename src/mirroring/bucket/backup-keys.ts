@@ -7,8 +7,8 @@ export const STATE_DIRECTORY = `${BACKUP_DIRECTORY}v1/state/`;
 export const COPIES_DIRECTORY = `${BACKUP_DIRECTORY}v1/copies/`;
 
 const VERSION_DIGITS = 16;
-const VERSION = /(?:^|\/)(\d{16})-(\d{16})-(\d+)-(\d+)\.[a-z.]+$/;
-const DOCUMENT_PATH = /^([^/]+)\/([^/]+)\/\d{16}-\d{16}-\d+-\d+\.jsonl\.gz$/;
+const VERSION = /(?:^|\/)(\d{16})-(\d{16})-(\d+)-(\d+)\.[a-z\d.]+$/;
+const DOCUMENT_PATH = /^([^/]+)\/([^/]+)\/\d{16}-\d{16}-\d+-\d+(?:\.(\d{1,15})\.kept)?\.jsonl\.gz$/;
 
 /** Makes a key unique, and sorts it after those that it replaces. */
 export interface ObjectVersion {
@@ -30,13 +30,34 @@ export function parseVersion(key: string): ObjectVersion | null {
   return rank === undefined ? null : { rank, sequence, brokerId, metadataOffset };
 }
 
-export function parseDocumentKey(
-  keyPrefix: string,
-  key: string,
-): { readonly backupId: string; readonly name: string } | null {
+/** The formatted version in a key, which sorts in the order of writing. */
+export function versionOf(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1).replace(/\..*/, '');
+}
+
+export interface DocumentKey {
+  readonly key: string;
+  readonly backupId: string;
+  readonly name: string;
+  /** Set for a version that is kept because its log had lost records by that time. */
+  readonly keptMs: number | null;
+}
+
+export function parseDocumentKey(keyPrefix: string, key: string): DocumentKey | null {
   const directory = keyPrefix + STATE_DIRECTORY;
-  const [, backupId, name = ''] = DOCUMENT_PATH.exec(key.slice(directory.length)) ?? [];
-  return backupId !== undefined && key.startsWith(directory) ? { backupId, name } : null;
+  const [, backupId, name = '', kept] = DOCUMENT_PATH.exec(key.slice(directory.length)) ?? [];
+  if (backupId === undefined || !key.startsWith(directory)) return null;
+  return { key, backupId, name, keptMs: kept === undefined ? null : Number(kept) };
+}
+
+export function keptKeyOf(key: string, keptMs: number): string {
+  return key.replace(/jsonl\.gz$/, `${keptMs}.kept.$&`);
+}
+
+/** `BACKUP_ID@TIME` selects the documents from before the losses that were found from that time on. */
+export function parseSelector(selector: string): Pick<DocumentKey, 'backupId' | 'keptMs'> {
+  const [, backupId = selector, kept] = /^(.+)@(\d+)$/.exec(selector) ?? [];
+  return { backupId, keptMs: kept === undefined ? null : Number(kept) };
 }
 
 /** @param instanceId the topic ID of `__remote_log_metadata`, which differs even if a cluster ID is reused */

@@ -3,12 +3,12 @@ import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { SourceError } from '../source-catalog.ts';
 import { type DocumentOf, GROUPS, HEARTBEAT, TOPICS } from './backup-documents.ts';
-import { BACKUP_DIRECTORY, instanceIdOf } from './backup-keys.ts';
+import { BACKUP_DIRECTORY, instanceIdOf, parseSelector } from './backup-keys.ts';
 import { isBadObject } from './bucket-steps.ts';
 import type { BucketView } from './bucket-view.ts';
 
 export interface BackupChoice {
-  /** Empty to use only the segments. By default, the bucket must have at most one backup. */
+  /** See `parseSelector`. Empty to use only the segments. By default, there must be at most one backup. */
   readonly backupId?: string | undefined;
   /** Whether the destination has this topic. Its own uploads and its backup are ignored. */
   readonly isLocalTopic?: ((topicId: Uuid) => boolean) | undefined;
@@ -36,7 +36,7 @@ export function* selectBackup(
       `${BACKUP_DIRECTORY} has an unknown format; upgrade Odradek, or select a backup with --backup`,
     );
   if (backupId === undefined && ids.length === 0) return null;
-  const id = backupId ?? (ids.length === 1 ? (ids[0] as string) : '');
+  const id = parseSelector(backupId ?? (ids.length === 1 ? (ids[0] as string) : '')).backupId;
   const topics = yield* view.document(id, 'topics', TOPICS);
   const otherTopicIds = new Set<Uuid>();
   const choices: string[] = [];

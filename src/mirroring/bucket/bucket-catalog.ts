@@ -23,7 +23,15 @@ import {
 } from './backup-selection.ts';
 import { isBucketFailure } from './bucket-steps.ts';
 import { type BucketOptions, BucketView, POLL_MS_PER_LIST_REQUEST } from './bucket-view.ts';
-import { chooseTopics, latest, loadTopics, problemsOf, type StoredTopic, warning } from './stored-topics.ts';
+import {
+  chooseTopics,
+  keptWarnings,
+  latest,
+  loadTopics,
+  problemsOf,
+  type StoredTopic,
+  warning,
+} from './stored-topics.ts';
 
 type TopicFilter = (topic: string) => boolean;
 
@@ -151,9 +159,10 @@ export class BucketCatalog implements SourceCatalog {
       topics.push(newestRecordMs < 0 ? topic : { ...topic, newestRecordMs });
       yield;
     }
+    if (backup !== null) problems.push(...keptWarnings(view, backup.id, topics));
     this.#topics = new Map(chosen.map((stored) => [stored.topic.name, stored]));
     const backupMs = backup && (yield* backupTime(view, backup.id, backup.topics));
-    return { clusterId: backup?.id ?? '', topics, backupMs, problems };
+    return { clusterId: this.#options.backupId ?? backup?.id ?? '', topics, backupMs, problems };
   }
 
   *#readOffsets(topics: readonly SourceTopic[]): Steps<SourcePartition[]> {

@@ -6,7 +6,14 @@ import { completeStore } from '../../io/object-store-steps.ts';
 import { parseManifestKey } from '../../tiering/layout/object-keys.ts';
 import { SourceError } from '../source-catalog.ts';
 import { MAX_PARTITION_COUNT } from './backup-documents.ts';
-import { BACKUP_DIRECTORY, COPIES_DIRECTORY, parseDocumentKey, STATE_DIRECTORY } from './backup-keys.ts';
+import {
+  BACKUP_DIRECTORY,
+  COPIES_DIRECTORY,
+  type DocumentKey,
+  parseDocumentKey,
+  parseSelector,
+  STATE_DIRECTORY,
+} from './backup-keys.ts';
 
 /** Each takes about 500 bytes of memory. */
 const MAX_SEGMENTS = 500_000;
@@ -21,8 +28,10 @@ export interface ListedTopic {
 
 export class BucketListing {
   readonly topics = new Map<Uuid, ListedTopic>();
-  /** The newest key of each document, by backup ID and name. */
+  /** The newest or selected key of each document, by backup ID and name. */
   readonly backups = new Map<string, Map<string, string>>();
+  /** The versions from before a loss, oldest first for each document. */
+  readonly kept: (DocumentKey & { readonly keptMs: number })[] = [];
   readonly manifestsWithoutLog = new Set<string>();
   /** Includes the topics that are not selected. */
   hasSegments = false;
@@ -54,14 +63,26 @@ export class BucketListing {
     }
   }
 
+  /** Replaces documents with the kept versions that a selector asks for. @throws SourceError */
+  selectKept(selector: string): void {
+    const { backupId, keptMs } = parseSelector(selector);
+    if (keptMs === null) return;
+    const selected = this.kept.filter((kept) => kept.backupId === backupId && kept.keptMs >= keptMs);
+    if (!selected.some((kept) => kept.keptMs === keptMs))
+      throw new SourceError(`The store has no backup ${selector}`);
+    for (const { name, key } of selected.reverse()) this.backups.get(backupId)?.set(name, key);
+  }
+
   /** Returns the key's directory if the rest of it need not be listed. */
   #add(key: string): string | null {
     const path = key.slice(this.#keyPrefix.length);
     if (path.startsWith(COPIES_DIRECTORY)) return COPIES_DIRECTORY;
     if (path.startsWith(BACKUP_DIRECTORY)) {
       this.hasUnknownFormat ||= !path.startsWith(STATE_DIRECTORY);
-      const { backupId, name = '' } = parseDocumentKey(this.#keyPrefix, key) ?? {};
-      if (backupId !== undefined)
+      const { backupId, name = '', keptMs = null } = parseDocumentKey(this.#keyPrefix, key) ?? {};
+      if (backupId === undefined) return null;
+      if (keptMs !== null) this.kept.push({ key, backupId, name, keptMs });
+      else
         this.backups.set(backupId, (this.backups.get(backupId) ?? new Map<string, string>()).set(name, key));
       return null;
     }

@@ -15,7 +15,7 @@ import {
   OFFSETS,
   type RowOf,
 } from './backup-documents.ts';
-import { COPIES_DIRECTORY, copyName } from './backup-keys.ts';
+import { COPIES_DIRECTORY, copyName, parseDocumentKey } from './backup-keys.ts';
 import { BucketListing } from './bucket-listing.ts';
 import { forEachConcurrently, isBadObject, isNotFound } from './bucket-steps.ts';
 import {
@@ -36,6 +36,8 @@ export interface BucketOptions {
   readonly ports: Pick<ClientPorts, 'clock' | 'compute'>;
   readonly store: ObjectStore;
   readonly keyPrefix: string;
+  /** See `BackupChoice`. */
+  readonly backupId?: string | undefined;
 }
 
 /**
@@ -66,6 +68,7 @@ export class BucketView {
       options,
       yield* new BucketListing(options.keyPrefix, isSelected).load(options.store),
     );
+    view.listing.selectKept(options.backupId ?? '');
     if (previous !== null) yield* view.#inherit(previous.#cache);
     for (const [backupId, documents] of view.listing.backups)
       for (const name of documents.keys())
@@ -118,19 +121,26 @@ export class BucketView {
         return this.#cache.get(key) as BackupDocument<Header, Row>;
       } catch (error) {
         if (!isBadObject(error) || attempt === MAX_DOCUMENT_ATTEMPTS) throw error;
+        if (!isNotFound(error) || this.#isKept(key)) continue;
         // A running cluster has replaced it.
-        if (isNotFound(error)) key = (yield* listAll(store, key.slice(0, key.lastIndexOf('/') + 1))).at(-1);
+        const keys: string[] = yield* listAll(store, key.slice(0, key.lastIndexOf('/') + 1));
+        key = keys.findLast((other) => !this.#isKept(other));
       }
     }
     return null;
+  }
+
+  #isKept(key: string): boolean {
+    return typeof parseDocumentKey(this.#options.keyPrefix, key)?.keptMs === 'number';
   }
 
   *log(topicId: Uuid, partition: number): Steps<StoredLog> {
     const saved = this.#offsets.get(`${topicId}/${partition}`) ?? null;
     const tiered = new StoredLog(yield* this.#segments(topicId, partition), saved);
     const name = copyName({ topicId, partition });
-    const [backupId] = [...this.listing.backups].find(([, documents]) => documents.has(name)) ?? [];
+    const [backupId, keys] = [...this.listing.backups].find(([, documents]) => documents.has(name)) ?? [];
     if (backupId === undefined) return tiered;
+    if (this.#isKept(keys?.get(name) ?? '')) return new StoredLog(yield* this.#copy(backupId, name), null);
     // Both exist for a while after a change of the cleanup policy.
     const copied = new StoredLog(yield* this.#copy(backupId, name), saved);
     return tiered.extents.length > 0 && tiered.endOffset >= copied.endOffset ? tiered : copied;

@@ -50,7 +50,8 @@ export class StoredLog {
     );
     const hasObjects = firstOffset < Infinity;
     const savedStart = saved !== null && (saved.isUploaded || hasObjects) ? saved.logStartOffset : 0;
-    this.deletedOffset = Math.max(copy?.predatesLoss === true ? 0 : savedStart, copy?.startOffset ?? 0);
+    // A copy may still have first segments that the log has lost.
+    this.deletedOffset = Math.max(copy !== null && hasObjects ? 0 : savedStart, copy?.startOffset ?? 0);
     this.startOffset = Math.max(this.deletedOffset, hasObjects ? firstOffset : 0);
     this.endOffset = this.startOffset;
     for (const segment of segments) {

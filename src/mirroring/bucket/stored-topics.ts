@@ -109,6 +109,29 @@ export function chooseTopics(
   return [...chosen.values()].sort((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
 }
 
+/** Points out the kept versions that are older than those being restored. */
+export function keptWarnings(
+  { listing }: BucketView,
+  id: string,
+  topics: readonly SourceTopic[],
+): MirrorProblem[] {
+  const names = new Map(topics.map(({ topicId, name }) => [topicId, name]));
+  const firstMs = new Map<string | null, number>();
+  for (const { backupId, name, key, keptMs } of listing.kept) {
+    const [kind, topicId = ''] = name.split('.');
+    const topic = kind === 'groups' ? null : names.get(topicId);
+    if (backupId === id && topic !== undefined && key < (listing.backups.get(id)?.get(name) ?? `${key}~`))
+      firstMs.set(topic, Math.min(keptMs, firstMs.get(topic) ?? Infinity));
+  }
+  return [...firstMs].map(([topic, keptMs]) =>
+    warning(
+      'earlier-backup-kept',
+      topic,
+      `The source had lost ${topic === null ? 'group offsets' : `records of ${topic}`} by ${new Date(keptMs).toJSON()}. To restore the state before that, use --backup ${id}@${keptMs}.`,
+    ),
+  );
+}
+
 export function problemsOf({ topic: { name }, logs }: StoredTopic): MirrorProblem[] {
   const problems: MirrorProblem[] = [];
   const report = (

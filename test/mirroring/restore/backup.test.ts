@@ -6,88 +6,22 @@ import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs
 import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
 import { encodeLines } from '../../../src/mirroring/bucket/backup-documents.ts';
 import { bucketSide } from '../../../src/mirroring/verify/readable-side.ts';
-import { expectErrors } from '../../harness/error-guard.ts';
-import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { verify } from '../cli/verify-fixture.ts';
-import { consume, leaderLog, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
+import { consume, MirrorFixture, produce, startCluster, T0 } from '../mirror-fixture.ts';
 import { commit } from '../sync/sync-helpers.ts';
+import {
+  COPIES,
+  corrupt,
+  keptKeys,
+  LOCATION,
+  savedOffsets,
+  settings,
+  startCompacted,
+} from './backup-fixture.ts';
 import { BucketFixture } from './bucket-fixture.ts';
 
-const LOCATION = 's3://bucket/prefix';
-const COPIES = 'prefix/odradek-backup/v1/copies/';
-const settings = {
-  'odradek.remote.storage': LOCATION,
-  'odradek.remote.backup.interval.ms': '1000',
-  'remote.log.manager.task.interval.ms': '500',
-  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
-  'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
-  'rlmm.config.remote.log.metadata.topic.min.isr': '1',
-  'log.cleaner.backoff.ms': '200',
-};
 /** Tombstones disappear with the second cleaning pass. */
 const EAGER = { 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0', 'segment.ms': '100' };
-
-async function startCompacted(configs = {}, brokers = [1], overrides = {}) {
-  const cluster = await startCluster(0, { settings: { ...settings, ...overrides }, brokers });
-  await cluster.createTopic('t', [brokers], { 'cleanup.policy': 'compact', ...configs });
-  const { topicId } = leaderLog(cluster);
-  const store = cluster.objectStore;
-  const producer = cluster.producer();
-  const history: { key: string; value: string | null }[] = [];
-  const tableOf = (records: typeof history) =>
-    new Map(
-      [...new Map(records.map(({ key, value }) => [key, value]))].filter(([, value]) => value !== null),
-    );
-  /** The size of a tombstone is null. */
-  const write = async (key: string, sizeBytes: number | null = 0) => {
-    const value = sizeBytes === null ? null : String(history.length);
-    history.push({ key, value });
-    await cluster.wait(producer.send({ ...T0, key, value: value?.padEnd(sizeBytes ?? 0) ?? null }));
-    await cluster.runFor(250);
-  };
-  /** Checks that the bucket has the table as of some offset, and returns that offset. */
-  const restore = (bucket = BucketFixture.snapshotOf(store)) => {
-    const { records, outcome, fetchOffset } = bucket.read(topicId);
-    assert.equal(outcome, '');
-    assert.deepEqual(tableOf(records), tableOf(history.slice(0, fetchOffset)));
-    return fetchOffset;
-  };
-  const awaitBackup = async () => {
-    await cluster.runFor(3000);
-    assert.equal(restore(), history.length);
-  };
-  return { cluster, store, topicId, write, restore, awaitBackup };
-}
-
-function failures(cluster: VirtualBrokers) {
-  return cluster
-    .node(1)
-    .log.flatMap(({ event, why }) => (event === 'backup.failed' ? why : []))
-    .join();
-}
-
-async function savedOffsets({ objectStore }: VirtualBrokers) {
-  const bucket = BucketFixture.snapshotOf(objectStore);
-  const { groups } = await bucket.clock.drive(bucket.catalog().groups(() => true));
-  return groups.map(({ groupId, offsets }) => `${groupId}:${offsets[0]?.offset}`);
-}
-
-async function loseLog(cluster: VirtualBrokers, topic: string) {
-  const { path } = leaderLog(cluster, topic);
-  await cluster.stopNode(1);
-  cluster.disk(1).rename(path, '/lost');
-  await cluster.startNode(1);
-}
-
-/** Flips a bit near the end of the first object that matches. */
-function corrupt({ objectStore }: VirtualBrokers, pattern: RegExp) {
-  const [key, bytes] = [...objectStore.objects].find(([name]) => pattern.test(name)) ?? assert.fail();
-  objectStore.objects.set(
-    key,
-    Buffer.from(bytes).fill((bytes.at(-2) ?? 0) ^ 1, bytes.length - 2, bytes.length - 1),
-  );
-  return key;
-}
 
 test('a backup uploads only changes, and removes the copies that are no longer needed', async () => {
   const { cluster, store, write, awaitBackup } = await startCompacted();
@@ -217,44 +151,8 @@ test('the bucket is consistent after every request, despite crashes and delayed 
   store.faults.clear();
   await awaitBackup();
   assert.ok(new Set(snapshots.map((snapshot) => restore(snapshot))).size > 5);
+  assert.deepEqual(keptKeys(cluster), []);
 });
-
-test('the copy of a partition whose only replica was lost is kept', async () => {
-  const { cluster, write, restore, awaitBackup } = await startCompacted();
-  await write('a');
-  await awaitBackup();
-  await loseLog(cluster, 't');
-  await produce(cluster, ['x', 'y']);
-  await cluster.runFor(3000);
-  assert.equal(restore(), 1);
-  assert.match(failures(cluster), /t-0: the log has lost records of its backup/);
-  const parts = () => cluster.objectStore.keys(COPIES).filter((key) => key.endsWith('.part'));
-  const kept = parts();
-  corrupt(cluster, /copy\..*gz$/);
-  await cluster.runFor(2000);
-  assert.deepEqual(parts(), kept);
-});
-
-for (const [index, remaining] of ['1', '0'].entries())
-  test(`the copy is kept if the only replica loses segment ${index} of two, until it is discarded`, async () => {
-    expectErrors('log.records_missing_between_segments', 'log.records_missing_at_end');
-    const { cluster, store, topicId, write, awaitBackup } = await startCompacted({ 'segment.ms': '100' });
-    for (const key of 'ab') await write(key);
-    await awaitBackup();
-    const { path } = leaderLog(cluster).segments[index]?.file ?? assert.fail();
-    await cluster.stopNode(1);
-    cluster.disk(1).remove(path);
-    await cluster.startNode(1);
-    // A lost end is evident even if no backup runs before the next restart.
-    if (index === 0) await awaitBackup();
-    await cluster.stopNode(1);
-    await cluster.startNode(1);
-    await awaitBackup();
-    const [, directory] = /t-0: the log has lost .* delete (\S+)/.exec(failures(cluster)) ?? [];
-    for (const key of store.keys(directory ?? assert.fail())) store.objects.delete(key);
-    await cluster.runFor(2000);
-    assert.equal(BucketFixture.snapshotOf(store).read(topicId).values, remaining);
-  });
 
 test('the backup continues after the only replica has lost power', async () => {
   const { cluster, write, awaitBackup } = await startCompacted();
@@ -267,26 +165,8 @@ test('the backup continues after the only replica has lost power', async () => {
     cluster.node(1).kill('power');
     await cluster.startNode(1);
     await cluster.runFor(3000);
-    assert.doesNotMatch(failures(cluster), /has lost/);
+    assert.deepEqual(keptKeys(cluster), []);
   }
-});
-
-test('the offsets of a lost coordinator log are kept until an operator discards them', async () => {
-  const { cluster, store } = await startCompacted();
-  await cluster.createTopic('__consumer_offsets', [[1]]);
-  await commit(cluster, { t: 1 });
-  await cluster.runFor(3000);
-  await loseLog(cluster, '__consumer_offsets');
-  await commit(cluster, { t: 2 }, 'h');
-  await cluster.createTopic('u', [[1]]);
-  await cluster.runFor(3000);
-  assert.deepEqual(await savedOffsets(cluster), ['g:1']);
-  assert.equal((await BucketFixture.snapshotOf(store).describe()).topics.length, 2);
-  const [, directory] =
-    /__consumer_offsets-0: the log has lost .* delete (\S+)/.exec(failures(cluster)) ?? [];
-  for (const key of store.keys(directory ?? assert.fail())) store.objects.delete(key);
-  await cluster.runFor(2000);
-  assert.deepEqual(await savedOffsets(cluster), ['h:2']);
 });
 
 test('the backup continues after __consumer_offsets was recreated with a lower leader epoch', async () => {

@@ -80,6 +80,7 @@ export class BucketFixture {
   readonly compute: VirtualCompute;
   readonly store: VirtualObjectStore;
   keyPrefix = 'prefix/';
+  backupId: string | undefined;
   throttle = { maxReadBytes: Infinity, delayMs: () => 0, record: (_bytes: number): void => undefined };
 
   constructor(clock = new VirtualClock(), store = new VirtualObjectStore({ clock })) {
@@ -89,15 +90,21 @@ export class BucketFixture {
   }
 
   /** A copy of the objects, as if the cluster were lost now. */
-  static snapshotOf({ objects }: VirtualObjectStore) {
+  static snapshotOf({ objects }: VirtualObjectStore, backupId?: string) {
     const fixture = new BucketFixture();
+    fixture.backupId = backupId;
     for (const [key, bytes] of objects) fixture.store.objects.set(key, bytes);
     return fixture;
   }
 
   options() {
-    const { clock, keyPrefix } = this;
-    return { ports: this, keyPrefix, store: this.store.client({ clock, disk: new VirtualDisk({ clock }) }) };
+    const { clock, keyPrefix, backupId } = this;
+    return {
+      ports: this,
+      keyPrefix,
+      backupId,
+      store: this.store.client({ clock, disk: new VirtualDisk({ clock }) }),
+    };
   }
 
   catalog(choice: BackupChoice = {}) {

@@ -24,7 +24,9 @@ export class BackupCleanup {
 
   *run(image: MetadataImage): Steps<void> {
     const store = this.#store;
-    const documents = [...store.documents.values()].flat().filter((key) => isObsolete(key, image));
+    const documents = [...store.documents.values(), ...store.kept.values()]
+      .flat()
+      .filter((key) => isObsolete(key, image));
     if (documents.length > 0) this.#roundsUntilSweep = 0;
     yield* store.delete(documents.slice(0, MAX_DELETIONS_PER_ROUND));
     if (--this.#roundsUntilSweep > 0) return;

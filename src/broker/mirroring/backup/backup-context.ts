@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
+import type { Disk } from '../../../io/disk.ts';
 import type { BucketOptions } from '../../../mirroring/bucket/bucket-view.ts';
 import type { CopyQuota } from '../../../tiering/tasks/copy-quota.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
@@ -8,6 +9,7 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { Partitions } from '../../replicas/partitions.ts';
 
 export interface BackupContext extends BucketOptions {
+  readonly ports: BucketOptions['ports'] & { readonly disk: Disk };
   readonly clusterId: string;
   readonly intervalMs: number;
   /** Includes the dynamic configs. */

@@ -1,13 +1,20 @@
 import type { Steps } from '../../../base/steps.ts';
 import { completeStore, listAll } from '../../../io/object-store-steps.ts';
-import { encodeDocument, encodeLines } from '../../../mirroring/bucket/backup-documents.ts';
+import {
+  type BackupDocument,
+  encodeDocument,
+  encodeLines,
+} from '../../../mirroring/bucket/backup-documents.ts';
 import {
   COPIES_DIRECTORY,
   formatVersion,
+  keptKeyOf,
   parseDocumentKey,
   parseVersion,
   STATE_DIRECTORY,
+  versionOf,
 } from '../../../mirroring/bucket/backup-keys.ts';
+import type { Partition } from '../../../replication/partition.ts';
 import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 
@@ -23,6 +30,8 @@ export class BackupStore {
   readonly copiesDirectory: string;
   /** The keys of each document in ascending order, as of the last listing and this instance's changes. */
   readonly documents = new Map<string, string[]>();
+  /** The same for the versions from before a loss, which only an operator or a topic deletion removes. */
+  readonly kept = new Map<string, string[]>();
   readonly #context: BackupContext;
   readonly #directory: string;
   readonly #onUploaded: (bytes: number) => void;
@@ -37,21 +46,23 @@ export class BackupStore {
     this.copiesDirectory = `${context.keyPrefix}${COPIES_DIRECTORY}${backupId}/`;
   }
 
-  directoryOf(name: string): string {
+  #directoryOf(name: string): string {
     return `${this.#directory}${name}/`;
   }
 
   /** Lists all documents, or only one. */
   *refresh(only?: string): Steps<void> {
     const { store, keyPrefix } = this.#context;
-    const keys = yield* listAll(store, only === undefined ? this.#directory : this.directoryOf(only));
-    if (only === undefined) this.documents.clear();
-    else this.documents.delete(only);
+    const keys = yield* listAll(store, only === undefined ? this.#directory : this.#directoryOf(only));
+    for (const versions of [this.documents, this.kept])
+      if (only === undefined) versions.clear();
+      else versions.delete(only);
     for (const key of keys) {
-      const name = parseDocumentKey(keyPrefix, key)?.name;
+      const { name, keptMs } = parseDocumentKey(keyPrefix, key) ?? {};
       if (name === undefined) continue;
-      if (!this.documents.has(name)) this.documents.set(name, []);
-      this.documents.get(name)?.push(key);
+      const versions = keptMs === null ? this.documents : this.kept;
+      if (!versions.has(name)) versions.set(name, []);
+      versions.get(name)?.push(key);
       this.#sequence = Math.max(this.#sequence, parseVersion(key)?.sequence ?? 0);
       yield;
     }
@@ -81,9 +92,7 @@ export class BackupStore {
     document: { readonly savedMs: number; readonly header?: object; readonly rows: Iterable<unknown> },
   ): Steps<void> {
     const { compute } = this.#context.ports;
-    const newest = this.newestKey(name) ?? '';
-    if ((parseVersion(newest)?.rank ?? 0) > rank)
-      throw new TieringError('store', `${newest} is newer than this broker's state`);
+    const newest = this.#replaceableKey(name, rank);
     const lines = yield* encodeLines(document.header ?? {}, document.rows);
     const digest = `${lines.length}/${compute.crc32c(lines, 0, lines.length)}`;
     const saved = this.#saved.get(name);
@@ -92,13 +101,56 @@ export class BackupStore {
     if (saved?.key !== newest || saved.digest !== digest || saved.savedMs < oldestMs) {
       // A failed upload may still arrive, and must then be superseded.
       this.#saved.delete(name);
-      const key = `${this.directoryOf(name)}${this.nextVersion(rank)}.jsonl.gz`;
+      const key = `${this.#directoryOf(name)}${this.nextVersion(rank)}.jsonl.gz`;
       yield* this.put(key, yield* encodeDocument(compute, document.savedMs, lines));
       this.#saved.set(name, { key, digest, savedMs: document.savedMs });
       keys.push(key);
       this.documents.set(name, keys);
     }
     yield* this.delete(keys.splice(0, keys.length - 1));
+  }
+
+  /**
+   * Preserves the newest version of a document, which may have the only copy of lost records.
+   * @param document its content, or null if it is corrupt
+   */
+  *keep(
+    name: string,
+    { topic, partition, leaderEpoch }: Pick<Partition, 'topic' | 'partition' | 'leaderEpoch'>,
+    document: BackupDocument<object, unknown> | null,
+  ): Steps<void> {
+    const { store, ports, logger, keyPrefix } = this.#context;
+    const newest = this.#replaceableKey(name, leaderEpoch);
+    const kept = this.kept.get(name) ?? [];
+    if (document?.rows.length === 0) return;
+    let key = kept.find((other) => versionOf(other) === versionOf(newest));
+    if (key === undefined) {
+      key = keptKeyOf(newest, ports.clock.wallMs());
+      const bytes =
+        document === null
+          ? yield* completeStore<Buffer>((done) => store.get(newest, null, done))
+          : yield* encodeDocument(
+              ports.compute,
+              document.savedMs,
+              yield* encodeLines(document.header, document.rows),
+            );
+      yield* this.put(key, bytes);
+      this.kept.set(name, [...kept, key]);
+    }
+    logger.warn('Keeping the previous backup of a partition that has lost records', {
+      event: 'backup.kept',
+      topic,
+      partition,
+      backup: `${this.backupId}@${parseDocumentKey(keyPrefix, key)?.keptMs}`,
+      key,
+    });
+  }
+
+  #replaceableKey(name: string, rank: number): string {
+    const newest = this.newestKey(name) ?? '';
+    if ((parseVersion(newest)?.rank ?? 0) > rank)
+      throw new TieringError('store', `${newest} is newer than this broker's state`);
+    return newest;
   }
 
   *put(key: string, bytes: Buffer): Steps<void> {

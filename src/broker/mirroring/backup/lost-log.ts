@@ -1,12 +1,13 @@
-/** A backup must not be replaced if it has the only copy of lost records. */
+/** Detects that a backup has records that its log has lost, using only evidence that survives restarts. */
 import type { Steps } from '../../../base/steps.ts';
 import { completeDisk } from '../../../io/disk-steps.ts';
+import { CORRUPTION_MARKER_FILE } from '../../../log/directory/file-names.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
+import type { COPY, DocumentOf } from '../../../mirroring/bucket/backup-documents.ts';
 import type { Partition } from '../../../replication/partition.ts';
-import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 
-export function isOnlyReplica({ metadataCache }: BackupContext, { topicId, partition }: Partition): boolean {
+function isOnlyReplica({ metadataCache }: BackupContext, { topicId, partition }: Partition): boolean {
   return metadataCache.image.topics.byId(topicId)?.partition(partition)?.replicas.length === 1;
 }
 
@@ -25,9 +26,22 @@ export function hasRestartedSince(log: PartitionLog, epoch: number): boolean {
   return log.logEndOffset === 0 || log.epochOfOffset(0) > epoch;
 }
 
-export function lostLogError(directory: string): TieringError {
-  return new TieringError(
-    'missing',
-    `the log has lost records of its backup, which is therefore kept. Restore it to another cluster, or delete ${directory} to discard it`,
-  );
+/** Whether the log lacks the start or the end of a copy, other than through retention. */
+export function hasLostEdge(
+  log: PartitionLog,
+  { startOffset, endOffset, epochs }: DocumentOf<typeof COPY>['header'],
+): boolean {
+  const hasRetention = log.config.cleanupPolicy.includes('delete') || log.config.mirror !== null;
+  if (log.logStartOffset > startOffset && !hasRetention) return true;
+  if (endOffset <= log.logStartOffset) return false;
+  return endOffset > log.logEndOffset || log.epochOfOffset(endOffset - 1) !== (epochs.at(-1)?.epoch ?? -1);
+}
+
+/**
+ * When the log's corruption marker was written, or 0. It remains unless another replica repairs the log.
+ * @throws DiskError
+ */
+export function corruptionTime({ ports: { disk } }: BackupContext, log: PartitionLog): number {
+  if (log.corruption.markedOffset === null) return 0;
+  return Math.ceil(disk.list(log.path).find(({ name }) => name === CORRUPTION_MARKER_FILE)?.modifiedMs ?? 0);
 }

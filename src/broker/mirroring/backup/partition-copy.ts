@@ -8,7 +8,7 @@ import {
   fetchDocument,
   type RowOf,
 } from '../../../mirroring/bucket/backup-documents.ts';
-import { copyName, parseVersion } from '../../../mirroring/bucket/backup-keys.ts';
+import { copyName, parseVersion, versionOf } from '../../../mirroring/bucket/backup-keys.ts';
 import { unlessCorrupt } from '../../../mirroring/bucket/backup-selection.ts';
 import { SegmentReader } from '../../../mirroring/bucket/segment-reader.ts';
 import type { Partition } from '../../../replication/partition.ts';
@@ -18,9 +18,10 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import { type BackupStore, ROUNDS_PER_REPAIR } from './backup-store.ts';
 import { LogScan, PART_BYTES, type ScannedPart } from './log-scan.ts';
-import { flushOnlyReplica, hasRestartedSince, isOnlyReplica, lostLogError } from './lost-log.ts';
+import { corruptionTime, flushOnlyReplica, hasLostEdge, hasRestartedSince } from './lost-log.ts';
 
 type Copy = DocumentOf<typeof COPY>;
+type NewCopy = Omit<Copy, 'header'> & { readonly header: Omit<Copy['header'], 'corruptedMs'> };
 type Part = RowOf<typeof COPY>;
 
 /** A smaller last part is uploaded again together with the new batches. */
@@ -54,7 +55,11 @@ export class PartitionCopy {
   readonly #directory: string;
   #claim: string | null = null;
   #key: string | undefined;
+  /** The document at `#key`, unless it is corrupt. */
   #copy: Copy | null = null;
+  #hasAllParts = false;
+  /** The newest kept version when unused parts were last deleted. */
+  #keptKey: string | undefined;
   /** When the copy last reached the high watermark. */
   #synced: Observation | null = null;
   /** Whether there may be unused parts, or a failed upload of the document that may still arrive. */
@@ -63,8 +68,6 @@ export class PartitionCopy {
   #uncommitted: string[] = [];
   /** Selects the objects to verify. It follows the clock, so that a new leader does not start over. */
   #round: number;
-  /** Whether the log had already lost records when it was last copied in full. */
-  #reflectsLoss = false;
 
   constructor(context: BackupContext, store: BackupStore, replica: Partition, log: PartitionLog) {
     this.#context = context;
@@ -90,29 +93,22 @@ export class PartitionCopy {
       yield* this.#store.delete(this.#uncommitted.slice(-1));
       this.#uncommitted.pop();
     }
+    this.#isDirty ||= this.#keptKey !== this.#store.kept.get(this.#name)?.at(-1);
     if (this.#isDirty || this.#key !== this.#store.newestKey(this.#name)) yield* this.#load();
     this.#checkLeader();
     if (!this.#replica.hasCurrentHighWatermark)
       throw new TieringError('local', 'the high watermark is not current');
-    yield* this.#recordLoss();
-    this.#checkLeader();
+    this.#isDirty ||= this.#hasLoss(corruptionTime(this.#context, log));
     const started = this.#observe();
     const copy = this.#copy;
     if (!log.config.cleanupPolicy.includes('compact')) {
-      const header = {
-        startOffset: 0,
-        endOffset: 0,
-        epochs: [],
-        rewrittenMs: 0,
-        lapsedOffsets: [],
-        predatesLoss: false,
-      };
+      const header = { startOffset: 0, endOffset: 0, epochs: [], rewrittenMs: 0, lapsedOffsets: [] };
       if (this.#isDirty || copy?.rows.length !== 0)
         yield* this.#commit({ savedMs: started.timeMs, header, rows: [] });
       return;
     }
     const lapsedOffsets = copy?.header.lapsedOffsets ?? [];
-    if (copy === null || !this.#isPrefix(copy)) yield* this.#rewrite(lapsedOffsets);
+    if (copy === null || !this.#hasAllParts || !this.#isPrefix(copy)) yield* this.#rewrite(lapsedOffsets);
     else if (!(yield* this.#extend(copy))) {
       const hasLapsed =
         started.timeMs - (this.#synced?.timeMs ?? copy.savedMs) >= log.config.deleteRetentionMs;
@@ -139,44 +135,20 @@ export class PartitionCopy {
     const copy = yield* attempt(fetchDocument(store, ports.compute, key, COPY));
     if (copy instanceof TieringError) {
       if (copy.kind !== 'read') throw copy;
-      if (hasRestartedSince(this.#log, parseVersion(key)?.rank ?? 0))
-        throw lostLogError(this.#store.directoryOf(this.#name));
       return;
     }
-    this.#checkNotLost(copy);
     const stored = new Set(yield* listAll(store, this.#directory));
-    if (copy.rows.every(({ name }) => stored.has(this.#directory + name))) this.#copy = copy;
+    this.#copy = copy;
+    this.#hasAllParts = copy.rows.every(({ name }) => stored.has(this.#directory + name));
   }
 
-  #checkNotLost({ header, rows }: Copy): void {
-    this.#checkLeader();
-    const [first] = this.#log.tier.epochs;
-    const hasRestarted =
-      first !== undefined &&
-      first.startOffset < header.endOffset &&
-      first.epoch > (header.epochs.at(-1)?.epoch ?? Infinity);
-    if (rows.length === 0 || !(hasRestarted || this.#log.logEndOffset === 0)) return;
-    throw lostLogError(this.#store.directoryOf(this.#name));
-  }
-
-  /** Marks a copy that may have records that the only replica has lost. The log forgets that. */
-  *#recordLoss(): Steps<void> {
-    const log = this.#log;
-    const copy = this.#copy;
-    if (copy === null || copy.rows.length === 0 || copy.header.predatesLoss) return;
-    const { endOffset, epochs } = copy.header;
-    const hasLoss =
-      (log.corruption.hasHadLoss && !this.#reflectsLoss) ||
-      endOffset > log.logEndOffset ||
-      log.epochOfOffset(endOffset - 1) > (epochs.at(-1)?.epoch ?? Infinity);
-    if (hasLoss && isOnlyReplica(this.#context, this.#replica))
-      yield* this.#commit({ ...copy, header: { ...copy.header, predatesLoss: true } });
-  }
-
-  /** Call before dropping parts. */
-  *#checkExpendable(): Steps<void> {
-    yield* this.#recordLoss();
-    if (this.#copy?.header.predatesLoss === true) throw lostLogError(this.#store.directoryOf(this.#name));
+  /** Whether the stored copy may have records that the log has lost. */
+  #hasLoss(corruptedMs: number): boolean {
+    if (this.#key === undefined) return false;
+    if (this.#copy === null)
+      return corruptedMs > 0 || hasRestartedSince(this.#log, parseVersion(this.#key)?.rank ?? 0);
+    const { header, rows } = this.#copy;
+    return rows.length > 0 && (corruptedMs > header.corruptedMs || hasLostEdge(this.#log, header));
   }
 
   /** Reads this round's share of the objects, as a restore would. */
@@ -213,7 +185,6 @@ export class PartitionCopy {
     const scan = this.#scan(header.endOffset);
     const startOffset = this.#log.logStartOffset;
     if (scan.isDone && startOffset === header.startOffset && !this.#isDirty) return true;
-    if (startOffset > header.startOffset) yield* this.#checkExpendable();
     const parts = rows.filter(({ endOffset }) => endOffset > startOffset);
     while (!scan.isDone) {
       const part = yield* scan.nextPart();
@@ -246,23 +217,13 @@ export class PartitionCopy {
   }
 
   *#rewrite(lapsedOffsets: readonly number[]): Steps<void> {
-    yield* this.#checkExpendable();
     const started = this.#observe();
     const startOffset = this.#log.logStartOffset;
     const scan = this.#scan(startOffset);
     const parts = yield* this.#log.tier.keepingTombstones(scan, this.#uploadAll(scan));
-    // The scan may have found a loss.
-    yield* this.#checkExpendable();
-    this.#reflectsLoss = this.#log.corruption.hasHadLoss;
     yield* this.#commit(
       this.#describe(
-        {
-          startOffset,
-          endOffset: scan.offset,
-          rewrittenMs: started.timeMs,
-          lapsedOffsets,
-          predatesLoss: false,
-        },
+        { startOffset, endOffset: scan.offset, rewrittenMs: started.timeMs, lapsedOffsets },
         parts,
       ),
     );
@@ -290,15 +251,22 @@ export class PartitionCopy {
     return { name, ...part, sizeBytes: bytes.length };
   }
 
-  #describe(header: Omit<Copy['header'], 'epochs'>, rows: readonly Part[]): Copy {
+  #describe(header: Omit<NewCopy['header'], 'epochs'>, rows: readonly Part[]): NewCopy {
     const epochs = this.#log.tier.epochs.filter(({ startOffset }) => startOffset < header.endOffset);
     return { savedMs: this.#context.ports.clock.wallMs(), header: { ...header, epochs }, rows };
   }
 
-  *#commit(copy: Copy): Steps<void> {
+  *#commit(next: NewCopy): Steps<void> {
     const { store } = this.#context;
     yield* flushOnlyReplica(this.#context, this.#replica);
     this.#checkLeader();
+    const corruptedMs = Math.max(
+      corruptionTime(this.#context, this.#log),
+      this.#copy?.header.corruptedMs ?? 0,
+    );
+    if (this.#hasLoss(corruptedMs)) yield* this.#store.keep(this.#name, this.#replica, this.#copy);
+    this.#checkLeader();
+    const copy = { ...next, header: { ...next.header, corruptedMs } };
     const used = new Set([this.#claim, ...copy.rows.map(({ name }) => this.#directory + name)]);
     const wasDirty = this.#isDirty;
     this.#isDirty = true;
@@ -306,13 +274,16 @@ export class PartitionCopy {
     yield* this.#store.save(this.#name, this.#epoch, copy);
     this.#key = this.#store.newestKey(this.#name);
     this.#copy = copy;
+    this.#hasAllParts = true;
     const keys = (yield* listAll(store, this.#directory)).filter((key) => parseVersion(key) !== null);
     if (keys.some((key) => (parseVersion(key)?.rank ?? 0) > this.#epoch))
       throw new TieringError('store', `a later leader has claimed ${this.#directory}`);
     const unused = keys.filter((key) => !used.has(key));
     if (keys.length - unused.length < used.size)
       throw new TieringError('store', `an object in ${this.#directory} is missing`);
-    yield* this.#store.delete(unused);
+    this.#keptKey = this.#store.kept.get(this.#name)?.at(-1);
+    const keptVersion = versionOf(this.#keptKey ?? '');
+    yield* this.#store.delete(unused.filter((key) => key.endsWith('.claim') || versionOf(key) > keptVersion));
     if (wasDirty) yield* abortUploads(store, this.#directory);
     this.#isDirty = false;
   }

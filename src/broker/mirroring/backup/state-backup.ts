@@ -19,12 +19,13 @@ import {
   type TOPICS,
 } from '../../../mirroring/bucket/backup-documents.ts';
 import { parseVersion } from '../../../mirroring/bucket/backup-keys.ts';
+import { unlessCorrupt } from '../../../mirroring/bucket/backup-selection.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupCleanup } from './backup-cleanup.ts';
-import { flushOnlyReplica, hasRestartedSince, lostLogError } from './lost-log.ts';
+import { corruptionTime, flushOnlyReplica, hasRestartedSince } from './lost-log.ts';
 
 type Entries<Key, Value> = Iterable<readonly [Key, Value]>;
 type CommittedOffsets = Entries<string, Entries<string, Entries<number, OffsetAndMetadata>>>;
@@ -33,8 +34,11 @@ export class StateBackup {
   readonly #context: BackupContext;
   readonly #store: BackupStore;
   readonly #cleanup: BackupCleanup;
-  /** The key at which each group document was last found to have no rows. */
-  readonly #emptyKeys = new Map<string, string>();
+  /** The group documents that this broker has saved, which it need not download to check for a loss. */
+  readonly #savedGroups = new Map<
+    string,
+    Readonly<{ key: string | undefined; leaderEpoch: number; corruptedMs: number }>
+  >();
 
   constructor(context: BackupContext, store: BackupStore) {
     this.#context = context;
@@ -89,23 +93,33 @@ export class StateBackup {
     yield* this.#store.save('topics', image.provenance.offset, { savedMs, header, rows: topicRows(image) });
   }
 
-  /** Deletes the document of a deleted offsets topic, and throws if it is the only copy of a lost log. */
-  *#checkSavedGroups(name: string, { partition, log }: Partition): Steps<void> {
+  /**
+   * Deletes the document of a deleted offsets topic, and keeps that of a log that has lost records.
+   * @returns `corruptedMs` for the next version
+   */
+  *#checkSavedGroups(name: string, { topic, partition, leaderEpoch, log }: Partition): Steps<number> {
+    if (log === null) throw new TieringError('local', 'the log is offline');
+    const corruptedMs = corruptionTime(this.#context, log);
     const { store, ports, metadataCache } = this.#context;
     const key = this.#store.newestKey(name) ?? '';
     const version = parseVersion(key);
-    if (version === null) return;
+    if (version === null) return corruptedMs;
     const { topics, provenance } = metadataCache.image;
     if (version.rank > (topics.byName(GROUP_METADATA_TOPIC)?.partition(partition)?.leaderEpoch ?? Infinity)) {
       // If the writer had later metadata, it is this broker's successor.
       if (version.metadataOffset <= provenance.offset)
         yield* this.#store.delete(this.#store.documents.get(name)?.splice(0) ?? []);
-      return;
+      return corruptedMs;
     }
-    if (log === null || !hasRestartedSince(log, version.rank) || this.#emptyKeys.get(name) === key) return;
-    const { rows } = yield* fetchDocument(store, ports.compute, key, GROUPS);
-    if (rows.length > 0) throw lostLogError(this.#store.directoryOf(name));
-    this.#emptyKeys.set(name, key);
+    const own = this.#savedGroups.get(name);
+    if (own?.key === key && own.leaderEpoch === leaderEpoch && corruptedMs <= own.corruptedMs)
+      return own.corruptedMs;
+    const hasRestarted = hasRestartedSince(log, version.rank);
+    const saved = yield* unlessCorrupt(fetchDocument(store, ports.compute, key, GROUPS));
+    const handledMs = saved?.header.corruptedMs ?? 0;
+    if (hasRestarted || corruptedMs > handledMs)
+      yield* this.#store.keep(name, { topic, partition, leaderEpoch }, saved);
+    return Math.max(corruptedMs, handledMs);
   }
 
   /** Returns the document's name. */
@@ -113,7 +127,7 @@ export class StateBackup {
     const { partition, leaderEpoch } = shard;
     const { groups, metadataCache } = this.#context;
     const name = `groups.${partition}`;
-    yield* this.#checkSavedGroups(name, shard);
+    const corruptedMs = yield* this.#checkSavedGroups(name, shard);
     const committed = yield* awaitResult<CommittedOffsets | null>((done) =>
       groups.writeToPartition(
         partition,
@@ -139,7 +153,8 @@ export class StateBackup {
               };
         }
     }
-    yield* this.#store.save(name, leaderEpoch, { savedMs, rows: rows() });
+    yield* this.#store.save(name, leaderEpoch, { savedMs, header: { corruptedMs }, rows: rows() });
+    this.#savedGroups.set(name, { key: this.#store.newestKey(name), leaderEpoch, corruptedMs });
     return name;
   }
 }
@@ -179,11 +194,8 @@ function* aclRows(image: MetadataImage): Iterable<RowOf<typeof ACLS>> {
 function* offsetRows(replicas: Iterable<Partition>): Iterable<RowOf<typeof OFFSETS>> {
   for (const { topic, topicId, partition, log } of replicas) {
     if (log === null || log.logEndOffset === 0 || isBrokerOwnedTopic(topic)) continue;
-    const { highWatermark, config } = log;
-    const isCompacted = config.cleanupPolicy.includes('compact');
-    // The copy has its own start offset, and may have first segments that the log has lost.
-    const logStartOffset = isCompacted && log.hasFoundLoss ? 0 : log.logStartOffset;
-    const isUploaded = config.tiering !== null || isCompacted;
+    const { logStartOffset, highWatermark, config } = log;
+    const isUploaded = config.tiering !== null || config.cleanupPolicy.includes('compact');
     yield { topicId, partition, leaderEpoch: log.latestEpoch, logStartOffset, highWatermark, isUploaded };
   }
 }

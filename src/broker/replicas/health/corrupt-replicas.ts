@@ -156,25 +156,24 @@ export class CorruptReplicas {
 
   /** The marker tells a restarted broker why the replica was reported as LOST, so the next step waits. */
   #writeMarker(partition: Partition, log: PartitionLog, corrupt: CorruptionState, offset: number): void {
-    const { image, logger } = this.#options;
-    const { topic, partition: index, topicId } = partition;
+    const { image } = this.#options;
+    const { partition: index, topicId } = partition;
     corrupt.offset = offset;
     corrupt.isMarkerWriteDone = false;
     log.corruption.writeMarker(offset, (error) => {
-      if (error !== null)
-        logger.warn(
-          'Failed to write the corruption marker file; the replica will not stay marked as corrupt across a restart',
-          {
-            event: 'replica.corruption_marker_write_failed',
-            topic,
-            partition: index,
-            error,
-          },
-        );
+      this.#logMarkerFailure(partition, error);
       corrupt.isMarkerWriteDone = corrupt.offset === offset;
       const registration = image().topics.byId(topicId)?.partition(index);
       if (registration !== undefined) this.#advance(partition, registration);
     });
+  }
+
+  #logMarkerFailure({ topic, partition }: Partition, error: Error | null): void {
+    if (error === null) return;
+    this.#options.logger.warn(
+      'Failed to write the corruption marker file; the replica will not stay marked as corrupt across a restart',
+      { event: 'replica.corruption_marker_write_failed', topic, partition, error },
+    );
   }
 
   /** Returns true from the detection of corruption until the repaired replica is back in service. */
@@ -212,6 +211,9 @@ export class CorruptReplicas {
     };
     // Losing the oldest segments of the only replica amounts to retention, which consumers can detect.
     if (replicas.length === 1 && offset < baseOffset) {
+      // The backup must not take it for retention, even after another restart.
+      if (log.config.cleanupPolicy.includes('compact'))
+        log.corruption.writeMarker(baseOffset, (error) => this.#logMarkerFailure(partition, error));
       log.highWatermark = Math.max(log.highWatermark, baseOffset);
       // Remote storage has the earlier records of a tiered log, and maybe these too.
       return log.config.tiering === null
