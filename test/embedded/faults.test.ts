@@ -158,10 +158,8 @@ test('a fault affects only the specified topic and client, and can be cleared', 
 test('CreateTopics succeeds after an injected error on the first attempt', async () => {
   const fault = broker.failNext('CreateTopics', { error: 'NOT_CONTROLLER' });
   const admin = new Admin(ports, { bootstrap: [broker.bootstrapServers] });
-  const [failed] = await admin.createTopics([{ name: 'new' }]);
   const [created] = await admin.createTopics([{ name: 'new' }]);
   admin.close();
-  assert.match(failed?.error?.message ?? '', /NOT_CONTROLLER/);
   assert.deepEqual([created?.error, fault.struck], [null, 1]);
 });
 

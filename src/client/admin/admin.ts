@@ -1,7 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
-import type { DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import type { DescribeConfigsResponse } from '../../protocol/messages/describe-configs.ts';
 import {
   API_VERSIONS,
@@ -93,7 +91,7 @@ export interface ClusterInfo {
 /**
  * Admin client for topics and offsets, and the transport for the other admin calls. A request that fails with
  * a retriable error is retried until `timeoutMs` elapses. Per-topic errors of the create, delete and describe
- * calls are returned without a retry.
+ * calls are returned without a retry, except for NOT_CONTROLLER.
  */
 export class Admin {
   readonly #cluster: Cluster;
@@ -124,8 +122,10 @@ export class Admin {
       timeoutMs: this.#timeoutMs,
       validateOnly: options.validateOnly ?? false,
     };
-    const response = await this.#withRetries((done: Done<CreateTopicsResponse>) =>
-      this.#cluster.send('any', CREATE_TOPICS, () => request, { timeoutMs: this.#timeoutMs }, done),
+    const response = await this.requestForwarded(
+      CREATE_TOPICS,
+      () => request,
+      (body) => body.topics,
     );
     return topics.map(({ name }) => {
       const result = response.topics.find((topic) => topic.name === name);
@@ -144,9 +144,7 @@ export class Admin {
       topicNames: version >= 6 ? [] : names,
       timeoutMs: this.#timeoutMs,
     });
-    const response = await this.#withRetries((done: Done<DeleteTopicsResponse>) =>
-      this.#cluster.send('any', DELETE_TOPICS, request, { timeoutMs: this.#timeoutMs }, done),
-    );
+    const response = await this.requestForwarded(DELETE_TOPICS, request, (body) => body.responses);
     return names.map((name) => {
       const result = response.responses.find((topic) => topic.name === name);
       return toTopicResult(`delete topic ${name}`, name, result);
@@ -167,7 +165,11 @@ export class Admin {
       timeoutMs: this.#timeoutMs,
       validateOnly: options.validateOnly ?? false,
     };
-    const { results } = await this.request(CREATE_PARTITIONS, () => request);
+    const { results } = await this.requestForwarded(
+      CREATE_PARTITIONS,
+      () => request,
+      (body) => body.results,
+    );
     return names.map((name) => {
       const operation = `add partitions to topic ${name}`;
       const result = results.find((topic) => topic.name === name);
@@ -206,6 +208,23 @@ export class Admin {
   }
 
   /**
+   * Sends a request that any KRaft broker forwards to the controller. Of the error codes in `resultsOf`, only
+   * NOT_CONTROLLER causes a retry, and the caller checks the others.
+   * @throws ClientError if no controller responds within the timeout.
+   */
+  requestForwarded<Request, Response>(
+    call: Call<Request, Response>,
+    buildRequest: (version: number) => Request,
+    resultsOf: (response: Response) => readonly { readonly errorCode: ErrorCode }[],
+  ): Promise<Response> {
+    const errorOf = (response: Response): ClientError | null =>
+      notControllerError(call.name, resultsOf(response));
+    return this.#withRetries((done: Done<Response>) =>
+      this.#sendToController('any', { call, buildRequest, errorOf }, done),
+    );
+  }
+
+  /**
    * Sends a request to the active controller, retrying while there is none.
    * @param errorOf extracts the error from a response, or returns null to accept the response. A retriable
    * error causes another attempt.
@@ -224,9 +243,7 @@ export class Admin {
         // If this attempt fails, the controller may have moved, so a retry refreshes the metadata first.
         mustRefresh = true;
         if (target === null) return done(responseError(call.name, ErrorCode.NOT_CONTROLLER, NO_CONTROLLER));
-        return cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, (response) =>
-          done(response instanceof ClientError ? response : (errorOf(response) ?? response)),
-        );
+        return this.#sendToController(target, { call, buildRequest, errorOf }, done);
       };
       if (mustRefresh || cluster.controllerTarget === null)
         cluster.refresh([], false, (error) => (error === null ? sendRequest() : done(error)));
@@ -382,6 +399,24 @@ export class Admin {
     this.#cluster.close();
   }
 
+  /** A ZooKeeper broker forwards nothing, so the request is then repeated at the controller that it names. */
+  #sendToController<Request, Response>(
+    target: Target,
+    request: ControllerRequest<Request, Response>,
+    done: Done<Response>,
+  ): void {
+    const cluster = this.#cluster;
+    cluster.send(target, request.call, request.buildRequest, { timeoutMs: this.#timeoutMs }, (response) => {
+      const error = response instanceof ClientError ? response : request.errorOf(response);
+      if (target !== 'any' || error?.errorCode !== ErrorCode.NOT_CONTROLLER) return done(error ?? response);
+      return cluster.refresh([], false, (refreshError) => {
+        const { controllerId } = cluster.metadata;
+        if (refreshError !== null || controllerId < 0) done(refreshError ?? error);
+        else this.#sendToController(controllerId, request, done);
+      });
+    });
+  }
+
   async #refresh(names: readonly string[] | null, allowAutoCreate = false): Promise<void> {
     // A response for all topics does not mention deleted ones, so clear the cache first.
     if (names === null)
@@ -394,6 +429,21 @@ export class Admin {
   #withRetries<T>(attempt: (done: Done<T>) => void): Promise<T> {
     return withRetries(this.#cluster, this.#timeoutMs, attempt);
   }
+}
+
+interface ControllerRequest<Request, Response> {
+  readonly call: Call<Request, Response>;
+  readonly buildRequest: (version: number) => Request;
+  readonly errorOf: (response: Response) => ClientError | null;
+}
+
+export function notControllerError(
+  operation: string,
+  results: readonly { readonly errorCode: ErrorCode }[],
+): ClientError | null {
+  return results.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
+    ? responseError(operation, ErrorCode.NOT_CONTROLLER)
+    : null;
 }
 
 interface TopicResponse {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/elect-leaders.ts';
-import type { Admin } from './admin.ts';
+import { type Admin, notControllerError } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
@@ -47,7 +47,13 @@ export async function electLeaders(
   const { replicaElectionResults } = await admin.requestController(
     ELECT_LEADERS,
     () => request,
-    ({ errorCode }) => (errorCode === ErrorCode.NONE ? null : responseError('elect leaders', errorCode)),
+    ({ errorCode, replicaElectionResults: results }) =>
+      errorCode === ErrorCode.NONE
+        ? notControllerError(
+            'elect leaders',
+            results.flatMap((topic) => topic.partitionResult),
+          )
+        : responseError('elect leaders', errorCode),
   );
   return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map(({ partitionId: partition, errorCode, errorMessage }) => {

@@ -95,9 +95,17 @@ export async function tryListReassignments(
   admin: Admin,
 ): Promise<ReadonlyMap<string, OngoingReassignment> | null> {
   const response = await nullIfUnsupported(
-    admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
+    admin.requestForwarded(
+      LIST_PARTITION_REASSIGNMENTS,
+      () => ({ topics: null }),
+      (body) => [body],
+    ),
   ).catch((error: unknown) => {
-    if (error instanceof ClientError && error.reason === 'REQUEST_TIMEOUT') return null;
+    if (
+      error instanceof ClientError &&
+      (error.reason === 'REQUEST_TIMEOUT' || error.errorCode === ErrorCode.NOT_CONTROLLER)
+    )
+      return null;
     throw error;
   });
   if (response === null || response.errorCode !== ErrorCode.NONE) return null;

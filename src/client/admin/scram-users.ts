@@ -92,7 +92,11 @@ async function alterCredentials(
   operation: string,
   request: InputOf<typeof AlterUserScramCredentialsRequest>,
 ): Promise<void> {
-  const { results } = await admin.request(ALTER_USER_SCRAM_CREDENTIALS, () => request);
+  const { results } = await admin.requestForwarded(
+    ALTER_USER_SCRAM_CREDENTIALS,
+    () => request,
+    (body) => body.results,
+  );
   for (const { errorCode, errorMessage } of results)
     if (errorCode !== ErrorCode.NONE) throw responseError(operation, errorCode, errorMessage);
 }

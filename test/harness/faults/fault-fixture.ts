@@ -5,6 +5,8 @@ import type { TestContext } from 'node:test';
 import { ErrorCode } from '../../../src/base/errors.ts';
 import type { LogEvent } from '../../../src/base/log-events.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
+import { CREATE_TOPICS } from '../../../src/client/apis.ts';
+import { responseError } from '../../../src/client/client-error.ts';
 import { Consumer } from '../../../src/client/consumer/consumer.ts';
 import { AlterReplicaLogDirs, Metadata, Produce } from '../../broker/helpers/apis.ts';
 import { batchOf } from '../../broker/helpers/broker-harness.ts';
@@ -94,8 +96,12 @@ export class FaultFixture {
   ): Promise<void> {
     const admin = new Admin(this.#ports.ports, { bootstrap: [this.broker.bootstrap], timeoutMs: 30_000 });
     try {
-      const [outcome] = await admin.createTopics([{ name, numPartitions, replicationFactor: 1, configs }]);
-      if (outcome?.error) throw outcome.error;
+      // `createTopics` would retry the NOT_CONTROLLER of a controller whose disk has failed.
+      const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
+      const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: entries };
+      const { topics } = await admin.request(CREATE_TOPICS, () => ({ topics: [topic], timeoutMs: 30_000 }));
+      for (const { errorCode, errorMessage } of topics)
+        if (errorCode !== 0) throw responseError(`create topic ${name}`, errorCode, errorMessage);
     } finally {
       admin.close();
     }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { Kafka, logLevel } from 'kafkajs';
 import { MemberProcess } from '../../harness/clients/member-process.ts';
 import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { providePythonClient } from '../../harness/registry-clients/install.ts';
@@ -101,24 +100,13 @@ export class SourceLoad {
   }
 }
 
-/** Unlike the CLI, kafkajs sends the request to the controller, as a ZooKeeper cluster requires. */
+/** Alternates between the brokers, of which only one is the controller of a ZooKeeper cluster. */
 async function createTopics({ bootstrap, nodes }: NodeCluster): Promise<void> {
-  const admin = new Kafka({
-    brokers: bootstrap.split(','),
-    logLevel: logLevel.NOTHING,
-    connectionTimeout: WAIT.timeoutMs,
-  }).admin();
-  const topics = Object.entries(TOPIC_CONFIGS).map(([topic, configs]) => ({
-    topic,
-    numPartitions: 2,
-    replicationFactor: nodes.length,
-    configEntries: Object.entries(configs).map(([name, value]) => ({ name, value })),
-  }));
-  try {
-    await admin.connect();
-    await admin.createTopics({ topics, timeout: WAIT.timeoutMs, waitForLeaders: false });
-  } finally {
-    await admin.disconnect();
+  const addresses = bootstrap.split(',');
+  for (const [i, [topic, configs]] of Object.entries(TOPIC_CONFIGS).entries()) {
+    const flags = Object.entries(configs).map(([name, value]) => ` -c ${name}=${value}`);
+    const broker = { bootstrap: addresses[i % addresses.length] ?? bootstrap };
+    await odradek(broker, `topics create ${topic} -p 2 -r ${nodes.length}${flags.join('')}`);
   }
 }
 

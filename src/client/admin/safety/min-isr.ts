@@ -82,10 +82,14 @@ async function afterCreation(
   const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
   const {
     topics: [result],
-  } = await admin.request(CREATE_TOPICS, () => ({
-    topics: [{ name, numPartitions: 1, replicationFactor, assignments: [], configs: entries }],
-    validateOnly: true,
-  }));
+  } = await admin.requestForwarded(
+    CREATE_TOPICS,
+    () => ({
+      topics: [{ name, numPartitions: 1, replicationFactor, assignments: [], configs: entries }],
+      validateOnly: true,
+    }),
+    (body) => body.topics,
+  );
   // The creation itself reports the error.
   if (result?.errorCode !== ErrorCode.NONE) return [];
   const replicas = Math.max(replicationFactor, result.replicationFactor);

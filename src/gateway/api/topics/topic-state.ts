@@ -103,7 +103,7 @@ export function selectPartitions(topic: TopicMetadata, selected: readonly number
 
 async function fetchReplicaState(
   admin: BestEffortAdmin,
-  { brokers, topics }: MetadataResponse,
+  { brokers, topics, controllerId }: MetadataResponse,
   filter: { readonly topic: string; readonly partitions: number[] }[] | null,
 ): Promise<ReplicaState> {
   const state: ReplicaState = {
@@ -127,10 +127,14 @@ async function fetchReplicaState(
   );
   // A reassignment completes once all replicas are in sync, so a healthy topic needs no controller request.
   if (partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length >= replicaNodes.length)) return state;
-  const response = await admin.send('any', LIST_REASSIGNMENTS, () => ({
+  const request = {
     topics:
       filter?.map(({ topic, partitions: partitionIndexes }) => ({ name: topic, partitionIndexes })) ?? null,
-  }));
+  };
+  let response = await admin.send('any', LIST_REASSIGNMENTS, () => request);
+  // A ZooKeeper broker does not forward it.
+  if (response.errorCode === ErrorCode.NOT_CONTROLLER && controllerId >= 0)
+    response = await admin.send(controllerId, LIST_REASSIGNMENTS, () => request);
   if (response instanceof ClientError) state.failures.push(response);
   else if (response.errorCode !== ErrorCode.NONE)
     state.failures.push(responseError('list partition reassignments', response.errorCode));
