@@ -14,16 +14,29 @@ const FETCH_BY_NAME = { ...OFFSET_FETCH, maxVersion: OFFSET_FETCH_MAX_VERSION };
 const FIRST_STABLE_VERSION = 7;
 const FIRST_BATCHED_VERSION = 8;
 const GROUPS_PER_REQUEST = 100;
-/** With more pairs of a group and a partition, each group is probed only for the topics it has read. */
-const MAX_PROBED_OFFSETS = 200_000;
+/** Limits on the pairs of a group and a partition. The total must fit in the timeout of a cutover's checks. */
+const MAX_PROBES = 5_000_000;
+const MAX_PROBES_IN_FLIGHT = 100_000;
+const PROBES_PER_REQUEST = 10_000;
+const PENDING_OFFSETS_HIDDEN =
+  'Before Kafka 2.5, a source does not reveal the group offsets of open transactions. Make sure that its ' +
+  'transactional applications have shut down.';
+
+interface TopicPartitions {
+  readonly name: string;
+  readonly partitionIndexes: number[];
+}
 
 interface OffsetQuery {
   readonly requireStable: boolean;
   /** Null for all. */
-  readonly topics: { readonly name: string; readonly partitionIndexes: number[] }[] | null;
+  readonly topics: TopicPartitions[] | null;
 }
 
-type FetchedGroup = Pick<OffsetFetchResponse, 'errorCode' | 'topics'> & { readonly groupId: string };
+type FetchedGroup = Pick<OffsetFetchResponse, 'errorCode' | 'topics'> & {
+  readonly groupId: string;
+  readonly hidesPendingOffsets?: boolean;
+};
 
 /** Returns the groups that have offsets. A failed broker or group does not affect the others. */
 export async function readGroupOffsets(
@@ -34,12 +47,14 @@ export async function readGroupOffsets(
   const groups = new Map<string, SourceGroup>();
   const problems: MirrorProblem[] = [];
   const failures: FetchedGroup[] = [];
+  let hidesPendingOffsets = false;
   const readBroker = async (broker: number, listings: readonly GroupListing[]): Promise<void> => {
     try {
       for (const chunk of chunksOf(listings, GROUPS_PER_REQUEST)) {
         const ids = chunk.map(({ groupId }) => groupId);
         for (const fetched of await fetchGroups(client, broker, ids, { requireStable, topics: null })) {
           const { groupId, errorCode } = fetched;
+          hidesPendingOffsets ||= fetched.hidesPendingOffsets === true;
           const offsets = errorCode === ErrorCode.NONE ? offsetsOf(fetched, problems) : [];
           if (offsets.length > 0) groups.set(groupId, { groupId, offsets });
           if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
@@ -55,6 +70,8 @@ export async function readGroupOffsets(
   await Promise.all(Array.from(byBroker, ([broker, listings]) => readBroker(broker, listings)));
   for (const [errorCode, failed] of Map.groupBy(failures, (failure) => failure.errorCode))
     problems.push(unreadableGroups(responseError(`OffsetFetch for ${namesOf(failed)}`, errorCode)));
+  if (requireStable && hidesPendingOffsets)
+    problems.push(warning('pending-offsets-unchecked', null, PENDING_OFFSETS_HIDDEN));
   if (committers.length < listed.length) {
     const message =
       `The progress of share groups is not copied: ${namesOf(listed.filter(({ type }) => type === 'share'))}. ` +
@@ -71,21 +88,30 @@ export async function findPendingOffsets(
   known: readonly SourceGroup[],
   topics: readonly Pick<SourceTopic, 'name' | 'partitionCount'>[],
 ): Promise<MirrorProblem[]> {
-  const probesAll =
-    listed.length * topics.reduce((sum, topic) => sum + topic.partitionCount, 0) <= MAX_PROBED_OFFSETS;
+  const committers = listed.filter(({ type }) => type !== 'share');
+  const partitions = topics.flatMap(({ name, partitionCount }) =>
+    Array.from({ length: partitionCount }, (_, partition) => ({ name, partition })),
+  );
+  if (committers.length * partitions.length > MAX_PROBES) {
+    const message =
+      `Cannot check ${committers.length} groups on ${partitions.length} partitions for offsets in open ` +
+      `transactions. Use --topic to promote at most ${Math.floor(MAX_PROBES / committers.length)} partitions ` +
+      'at a time, or add unused groups to groups.exclude.';
+    return [blocker('pending-offsets-unchecked', null, message)];
+  }
   const byGroup = new Map(known.map(({ groupId, offsets }) => [groupId, offsets]));
   const problems: MirrorProblem[] = [];
-  const probe = async ({ groupId, coordinator, type }: GroupListing): Promise<void> => {
+  const probe = async (
+    { groupId, coordinator }: GroupListing,
+    probed: readonly TopicPartitions[],
+  ): Promise<void> => {
     const byTopic = Map.groupBy(byGroup.get(groupId) ?? [], ({ topic }) => topic);
-    const missing = topics.flatMap(({ name, partitionCount }) => {
-      if (!probesAll && !byTopic.has(name)) return [];
+    const missing = probed.flatMap(({ name, partitionIndexes: all }) => {
       const committed = new Set(byTopic.get(name)?.map(({ partition }) => partition));
-      const partitionIndexes = Array.from({ length: partitionCount }, (_, i) => i).filter(
-        (i) => !committed.has(i),
-      );
+      const partitionIndexes = all.filter((i) => !committed.has(i));
       return partitionIndexes.length === 0 ? [] : [{ name, partitionIndexes }];
     });
-    if (type === 'share' || missing.length === 0) return;
+    if (missing.length === 0) return;
     for (const fetched of await fetchGroups(client, coordinator, [groupId], {
       requireStable: true,
       topics: missing,
@@ -98,7 +124,15 @@ export async function findPendingOffsets(
         );
     }
   };
-  for (const chunk of chunksOf(listed, GROUPS_PER_REQUEST)) await Promise.all(chunk.map(probe));
+  for (const slice of chunksOf(partitions, PROBES_PER_REQUEST)) {
+    const probed = Array.from(
+      Map.groupBy(slice, ({ name }) => name),
+      ([name, all]) => ({ name, partitionIndexes: all.map(({ partition }) => partition) }),
+    );
+    const concurrency = Math.min(GROUPS_PER_REQUEST, Math.floor(MAX_PROBES_IN_FLIGHT / slice.length));
+    for (const chunk of chunksOf(committers, concurrency))
+      await Promise.all(chunk.map((group) => probe(group, probed)));
+  }
   return problems;
 }
 
@@ -115,15 +149,17 @@ async function fetchGroups(
 ): Promise<readonly FetchedGroup[]> {
   const groupId = ids[0] as string;
   let isBatched = false;
+  let hidesPendingOffsets = false;
   const response = await client.send(broker, FETCH_BY_NAME, (version) => {
     isBatched = version >= FIRST_BATCHED_VERSION;
+    hidesPendingOffsets = version < FIRST_STABLE_VERSION;
     return isBatched
       ? { groups: ids.map((id) => ({ groupId: id, topics })), requireStable }
       : {
           groupId,
           topics,
           groups: [],
-          requireStable: requireStable && version >= FIRST_STABLE_VERSION,
+          requireStable: requireStable && !hidesPendingOffsets,
         };
   });
   if (isBatched) {
@@ -133,7 +169,7 @@ async function fetchGroups(
   const others = await Promise.all(
     ids.slice(1).map((id) => fetchGroups(client, broker, [id], { requireStable, topics })),
   );
-  return [{ ...response, groupId }, ...others.flat()];
+  return [{ ...response, groupId, hidesPendingOffsets }, ...others.flat()];
 }
 
 function offsetsOf({ groupId, topics }: FetchedGroup, problems: MirrorProblem[]): SourceGroup['offsets'] {

@@ -23,6 +23,7 @@ const PASSES_BY_WAITING = {
   'outcome-unknown': true,
   'partitions-not-mirrored': true,
   paused: false,
+  'pending-offsets-unchecked': false,
   'share-group': false,
   'source-cluster-changed': false,
   'source-deleted': false,

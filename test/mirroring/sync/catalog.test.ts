@@ -36,7 +36,11 @@ test('the API versions of Kafka 2.1 suffice, also for more groups than one reque
   assert.deepEqual(await source.wait(catalog.offsets(topics)), [
     { ...T0, logStartOffset: 0, highWatermark: 1 },
   ]);
-  assert.deepEqual(await source.wait(catalog.groups(all, [{ name: 't', partitionCount: 2 }])), latest);
+  const old = await source.wait(catalog.groups(all, [{ name: 't', partitionCount: 2 }]));
+  assert.deepEqual(
+    [old.groups, codesOf(old), codesOf(latest)],
+    [latest.groups, ['(pending-offsets-unchecked)'], []],
+  );
   assert.deepEqual((await source.wait(catalog.activeGroups(all))).groups, [
     { groupId: 'g', assignedTopics: new Set(['t']), isRebalancing: false },
   ]);
@@ -90,4 +94,23 @@ test('missing permissions and share groups are reported', async () => {
     [result.groups.length, codesOf(result)],
     [1, ['(groups-hidden)', '(share-group)', 'offsets-denied']],
   );
+});
+
+test('among many groups and partitions, a pending first offset is found or the promotion is blocked', async () => {
+  const { source, catalog } = await startSource({});
+  for (let i = 0; i < 17; i++) await commit(source, { t: 1 }, `g${i}`);
+  const producer = source.producer({ transactionalId: 'tx' });
+  await source.wait(producer.begin());
+  await source.wait(producer.sendOffsets([{ ...T0, offset: 3 }], { groupId: 'new' }));
+  const check = async (partitionCount: number) =>
+    codesOf(
+      await source.wait(
+        catalog.groups(all, [
+          { name: 'wide', partitionCount },
+          { name: 't', partitionCount: 1 },
+        ]),
+      ),
+    );
+  assert.deepEqual(await check(10_001), ['offsets-unstable t']);
+  assert.deepEqual(await check(250_000), ['pending-offsets-unchecked']);
 });
