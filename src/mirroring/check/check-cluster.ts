@@ -5,6 +5,7 @@ import { ZERO_UUID } from '../../base/uuid.ts';
 import { describeAcls } from '../../client/admin/acls.ts';
 import { Admin, type AdminOptions } from '../../client/admin/admin.ts';
 import { describeClientQuotas } from '../../client/admin/client-quotas.ts';
+import { describeMirrors } from '../../client/admin/mirror-admin.ts';
 import { describeScramUsers } from '../../client/admin/scram-users.ts';
 import { TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -47,6 +48,7 @@ export async function checkCluster(
     if (report.problems.length > 0) return;
     await checkCatalog(catalog, selection, report);
     checkTopics(settings, report);
+    if (settings.isFailback) report.mirrors = await describeMirrors(admin, null).catch(asClientError);
     await report.attempt('the records', () =>
       checkRecords({ admin, cluster, transactions, timeoutMs }, report),
     );

@@ -8,6 +8,7 @@ import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { normalizeTopicName } from '../../metadata/topics/topic-names.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
+import { failbackObstacle } from '../catalog/failback.ts';
 import { someNames } from '../catalog/problems.ts';
 import type { SourceReport } from './source-report.ts';
 
@@ -25,7 +26,7 @@ export async function checkDestination(
       null,
       'The source and the destination have the same cluster ID.',
     );
-  await checkTopicNames(admin, settings, report);
+  await checkTopicNames(admin, clusterId, settings, report);
   const copied = new Set(report.groupIds);
   const shared = (await groups.listGroups()).map(({ groupId }) => groupId).filter((id) => copied.has(id));
   if (shared.length > 0)
@@ -40,11 +41,20 @@ export async function checkDestination(
       null,
       `The destination has only ${pluralize(brokers.length, 'broker')}. Lower --replication-factor.`,
     );
+  const unreplicated: string[] = [];
   let [neededBytes, freeBytes] = [0, 0];
   for (const { name, replicationFactor } of report.topics) {
     const replicas = Math.min(brokers.length, settings.replicationFactor ?? replicationFactor ?? 1);
     neededBytes += replicas * (report.sizes.get(name)?.bytes ?? 0);
+    if (replicas === 1 && (replicationFactor ?? 1) > 1) unreplicated.push(name);
   }
+  if (unreplicated.length > 0)
+    report.addWarning(
+      'unreplicated',
+      null,
+      `These topics are replicated on the source, but their copies would have one replica: ${someNames(unreplicated)}. ` +
+        (brokers.length === 1 ? 'Add brokers to the destination first.' : 'Raise --replication-factor.'),
+    );
   for (const { nodeId } of brokers)
     for (const { usableBytes } of await describeLogDirs(admin, nodeId)) freeBytes += usableBytes ?? Infinity;
   if (neededBytes > freeBytes)
@@ -55,22 +65,45 @@ export async function checkDestination(
     );
 }
 
-async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: SourceReport): Promise<void> {
+async function checkTopicNames(
+  admin: Admin,
+  clusterId: string | null,
+  settings: MirrorSettings,
+  report: SourceReport,
+): Promise<void> {
   const owners = new Map<string, string>();
   for (const mirror of await describeMirrors(admin, null))
     for (const { name, phase } of mirror.topics) if (!isWritablePhase(phase)) owners.set(name, mirror.name);
   const existing = new Map(
     (await admin.describeTopics(null)).map((topic) => [normalizeTopicName(topic.name), topic]),
   );
-  for (const { name } of report.topics) {
+  for (const source of report.topics) {
+    const { name } = source;
     const local = existing.get(normalizeTopicName(name));
     if (local === undefined) continue;
     if (owners.has(name))
       report.addBlocker('topic-exists', name, `Mirror ${owners.get(name)} already copies ${name}.`);
-    else if (name === '_schemas' && (await isEmpty(admin, local))) continue;
-    else if (settings.isFailback && local.name === name)
-      report.addWarning('topic-exists', name, `${name} is continued only if it ends where it was promoted.`);
-    else
+    else if (
+      name === '_schemas' &&
+      local.partitions.length <= source.partitionCount &&
+      (await isEmpty(admin, local))
+    )
+      continue;
+    else if (settings.isFailback && local.name === name) {
+      const endOffsets = await endOffsetsOf(admin, local);
+      const obstacle = failbackObstacle(report.mirrors, source, {
+        clusterId,
+        topicId: local.topicId,
+        endOffsets,
+      });
+      if (obstacle === null) continue;
+      report.addBlocker(
+        'topic-exists',
+        name,
+        `${name} cannot fail back, because ${obstacle}. Save the records that you need and delete it on the ` +
+          `destination, or use --exclude-topic ${name}.`,
+      );
+    } else
       report.addBlocker(
         'topic-exists',
         name,
@@ -80,7 +113,11 @@ async function checkTopicNames(admin: Admin, settings: MirrorSettings, report: S
 }
 
 /** The registry creates its topic at startup, and a mirror adopts it while it is empty. */
-async function isEmpty(admin: Admin, { name: topic, partitions }: TopicInfo): Promise<boolean> {
+async function isEmpty(admin: Admin, topic: TopicInfo): Promise<boolean> {
+  return (await endOffsetsOf(admin, topic)).every((offset) => offset === 0);
+}
+
+async function endOffsetsOf(admin: Admin, { name: topic, partitions }: TopicInfo): Promise<number[]> {
   const queries = partitions.map(({ partition }) => ({ topic, partition, timestampMs: OffsetSpec.LATEST }));
-  return (await admin.listOffsets(queries)).every(({ offset }) => offset === 0);
+  return (await admin.listOffsets(queries)).map(({ offset }) => offset);
 }

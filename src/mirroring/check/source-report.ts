@@ -1,6 +1,6 @@
 import { isOperationalError } from '../../base/printable.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
-import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
+import type { MirrorDescription, MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
 import type { SourceCatalog, SourcePartition, SourceTopic } from '../source-catalog.ts';
 
 export interface CheckSelection {
@@ -24,6 +24,8 @@ export class SourceReport {
   topics: readonly SourceTopic[] = [];
   partitions: readonly SourcePartition[] = [];
   groupIds: readonly string[] = [];
+  /** Only for a failback: the source's own mirrors, or why they are unknown. */
+  mirrors: readonly MirrorDescription[] | Error = [];
   readonly sizes = new Map<string, TopicSize>();
   readonly problems: MirrorProblem[] = [];
 

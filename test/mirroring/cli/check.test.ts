@@ -5,6 +5,7 @@ import { alterClientQuotas } from '../../../src/client/admin/client-quotas.ts';
 import { PRODUCE } from '../../../src/client/apis.ts';
 import { parseMirrorSettings } from '../../../src/config/mirror/mirror-settings.ts';
 import { checkCluster } from '../../../src/mirroring/check/check-cluster.ts';
+import { checkDestination } from '../../../src/mirroring/check/check-destination.ts';
 import { SourceReport } from '../../../src/mirroring/check/source-report.ts';
 import { ApiKey } from '../../../src/protocol/api-keys.ts';
 import { resourceTypeByName } from '../../../src/security/acl/acl-names.ts';
@@ -12,7 +13,8 @@ import { AclOperation } from '../../../src/security/authorizer.ts';
 import { batchOf } from '../../broker/helpers/broker-harness.ts';
 import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { createClientFixture, MOCK_BOOTSTRAP } from '../../harness/mocks/client-fixture.ts';
-import { produce, startCluster } from '../mirror-fixture.ts';
+import { produce, startCluster, startPair } from '../mirror-fixture.ts';
+import { codesOf, startMirroring, withGroups } from '../sync/sync-helpers.ts';
 
 async function check(
   { clock, clientPorts, clientOptions }: Pick<VirtualBrokers, 'clock' | 'clientPorts' | 'clientOptions'>,
@@ -28,7 +30,17 @@ async function check(
   const found = report.problems.map(({ severity, code, topic }) =>
     `${severity} ${code} ${topic ?? ''}`.trim(),
   );
-  return { sizes: report.sizes, found: found.sort() };
+  return { sizes: report.sizes, found: found.sort(), settings, report };
+}
+
+async function checkBoth(
+  source: VirtualBrokers,
+  destination: VirtualBrokers,
+  extra: Record<string, string> = {},
+) {
+  const { settings, report } = await check(source, extra);
+  await withGroups(destination, (groups) => checkDestination(destination.admin, groups, settings, report));
+  return report;
 }
 
 test('check finds risky configs and a hanging transaction, and creates no topic', async () => {
@@ -116,4 +128,25 @@ test('check rejects an old broker and an unreachable advertised address', async 
   const source = await startCluster(0);
   Object.assign(source.clientOptions, { brokerAddresses: new Map([[1, 'n1:1']]) });
   assert.deepEqual((await check(source)).found, ['blocker broker-unreachable']);
+});
+
+test('check finds the topics that cannot fail back', async () => {
+  const pair = await startMirroring();
+  const checkBack = () =>
+    checkBoth(pair.destination, pair.source, { failback: 'true', 'groups.exclude': '.*' });
+  assert.deepEqual(codesOf(await checkBack()), ['topic-exists t', 'topic-exists u']);
+  await pair.cutOver('promote');
+  await produce(pair.destination, ['d']);
+  await produce(pair.source, ['stray'], undefined, 'u');
+  const report = await checkBack();
+  assert.deepEqual(codesOf(report), ['topic-exists u']);
+  assert.match(report.problems[0]?.message ?? '', /ends at offset 4, but was cut over at 3/);
+});
+
+test('check warns if the copy of a replicated topic would have one replica', async () => {
+  const { source, destination } = await startPair({ brokers: [1, 2] });
+  await source.createTopic('single', [[1]]);
+  assert.deepEqual(codesOf(await checkBoth(source, destination)), []);
+  await source.createTopic('t', [[1, 2]]);
+  assert.deepEqual(codesOf(await checkBoth(source, destination)), ['(unreplicated)']);
 });

@@ -1,24 +1,15 @@
 import type { ConfigEntries } from '../../../metadata/configs/configurations-image.ts';
 import { mirrorEntries, parsePartitionState } from '../../../metadata/mirrors/mirror-records.ts';
 import type { TopicImage } from '../../../metadata/topics/topics-image.ts';
+import { isDivergence } from '../../../mirroring/catalog/failback.ts';
 import type { TopicFence } from '../../../protocol/mirrors/mirror-commands.ts';
 import {
   isWritablePhase,
   type MirrorPartitionState,
   type MirrorSeal,
-  type MirrorStop,
   type MirrorTopicState,
-  type StopCause,
 } from '../../../protocol/mirrors/mirror-state.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
-
-/** After these, an offset may denote different records on the two sides. */
-const DIVERGENCES: ReadonlySet<StopCause> = new Set([
-  'source-truncated',
-  'source-recreated',
-  'source-cluster-changed',
-  'destination-differs',
-]);
 
 /** The object is replaced only when the topic's state changes. */
 export interface MirroredTopic extends MirrorTopicState {
@@ -110,10 +101,6 @@ export class MirroredTopics {
         : null,
     );
   }
-}
-
-export function isDivergence(stop: MirrorStop | null): boolean {
-  return stop !== null && DIVERGENCES.has(stop.cause);
 }
 
 /** Whether the periodic synchronization applies to the topic. */

@@ -4,13 +4,12 @@ import { Admin } from '../../../client/admin/admin.ts';
 import { describeMirrors } from '../../../client/admin/mirror-admin.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import type { TopicImage } from '../../../metadata/topics/topics-image.ts';
+import { failbackObstacle } from '../../../mirroring/catalog/failback.ts';
 import { blocker } from '../../../mirroring/catalog/problems.ts';
 import { deleteRetentionMsOf, restoredTiering } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
 import type { TopicAttachment } from '../../../protocol/mirrors/mirror-commands.ts';
-import { isWritablePhase } from '../../../protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription, MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
-import { isDivergence } from './mirrored-topics.ts';
 import { asOperationalError, type SyncSession } from './sync-session.ts';
 import { commandProblems, type TopicUpdater } from './topic-updater.ts';
 
@@ -82,24 +81,11 @@ export class TopicAttacher {
   ): Promise<string | null> {
     this.#sourceMirrors ??= this.#describeSourceMirrors().catch(asOperationalError);
     const mirrors = await this.#sourceMirrors;
-    if (mirrors instanceof Error) return `the source did not describe its mirrors (${mirrors.message})`;
-    const copy = mirrors
-      .filter(({ sourceClusterId }) => sourceClusterId === this.#session.context.clusterId)
-      .flatMap(({ topics }) => topics.filter(({ topicId }) => topicId === source.topicId))
-      .filter(({ sourceTopicId }) => sourceTopicId === local.id)
-      .sort((a, b) => b.attachedMs - a.attachedMs)[0];
-    if (copy === undefined) return 'the source has no mirror that copied it from this cluster';
-    if (!isWritablePhase(copy.phase)) return 'the source is still mirroring it';
-    const partitions = new Map(copy.partitions.map((state) => [state.partition, state]));
-    for (const [partition, endOffset] of endOffsets.entries()) {
-      const { seal = null, stop = null } = partitions.get(partition) ?? {};
-      if (seal === null) return `partition ${partition} was not mirrored`;
-      if (seal.endOffset !== endOffset)
-        return `partition ${partition} ends at offset ${endOffset}, but was cut over at ${seal.endOffset}`;
-      if (isDivergence(stop)) return `partition ${partition} had diverged before the failover`;
-      if (seal.openTransactionCount > 0) return `the failover aborted transactions in partition ${partition}`;
-    }
-    return null;
+    return failbackObstacle(mirrors, source, {
+      clusterId: this.#session.context.clusterId,
+      topicId: local.id,
+      endOffsets,
+    });
   }
 
   async #describeSourceMirrors(): Promise<MirrorDescription[]> {

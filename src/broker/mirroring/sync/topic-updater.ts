@@ -8,7 +8,8 @@ import { blocker, warning } from '../../../mirroring/catalog/problems.ts';
 import { configChanges, deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
-import { fenceOf, isDivergence, type MirroredTopic } from './mirrored-topics.ts';
+import { isDivergence } from '../../../mirroring/catalog/failback.ts';
+import { fenceOf, type MirroredTopic } from './mirrored-topics.ts';
 import type { CommandResult, SyncSession } from './sync-session.ts';
 
 const CONCURRENT_TOPICS = 100;
