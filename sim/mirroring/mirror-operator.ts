@@ -1,6 +1,6 @@
 import { changeMirror, cutOver, describeMirrors } from '../../src/client/admin/mirror-admin.ts';
 import { mirrorDefinition, mirrorTopicState } from '../../src/metadata/mirrors/mirror-records.ts';
-import type { OperatorCommand } from '../../src/protocol/mirrors/mirror-commands.ts';
+import type { AcceptedLoss, OperatorCommand } from '../../src/protocol/mirrors/mirror-commands.ts';
 import type { CutoverRequest } from '../../src/protocol/mirrors/mirror-status.ts';
 import type { MirroredClusters } from '../checkers/mirroring/mirrored-partition.ts';
 import { BROKER_PORT } from '../cluster/cluster-node.ts';
@@ -59,8 +59,8 @@ export class MirrorOperator extends Operator {
   unblock(): void {
     const { random } = this.host;
     const { configs } = this.#clusters.destination.image;
-    const resume = (name: string, topics: string[] | null, acceptsLoss = false): void =>
-      this.#change(name, { type: 'resume', mirror: MIRROR, topics, acceptsLoss });
+    const resume = (name: string, topics: string[] | null, acceptedLosses: AcceptedLoss[] = []): void =>
+      this.#change(name, { type: 'resume', mirror: MIRROR, topics, acceptedLosses });
     const mirroring = this.#monitor.partitions.filter(({ phase }) => phase === 'mirroring');
     const states = [
       mirrorDefinition(configs, MIRROR),
@@ -70,8 +70,11 @@ export class MirrorOperator extends Operator {
     const stopped = mirroring.find(({ state }) => state.stop?.isAccepted === false);
     if (stopped === undefined || !this.isIdle) return;
     const topics = [stopped.copy.topic];
+    const losses = mirroring.flatMap(({ copy: { topic, partition }, state: { stop } }) =>
+      stop?.loss && topics.includes(topic) ? { topic, partition, cause: stop.cause, ...stop.loss } : [],
+    );
     if (random.chance(0.15)) resume('retry after a stop', topics);
-    else if (stopped.state.stop?.loss !== null && random.chance(0.7)) resume('accept loss', topics, true);
+    else if (stopped.state.stop?.loss !== null && random.chance(0.7)) resume('accept loss', topics, losses);
     else if (random.chance(0.7)) this.perform('copy afresh', () => this.admin.deleteTopics(topics));
     else this.cutOver('failover', topics);
   }

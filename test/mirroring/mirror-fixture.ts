@@ -1,6 +1,11 @@
 /** Two simulated clusters on one network, and the mirror `m` between them. */
 import assert from 'node:assert/strict';
-import { changeMirror, cutOver, describeMirrors } from '../../src/client/admin/mirror-admin.ts';
+import {
+  changeMirror,
+  cutOver,
+  describeMirrors,
+  pendingLosses,
+} from '../../src/client/admin/mirror-admin.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
 import { isWritablePhase } from '../../src/protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription } from '../../src/protocol/mirrors/mirror-status.ts';
@@ -99,8 +104,9 @@ export class MirrorFixture {
     await this.destination.runFor(1000);
   }
 
-  resume(acceptsLoss = false) {
-    return this.change({ type: 'resume', mirror: 'm', topics: null, acceptsLoss });
+  async resume(acceptsLoss = false) {
+    const acceptedLosses = acceptsLoss ? pendingLosses((await this.describe()).topics) : [];
+    await this.change({ type: 'resume', mirror: 'm', topics: null, acceptedLosses });
   }
 
   async describe() {

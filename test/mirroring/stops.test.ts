@@ -119,7 +119,12 @@ for (const isAutomatic of [false, true])
     }
     await mirror.catchUp();
     assert.deepEqual(await consume(destination), ['0:a1', '1:b1', '5:committed']);
-    assert.deepEqual((await mirror.partition()).skipped, { startOffset: 3, endOffset: 5, totalCount: 2 });
+    assert.deepEqual((await mirror.partition()).skipped, {
+      startOffset: 3,
+      endOffset: 5,
+      totalCount: 2,
+      earlier: [],
+    });
   });
 
 for (const retentionMs of [10_000, 600_000])

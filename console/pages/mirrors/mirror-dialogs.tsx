@@ -54,16 +54,18 @@ export function ResumeDialog(props: DialogProps): VNode {
   const [acceptLoss, setAcceptLoss] = useState(false);
   const stopped = useQuery<MirrorPartitions>(partitionsPath(props, 'stopped'));
   const losses = (stopped.data?.partitions ?? []).flatMap(({ topic: name, partition, loss }) =>
-    loss === null
-      ? []
-      : `${name}:${partition} offsets ${formatInt(loss.startOffset)} to ${formatInt(BigInt(loss.endOffset) - 1n)}`,
+    loss === null ? [] : { topic: name, partition, ...loss },
+  );
+  const lines = losses.map(
+    ({ topic: name, partition, startOffset, endOffset }) =>
+      `${name}:${partition} offsets ${formatInt(startOffset)} to ${formatInt(BigInt(endOffset) - 1n)}`,
   );
   return (
     <FormDialog
       title={`Resume ${topic ?? mirror}`}
       submitLabel={acceptLoss ? 'Accept loss and resume' : 'Resume'}
       danger={acceptLoss}
-      onSubmit={() => change(props, 'resume', { acceptLoss }, 'Resumed')}
+      onSubmit={() => change(props, 'resume', { acceptedLosses: acceptLoss ? losses : [] }, 'Resumed')}
       onClose={onClose}
     >
       <p>Copying continues where it ended. A stopped partition stops again if the cause remains.</p>
@@ -71,7 +73,7 @@ export function ResumeDialog(props: DialogProps): VNode {
         {() =>
           losses.length > 0 && (
             <>
-              <CodeBlock label="Affected offsets">{losses.join('\n')}</CodeBlock>
+              <CodeBlock label="Affected offsets">{lines.join('\n')}</CodeBlock>
               <Checkbox
                 label="Accept that records in these ranges may be lost"
                 checked={acceptLoss}

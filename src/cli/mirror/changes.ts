@@ -3,13 +3,13 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { printable } from '../../base/printable.ts';
 import { pluralize } from '../../base/units.ts';
-import { changeMirror, describeMirrors } from '../../client/admin/mirror-admin.ts';
+import { changeMirror, describeMirrors, pendingLosses } from '../../client/admin/mirror-admin.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { configError } from '../../config/settings.ts';
 import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
 import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { someNames } from '../../mirroring/catalog/problems.ts';
-import type { OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
+import type { AcceptedLoss, OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { confirm, type Session, withSession } from '../session.ts';
@@ -27,7 +27,7 @@ export async function createMirror(mirror: string, flags: ConnectionFlags & Sett
     throw new UsageError('--source is required; --bootstrap-server is the destination');
   const { source } = parseMirrorSettings(settings);
   await withSession(flags, async (session) => {
-    // The controller treats an identical definition as a retry.
+    // The controller checks this too, but only after a broker has reached the source, which may be gone.
     const existing = (await describeMirrors(session.admin, null)).find(({ name }) => name === mirror);
     if (existing !== undefined && isCutOver(existing.topics))
       throw new BrokerError(
@@ -82,13 +82,9 @@ export async function resumeMirror(
   const topics = parseTopics(flags);
   await withSession(flags, async (session) => {
     const described = await describeMirror(session, mirror);
-    const losses = selectTopics(described, topics).flatMap(({ name, partitions }) =>
-      partitions.flatMap(({ partition, stop }) =>
-        stop?.loss ? `${name}-${partition}: ${formatRange(stop.loss)} (${stop.cause})` : [],
-      ),
-    );
+    const losses = pendingLosses(selectTopics(described, topics));
     const acceptsLoss = flags.acceptLoss === true && losses.length > 0;
-    printLines(session.note, losses);
+    printLines(session.note, losses.map(formatLoss));
     if (acceptsLoss && !(await confirm(flags, `Accept the loss in ${pluralize(losses.length, 'partition')}`)))
       return;
     if (!acceptsLoss && losses.length > 0)
@@ -97,10 +93,22 @@ export async function resumeMirror(
       session.note('The mirror itself stays paused; resume it without --topic.');
     await apply(
       session,
-      { type: 'resume', mirror, topics, acceptsLoss },
+      { type: 'resume', mirror, topics, acceptedLosses: acceptsLoss ? losses : [] },
       `Resumed ${subjectOf(mirror, topics)}.`,
     );
+    if (!acceptsLoss) return;
+    const shown = new Set(losses.map(formatLoss));
+    const current = pendingLosses(selectTopics(await describeMirror(session, mirror), topics));
+    const added = current.map(formatLoss).filter((line) => !shown.has(line));
+    printLines(
+      session.note,
+      added.map((line) => `Stopped meanwhile, and not accepted: ${line}`),
+    );
   });
+}
+
+function formatLoss(loss: AcceptedLoss): string {
+  return `${loss.topic}-${loss.partition}: ${formatRange(loss)} (${loss.cause})`;
 }
 
 export function deleteMirror(

@@ -27,11 +27,14 @@ const DIFFERENCES: Readonly<Record<DifferenceKind, string>> = {
   marker: 'the transaction markers differ',
   transaction: 'the records belong to different transactions',
   outcome: 'the transaction outcomes differ',
+  'last-stable-offset':
+    'the last stable offset is stuck here on the destination, which blocks read_committed consumers',
   visibility: 'what read_committed consumers see on the destination contradicts this transaction marker',
 };
 
 const REASONS: Readonly<Record<UncomparedRange['reason'], string>> = {
   'not-on-source': 'no longer on the source',
+  skipped: 'skipped by the mirror, and missing or unreadable on the source',
   'deleted-on-destination': 'no longer on the destination',
   'not-copied-yet': 'not copied yet',
   'after-cutover': 'ONLY ON THE SOURCE, beyond the cutover offset',

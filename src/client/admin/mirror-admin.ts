@@ -4,7 +4,7 @@
  */
 import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import { finishSteps } from '../../base/steps.ts';
-import type { OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
+import type { AcceptedLoss, OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
 import type { ItemOf, MirrorRequest, StateItem } from '../../protocol/mirrors/mirror-requests.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import type {
@@ -58,6 +58,17 @@ export async function describeMirrors(admin: Admin, name: string | null): Promis
     brokers.map(async ({ nodeId }) => [nodeId, await fetchReport(admin, nodeId, name)] as const),
   );
   return merge(state, new Map(reports));
+}
+
+/** The losses that wait for an operator's decision. */
+export function pendingLosses(topics: readonly MirrorTopicDescription[]): AcceptedLoss[] {
+  return topics
+    .filter(({ phase }) => !isWritablePhase(phase))
+    .flatMap(({ name: topic, partitions }) =>
+      partitions.flatMap(({ partition, stop }) =>
+        stop?.loss && !stop.isAccepted ? { topic, partition, cause: stop.cause, ...stop.loss } : [],
+      ),
+    );
 }
 
 async function send<R extends MirrorRequest>(admin: Admin, request: R): Promise<ItemOf<R>[]> {

@@ -109,12 +109,12 @@ export function* changePartitionStates(
   { state }: ControllerContext,
   path: [mirror: string, topic: string],
   records: MetadataRecord[],
-  change: (current: MirrorPartitionState) => Partial<MirrorPartitionState> | null,
+  change: (current: MirrorPartitionState, partition: number) => Partial<MirrorPartitionState> | null,
 ): Steps<void> {
   let count = 0;
   for (const [partition, text] of mirrorEntries(state.image.configs, ...path)) {
     const current = parsePartitionState(text);
-    const changed = change(current);
+    const changed = change(current, Number(partition));
     if (changed !== null)
       records.push(stateRecord(path, partition, { ...current, ...changed, version: current.version + 1 }));
     if (count++ % ITEMS_PER_STEP === 0) yield;

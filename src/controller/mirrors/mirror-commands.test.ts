@@ -51,6 +51,14 @@ test('create and alter validate the name and the settings', () => {
   assert.deepEqual(mirrorDefinition(h.configs, 'm')?.settings, { ...CREATE.settings, failback: 'true' });
 });
 
+test('create can be repeated until the last topic is cut over', () => {
+  const h = MirrorHarness.with('a', 'b');
+  promote(h, 'a');
+  assert.equal(h.run(CREATE), 'NONE');
+  promote(h, 'b');
+  assert.equal(h.run(CREATE), 'DUPLICATE_RESOURCE');
+});
+
 test('malformed commands are rejected with the path of the invalid field', () => {
   const h = MirrorHarness.with('a');
   for (const json of ['', '{', 'null', '[]', '{"type":"constructor"}', '{"type":"pause","mirror":"m"}'])
@@ -186,11 +194,22 @@ test('resume accepts or clears stops under a new version', () => {
   assert.equal(h.run({ type: 'pause', topics: ['a', 'unknown'] }), 'INVALID_REQUEST');
   h.run({ type: 'pause', topics: null });
   assert.equal(h.attach('c'), STALE);
-  h.run({ type: 'resume', topics: ['a'], acceptsLoss: true });
+  const loss = { topic: 'a', partition: 1, cause: expired.cause, ...expired.loss };
+  for (const other of [
+    { topic: 'b' },
+    { partition: 0 },
+    { cause: 'other' },
+    { startOffset: 2 },
+    { endOffset: 2 },
+  ]) {
+    assert.equal(h.run({ type: 'resume', topics: ['a'], acceptedLosses: [{ ...loss, ...other }] }), 'NONE');
+    assert.deepEqual(stops().flat(), [1, STOP, 1, expired], 'a loss that was not listed stays unaccepted');
+  }
+  h.run({ type: 'resume', topics: ['a'], acceptedLosses: [loss] });
   assert.deepEqual(paused(), [true, false, true]);
   const accepted = [2, { ...expired, isAccepted: true }];
   assert.deepEqual(stops(), [[1, STOP], accepted]);
-  h.run({ type: 'resume', topics: null, acceptsLoss: false });
+  h.run({ type: 'resume', topics: null, acceptedLosses: [] });
   assert.deepEqual(paused(), [false, false, false]);
   assert.deepEqual(stops(), [[2, { ...STOP, isAccepted: true }], accepted]);
 });

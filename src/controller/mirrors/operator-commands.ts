@@ -11,7 +11,7 @@ import {
   mirrorEntries,
   parsePartitionState,
 } from '../../metadata/mirrors/mirror-records.ts';
-import type { CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
+import type { AcceptedLoss, CommandOf } from '../../protocol/mirrors/mirror-commands.ts';
 import type { MirrorDefinition } from '../../protocol/mirrors/mirror-state.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
@@ -39,6 +39,15 @@ export function createMirror(
   { mirror: name, sourceClusterId, settings }: CommandOf<'create'>,
 ): Outcome {
   if (existing !== null) {
+    // A retry follows its request closely, long before a cutover.
+    if (
+      mirrorEntries(context.state.image.configs, name).size > 0 &&
+      readOnlyTopics(context, name).length === 0
+    )
+      return apiError(
+        ErrorCode.DUPLICATE_RESOURCE,
+        `Mirror ${name} already exists and no longer copies its topics. Delete it first.`,
+      );
     const isSame = existing.sourceClusterId === sourceClusterId && areEqual(existing.settings, settings);
     return isSame ? NO_CHANGE : apiError(ErrorCode.DUPLICATE_RESOURCE, `Mirror ${name} already exists.`);
   }
@@ -77,6 +86,7 @@ export function* pauseOrResume(
 ): Steps<Outcome> {
   const { mirror, topics } = command;
   const isPaused = command.type === 'pause';
+  const losses = new Set(isPaused ? [] : command.acceptedLosses.map(lossKey));
   const records: MetadataRecord[] = [];
   if (topics === null && definition.isPaused !== isPaused)
     records.push(stateRecord([], mirror, { ...definition, isPaused }));
@@ -87,14 +97,19 @@ export function* pauseOrResume(
     if (state.isPaused !== isPaused) records.push(stateRecord([mirror], topic, { ...state, isPaused }));
     yield;
     if (command.type === 'pause') continue;
-    yield* changePartitionStates(context, [mirror, topic], records, ({ stop }) => {
+    yield* changePartitionStates(context, [mirror, topic], records, ({ stop }, partition) => {
       if (stop === null || stop.isAccepted) return null;
       const accepted = { stop: { ...stop, isAccepted: true } };
-      if (stop.loss === null) return command.acceptsLoss ? null : accepted;
-      return command.acceptsLoss ? accepted : { stop: null };
+      const { cause, loss } = stop;
+      if (losses.size === 0) return loss === null ? accepted : { stop: null };
+      return loss !== null && losses.has(lossKey({ topic, partition, cause, ...loss })) ? accepted : null;
     });
   }
   return { records };
+}
+
+function lossKey({ topic, partition, cause, startOffset, endOffset }: AcceptedLoss): string {
+  return [topic, partition, cause, startOffset, endOffset].join();
 }
 
 export function* deleteMirror(

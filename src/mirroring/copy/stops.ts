@@ -6,6 +6,9 @@ import type {
   StopCause,
 } from '../../protocol/mirrors/mirror-state.ts';
 
+/** Every update of a partition's state repeats them in the metadata log. */
+const MAX_EARLIER_RANGES = 15;
+
 const RECOPY = 'delete the topic here to copy it afresh';
 const KEEP = 'run "odradek mirror failover" to keep this copy and make it writable';
 const ACCEPT = 'run "odradek mirror resume --accept-loss"';
@@ -42,8 +45,13 @@ export function acceptLoss(
   if (cause === 'tombstones-expired') return { stop: null, uncheckedEndOffset: loss.endOffset };
   const totalCount = (skipped?.totalCount ?? 0) + loss.endOffset - loss.startOffset;
   // The log may still end before an adjacent range.
-  const startOffset = skipped?.endOffset === loss.startOffset ? skipped.startOffset : loss.startOffset;
-  return { stop: null, skipped: { startOffset, endOffset: loss.endOffset, totalCount } };
+  if (skipped?.endOffset === loss.startOffset)
+    return { stop: null, skipped: { ...skipped, endOffset: loss.endOffset, totalCount } };
+  const earlier =
+    skipped === null
+      ? []
+      : [...skipped.earlier, { startOffset: skipped.startOffset, endOffset: skipped.endOffset }];
+  return { stop: null, skipped: { ...loss, earlier: earlier.slice(-MAX_EARLIER_RANGES), totalCount } };
 }
 
 /** The offset at which a log that ends at `logEndOffset` continues. */

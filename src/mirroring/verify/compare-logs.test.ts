@@ -68,6 +68,8 @@ async function compare(
     source: typeof source === 'string' ? log(source) : source,
     destination: typeof destination === 'string' ? log(destination) : destination,
     sealOffset: null,
+    isWritable: false,
+    skipped: [],
     isCompacted: false,
     hasLocalRetention: false,
     sourceProducerId: (id: number) => id,
@@ -178,4 +180,31 @@ test('an unreadable batch fails the comparison, even if both sides have it', asy
     [legacyMessage(1, 0), /message format 1/],
   ] as const;
   for (const [bytes, error] of cases) await assert.rejects(compare(single(bytes), single(bytes)), error);
+});
+
+test('only a transaction whose marker can still be copied may hold back the last stable offset', async () => {
+  /** `|` precedes the last stable offset, which is otherwise the high watermark. */
+  const side = (text: string): ComparedLog => {
+    const words = text.split(' ');
+    const startOffset = [...words, '|'].findIndex((word) => word.startsWith('|'));
+    return { ...log(text.replace('|', '')), unstable: { startOffset, endOffset: words.length } };
+  };
+  const cutOver = { sealOffset: 1, isWritable: true };
+  const cases: [string, string, boolean, Partial<Comparison>?][] = [
+    ['|1:a=1 b=1', '|1:a=1 b=1', false],
+    ['x |b=1', '|1:a=1 b=1', false],
+    ['1:a=1 b=1 1:COMMIT', '|1:a=1 b=1', false],
+    ['x b=1 1:COMMIT', 'x |b=1', false],
+    ['x x b=1', '|1:a=1', false],
+    ['a=1', 'a=1 |1:b=1', false, cutOver],
+    ['|1:a=1', '|1:a=1', true, cutOver],
+    ['a=1', '|a=1', true],
+    ['1:a=1 1:COMMIT', '|1:a=1 1:COMMIT', true],
+    ['x x b=1 2:COMMIT', '|1:a=1 . b=1', true],
+    ['x 2:b=1 2:COMMIT 2:b=2 2:COMMIT', 'x |2:b=1 2:COMMIT', true],
+  ];
+  for (const [source, destination, isStuck, options] of cases) {
+    const found = await compare(side(source), side(destination), options);
+    assert.equal(found.includes('last-stable-offset'), isStuck, `${source} and ${destination}`);
+  }
 });

@@ -9,6 +9,11 @@ import type { LogReader } from './log-reader.ts';
 
 export interface ComparedLog extends SourceOffsets {
   readonly read: LogReader;
+  /**
+   * From the last stable offset to a high watermark that was read before it, so the oldest open transaction
+   * has no marker in this range. The other offsets were read afterwards. Unknown for a bucket.
+   */
+  readonly unstable?: OffsetRange;
 }
 
 export interface Comparison {
@@ -17,6 +22,10 @@ export interface Comparison {
   readonly destination: ComparedLog;
   /** The promotion offset, or null while the partition is mirrored. */
   readonly sealOffset: number | null;
+  /** Whether the cutover is complete. */
+  readonly isWritable: boolean;
+  /** The offsets that the mirror has given up on. */
+  readonly skipped: readonly OffsetRange[];
   /** Whether either side compacts the topic. */
   readonly isCompacted: boolean;
   /** Whether the destination may delete records that the source still has. */
@@ -38,10 +47,16 @@ export type DifferenceKind =
   | 'marker'
   | 'transaction'
   | 'outcome'
+  | 'last-stable-offset'
   | 'visibility';
 
 export interface UncomparedRange extends OffsetRange {
-  readonly reason: 'not-on-source' | 'deleted-on-destination' | 'not-copied-yet' | 'after-cutover';
+  readonly reason:
+    | 'not-on-source'
+    | 'skipped'
+    | 'deleted-on-destination'
+    | 'not-copied-yet'
+    | 'after-cutover';
 }
 
 export interface ComparisonResult {
@@ -109,11 +124,14 @@ class LogComparer {
     const copies = this.#cursor('destination', startOffset, this.#endOffset);
     copies.onContradiction = (offset) => this.#report('visibility', offset);
     await this.#merge(originals, copies);
-    for (const range of originals.missing) this.#skip('not-on-source', range.startOffset, range.endOffset);
+    for (const range of originals.missing) this.#skipMissing(range);
     for (const range of copies.missing) await this.#checkDeleted(range);
     await this.#checkKeys();
     await this.#checkOpenTransactions('source', originals);
     await this.#checkOpenTransactions('destination', copies);
+    const { unstable } = destination;
+    if (unstable !== undefined && (await this.#isStuck(unstable)))
+      this.#report('last-stable-offset', unstable.startOffset);
     for (const side of SIDES) {
       const { highWatermark } = this.#logs[side];
       if (highWatermark < this.#copiedEndOffset) this.#report(ABSENCE[side], highWatermark);
@@ -226,6 +244,33 @@ class LogComparer {
     for (const offset of lacked.values()) this.#report(ABSENCE[side], offset);
   }
 
+  /** Whether the destination's last stable offset waits for a marker that will never be copied. */
+  async #isStuck({ startOffset, endOffset }: OffsetRange): Promise<boolean> {
+    const { source, destination, isWritable } = this.#logs;
+    if (startOffset >= Math.min(endOffset, this.#copiedEndOffset)) return false;
+    if (isWritable) return true;
+    const copies = this.#cursor('destination', startOffset, endOffset);
+    const first = await copies.next();
+    // Retention or compaction may have removed the first record, which identifies the producer.
+    const isKnown =
+      first?.offset === startOffset && (startOffset === 0 || startOffset > destination.logStartOffset);
+    const holder = isKnown ? this.#producerId('destination', first) : undefined;
+    const ended = new Set<number | null>();
+    for (let entry = first; entry !== null; entry = await copies.next())
+      if (entry.type !== 'DATA') ended.add(this.#producerId('destination', entry));
+    if (holder === null || (holder !== undefined && ended.has(holder))) return true;
+    // The transaction may be open on the source too.
+    if ((source.unstable?.startOffset ?? 0) <= Math.max(startOffset, source.logStartOffset)) return false;
+    const uncopied = this.#cursor('source', endOffset, source.highWatermark);
+    for (let entry = await uncopied.next(); entry !== null; entry = await uncopied.next()) {
+      const producerId = this.#producerId('source', entry);
+      if (entry.type !== 'DATA' && producerId === (holder ?? producerId) && !ended.has(producerId))
+        return false;
+    }
+    // Skipping expired records aborts the open transactions.
+    return uncopied.missing.length === 0;
+  }
+
   /** Returns the source's ID of the entry's transactional producer, modulo 2^52, if it can be known. */
   #producerId(side: Side, { offset, producerId }: LogEntry): number | null {
     if (producerId === null || offset < this.#logs.adoptedOffset) return null;
@@ -251,6 +296,13 @@ class LogComparer {
     const { differences } = this.#result;
     if (differences.some((listed) => listed.offset === offset)) return;
     if (this.#result.differenceCount++ < MAX_LISTED_DIFFERENCES) differences.push({ kind, offset });
+  }
+
+  #skipMissing({ startOffset, endOffset }: OffsetRange): void {
+    const isSkipped = this.#logs.skipped.some(
+      (range) => range.startOffset <= startOffset && endOffset <= range.endOffset,
+    );
+    this.#skip(isSkipped ? 'skipped' : 'not-on-source', startOffset, endOffset);
   }
 
   #skip(reason: UncomparedRange['reason'], startOffset: number, endOffset: number): void {

@@ -2,7 +2,11 @@ import { isOperationalError } from '../../base/printable.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import type { Compute } from '../../io/compute.ts';
-import { isWritablePhase, type OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
+import {
+  isWritablePhase,
+  type OffsetRange,
+  type SkippedOffsets,
+} from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { isBlocker } from '../catalog/problems.ts';
 import { sourceProducerId } from '../copy/source-batches.ts';
@@ -114,6 +118,8 @@ async function verifyTopic(
       } = state.partitions[partition] ?? {};
       const isWritable = isWritablePhase(state.phase);
       if (source === undefined) throw new SourceError('the partition is unavailable on the source');
+      if (destination === undefined && partition < copy.partitionCount)
+        throw new SourceError('the partition is unavailable on the destination');
       if (destination === undefined || (isWritable && seal === null))
         throw new SourceError('the partition is not mirrored');
       const result = { topic: state.name, partition, ...emptyResult() };
@@ -123,6 +129,8 @@ async function verifyTopic(
         source: skipped === null ? source : { ...source, read: tolerating(skipped, source.read) },
         destination,
         isCompacted,
+        isWritable,
+        skipped: skipped === null ? [] : rangesOf(skipped),
         sealOffset: isWritable || seal?.generation === state.generation ? (seal?.endOffset ?? null) : null,
         hasLocalRetention: isWritable || settings.retention === 'local',
         sourceProducerId: (id: number) => sourceProducerId(id, mirror.salt),
@@ -138,12 +146,26 @@ async function verifyTopic(
 }
 
 /** An operator may have skipped offsets because their object is corrupt. */
-function tolerating(skipped: OffsetRange, read: LogReader): LogReader {
+function tolerating(skipped: SkippedOffsets, read: LogReader): LogReader {
+  const ranges = rangesOf(skipped);
+  const unlistedCount = ranges.reduce(
+    (rest, { startOffset, endOffset }) => rest - (endOffset - startOffset),
+    skipped.totalCount,
+  );
   return (offset) =>
     read(offset).catch((error: unknown) => {
-      if (!(error instanceof SourceError) || !contains([skipped], offset)) throw error;
-      return { missingEndOffset: skipped.endOffset };
+      if (!(error instanceof SourceError)) throw error;
+      const range = ranges.find((each) => contains([each], offset));
+      if (range !== undefined) return { missingEndOffset: range.endOffset };
+      if (unlistedCount <= 0 || ranges.some(({ startOffset }) => startOffset <= offset)) throw error;
+      throw new SourceError(
+        `${error.message} (the mirror may have skipped it, but records only its last ${ranges.length} gaps)`,
+      );
     });
+}
+
+function rangesOf(skipped: SkippedOffsets): OffsetRange[] {
+  return [...skipped.earlier, skipped];
 }
 
 async function openLogs(

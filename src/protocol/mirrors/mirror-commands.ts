@@ -1,18 +1,25 @@
 /** Changes of mirror state. They are idempotent, and the controller applies large ones in several batches. */
 import type { Uuid } from '../../base/uuid.ts';
 import type { CreateAclsRequest } from '../messages/create-acls.ts';
-import type { MirrorPartitionState } from './mirror-state.ts';
+import type { MirrorPartitionState, OffsetRange } from './mirror-state.ts';
 
 /** Null selects all read-only topics and, for `pause` and `resume`, the mirror itself. */
 type Topics = readonly string[] | null;
 type Configs = Readonly<Record<string, string>>;
 
+/** Applies only to a stop with exactly this cause and `loss`, which the operator has seen. */
+export interface AcceptedLoss extends OffsetRange {
+  readonly topic: string;
+  readonly partition: number;
+  readonly cause: string;
+}
+
 export type OperatorCommand = { readonly mirror: string } & (
   | { readonly type: 'create'; readonly sourceClusterId: string; readonly settings: Configs }
   | { readonly type: 'alter'; readonly settings: Readonly<Record<string, string | null>> }
   | { readonly type: 'pause'; readonly topics: Topics }
-  /** Also clears the stops or, with `acceptsLoss`, accepts those that have a `loss`. */
-  | { readonly type: 'resume'; readonly topics: Topics; readonly acceptsLoss: boolean }
+  /** Without `acceptedLosses`, also retries the stopped partitions. With them, other stops remain. */
+  | { readonly type: 'resume'; readonly topics: Topics; readonly acceptedLosses: readonly AcceptedLoss[] }
   /** Rejected while the mirror has read-only topics, unless they are deleted with it. */
   | { readonly type: 'delete'; readonly deletesTopics: boolean }
 );

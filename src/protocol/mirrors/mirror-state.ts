@@ -57,6 +57,14 @@ export interface OffsetRange {
   readonly endOffset: number;
 }
 
+/** The most recent range of skipped offsets. */
+export interface SkippedOffsets extends OffsetRange {
+  /** The last few ranges before it, oldest first. */
+  readonly earlier: readonly OffsetRange[];
+  /** The number of all offsets that were ever skipped. */
+  readonly totalCount: number;
+}
+
 export interface MirrorStop {
   readonly cause: StopCause;
   /** Names the cause and the operator's options. */
@@ -108,8 +116,7 @@ export interface MirrorPartitionState {
   readonly startedMs: number | null;
   /** The source broker of the initial copy, or -1 if it had several. Kept only for a compacted topic. */
   readonly sourceBrokerId: number | null;
-  /** The most recent range of skipped offsets, and the number of all of them. */
-  readonly skipped: (OffsetRange & { readonly totalCount: number }) | null;
+  readonly skipped: SkippedOffsets | null;
   /** An operator has accepted that tombstones below this offset may be missing. */
   readonly uncheckedEndOffset: number;
   readonly stop: MirrorStop | null;

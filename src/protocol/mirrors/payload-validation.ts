@@ -42,7 +42,7 @@ const partitionState = struct<MirrorPartitionState>({
   synced: nullable(struct({ offset: int64, timeMs: time })),
   startedMs: nullable(time),
   sourceBrokerId: nullable(int32),
-  skipped: nullable(struct({ ...RANGE, totalCount: int64 })),
+  skipped: nullable(struct({ ...RANGE, earlier: list(struct(RANGE)), totalCount: int64 })),
   uncheckedEndOffset: int64,
   stop: nullable(
     struct<MirrorStop>({ cause: text, message: text, loss: nullable(struct(RANGE)), isAccepted: flag }),
@@ -74,7 +74,11 @@ const OPERATOR_COMMANDS: Variants<OperatorCommand> = {
   create: { mirror: text, sourceClusterId: text, settings: map(text) },
   alter: { mirror: text, settings: map(nullable(text)) },
   pause: { mirror: text, topics: topicNames },
-  resume: { mirror: text, topics: topicNames, acceptsLoss: flag },
+  resume: {
+    mirror: text,
+    topics: topicNames,
+    acceptedLosses: list(struct({ ...RANGE, topic: text, partition: index, cause: text })),
+  },
   delete: { mirror: text, deletesTopics: flag },
 };
 

@@ -63,7 +63,7 @@ test('verify fails if it cannot compare everything', async () => {
   assert.match((await verify(pair, side, () => side.close())).errors.join(), /t-0: on the source: .*closed/);
 });
 
-test('check and verify read a bucket, and report its gap', async () => {
+async function startBucket(values: string) {
   const settings = {
     'odradek.remote.storage': '/store',
     'remote.log.storage.system.enable': 'true',
@@ -76,19 +76,45 @@ test('check and verify read a bucket, and report its gap', async () => {
   const pair = await startPair({ settings });
   const { source } = pair;
   await source.createTopic('t', [[1]], { 'remote.storage.enable': 'true', 'segment.ms': '1000' });
-  for (const value of 'abcde') {
+  for (const value of values) {
     await produce(source, [value]);
     await source.runFor(3000);
   }
   await source.stopNode(1);
-  const location = { 'remote.storage': '/store' };
-  await pair.create(location);
-  await pair.catchUp();
   const open = () => ({
     ports: source.clientPorts,
     store: source.objectStore.client({ clock: source.clock, disk: source.disk(1), name: 'cli' }),
     keyPrefix: '',
   });
+  return { pair, source, open, location: { 'remote.storage': '/store' } };
+}
+
+test('verify reads past every corrupt segment that was skipped', async () => {
+  const { pair, source, open, location } = await startBucket('abcdef');
+  const { objects } = source.objectStore;
+  for (const [key, bytes] of objects)
+    if (/\/0{19}[13]-.*log$/.test(key)) objects.set(key, Buffer.from(bytes).fill(0, bytes.length - 2));
+  await pair.create(location);
+  for (const offset of [1, 3]) {
+    await pair.waitUntil(
+      'the partition stops',
+      ({ topics }) => topics[0]?.partitions[0]?.stop?.loss?.startOffset === offset,
+    );
+    await pair.resume(true);
+  }
+  await pair.catchUp();
+  assert.partialDeepStrictEqual(await verify(pair, bucketSide(open(), 2000)), {
+    verdict: 'identical',
+    partitions: [
+      { identicalCount: 3, uncompared: [1, 3].map((startOffset) => ({ reason: 'skipped', startOffset })) },
+    ],
+  });
+});
+
+test('check and verify read a bucket, and report its gap', async () => {
+  const { pair, source, open, location } = await startBucket('abcde');
+  await pair.create(location);
+  await pair.catchUp();
   const { store } = open();
   for (const key of source.objectStore.keys()) if (/\/0{19}2-/.test(key)) store.delete(key, assert.ifError);
   await source.runFor(1000);
@@ -127,6 +153,11 @@ test('verify checks what read_committed consumers see, and reads past an open tr
     partitions: [{ identicalCount: 5 }],
   });
   const log = leaderLog(destination);
+  const stuck = t.mock.getter(log, 'lastStableOffset', () => 2);
+  assert.deepEqual((await verify(pair)).partitions[0]?.differences, [
+    { kind: 'last-stable-offset', offset: 2 },
+  ]);
+  stuck.mock.restore();
   const aborted = log.abortedTransactions.bind(log);
   // A wrong index, which lists the committed transaction instead of the aborted one.
   t.mock.method(log, 'abortedTransactions', (...query: Parameters<typeof aborted>) => {
@@ -152,4 +183,22 @@ test('verify fails if the source was written after a promotion', async () => {
     verdict: 'incomplete',
     errors: ['t-0: the source has received records since the promotion'],
   });
+});
+
+test('verify waits only once for leaders, and compares the partitions that have one', async () => {
+  const pair = await startPair({ brokers: [1, 2] });
+  const { source } = pair;
+  const topics = ['p', 'q', 'r', 's', 't'];
+  for (const topic of topics) await source.createTopic(topic, [[1], [2]]);
+  await produce(source, ['a']);
+  await pair.create();
+  await pair.catchUp();
+  await source.stopNode(2);
+  const startMs = source.nowMs;
+  assert.partialDeepStrictEqual(await verify(pair), {
+    verdict: 'incomplete',
+    partitions: [{ topic: 't', identicalCount: 1 }],
+    errors: topics.map((topic) => `${topic}-1: the partition is unavailable on the source`),
+  });
+  assert.ok(source.nowMs - startMs < 2000, 'it takes less than one timeout of virtual time');
 });

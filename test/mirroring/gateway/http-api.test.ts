@@ -48,7 +48,8 @@ describe('mirrors in the HTTP API', { concurrency: true }, () => {
     await source.produce('orders', [{ value: 'b' }, { value: 'c' }]);
     await source.advanceRetention(30 * 86_400_000);
     await api.ok(Empty, 'POST /mirrors/prod/resume', {});
-    await awaitPartition(api, { state: 'stopped', loss: { startOffset: '1', endOffset: '3' } });
+    const loss = { cause: 'records-expired', startOffset: '1', endOffset: '3' };
+    await awaitPartition(api, { state: 'stopped', loss });
     assert.partialDeepStrictEqual((await api.ok(MirrorDetail, 'GET /mirrors/prod')).problems, [
       { code: 'records-expired', severity: 'blocker', topic: 'orders' },
     ]);
@@ -57,7 +58,9 @@ describe('mirrors in the HTTP API', { concurrency: true }, () => {
       { code: 'mirror_stopped', severity: 'error' },
     ]);
 
-    await api.ok(Empty, 'POST /mirrors/prod/resume', { acceptLoss: true });
+    await api.ok(Empty, 'POST /mirrors/prod/resume', {
+      acceptedLosses: [{ topic: 'orders', partition: 0, ...loss }],
+    });
     await awaitPartition(api, { state: 'mirroring', skippedOffsets: '2', lagRecords: '0' });
     const viewer = await connect(t, destination, true);
     assert.deepEqual((await viewer.ok(Cutover, 'POST /mirrors/prod/cutover/preview', PROMOTE)).topics, [

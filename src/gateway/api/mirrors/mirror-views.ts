@@ -74,7 +74,12 @@ export function toPartitions(topic: MirrorTopicDescription): MirrorPartition[] {
       sourceEndOffset: toInt64((seal ?? progress)?.sourceEndOffset),
       syncedMs: progress?.syncedMs ?? synced?.timeMs ?? null,
       problem: problemOf(described),
-      loss: loss && { startOffset: String(loss.startOffset), endOffset: String(loss.endOffset) },
+      loss: stop &&
+        loss && {
+          cause: stop.cause,
+          startOffset: String(loss.startOffset),
+          endOffset: String(loss.endOffset),
+        },
       skippedOffsets: String(skipped?.totalCount ?? 0),
       failover: topic.phase === 'failed-over' && seal !== null ? toFailover(seal) : null,
     };

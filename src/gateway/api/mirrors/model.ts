@@ -3,7 +3,11 @@ import { Int64 } from '../common.ts';
 import { MAX_PARTITIONS, TopicName } from '../topics/model.ts';
 
 const TimeMs = z.number().nullable();
-const Offsets = z.object({ startOffset: Int64, endOffset: Int64.describe('Exclusive') });
+const Loss = z.object({
+  cause: z.string().max(100),
+  startOffset: Int64,
+  endOffset: Int64.describe('Exclusive'),
+});
 
 export const MirrorParams = z.object({ mirror: z.string().min(1).max(249) });
 
@@ -86,7 +90,7 @@ export const MirrorPartition = Lag.extend({
   sourceEndOffset: Int64.nullable().describe("The source's last known high watermark"),
   syncedMs: TimeMs.describe('Everything that the source had at this time was copied or skipped'),
   problem: z.string().nullable(),
-  loss: Offsets.nullable().describe('The offsets that resuming with `acceptLoss` gives up on'),
+  loss: Loss.nullable().describe('The offsets that a stopped partition must give up on to continue'),
   skippedOffsets: Int64.describe('How many offsets were given up on'),
   failover: z
     .object({
@@ -115,7 +119,11 @@ export const MirrorSelection = z.strictObject({
 });
 
 export const ResumeMirrorRequest = MirrorSelection.extend({
-  acceptLoss: z.boolean().default(false).describe('Continues the stopped partitions that have a `loss`'),
+  acceptedLosses: z
+    .array(Loss.extend({ topic: TopicName, partition: z.int32().min(0) }))
+    .max(MAX_PARTITIONS)
+    .default([])
+    .describe('Continues only the partitions that still have exactly this `loss`'),
 });
 
 export const CutoverRequest = MirrorSelection.extend({ mode: z.enum(['promote', 'failover']) });

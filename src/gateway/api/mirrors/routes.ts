@@ -83,8 +83,13 @@ export const MIRROR_ROUTES: readonly Route[] = [
     summary: 'Resume copying, and retry stopped partitions',
     body: ResumeMirrorRequest,
     response: Empty,
-    async handle({ caller, params: { mirror }, body: { topics = null, acceptLoss } }) {
-      await changeMirror(caller.admin, { type: 'resume', mirror, topics, acceptsLoss: acceptLoss });
+    async handle({ caller, params: { mirror }, body: { topics = null, acceptedLosses: losses } }) {
+      const acceptedLosses = losses.map((loss) => ({
+        ...loss,
+        startOffset: Number(loss.startOffset),
+        endOffset: Number(loss.endOffset),
+      }));
+      await changeMirror(caller.admin, { type: 'resume', mirror, topics, acceptedLosses });
       return {};
     },
   }),
