@@ -14,7 +14,7 @@ const FETCH_BY_NAME = { ...OFFSET_FETCH, maxVersion: OFFSET_FETCH_MAX_VERSION };
 const FIRST_STABLE_VERSION = 7;
 const FIRST_BATCHED_VERSION = 8;
 const GROUPS_PER_REQUEST = 100;
-/** Limits on the pairs of a group and a partition. The total must fit in the timeout of a cutover's checks. */
+/** These count pairs of a group and a partition. The total must fit in a cutover's check timeout. */
 const MAX_PROBES = 5_000_000;
 const MAX_PROBES_IN_FLIGHT = 100_000;
 const PROBES_PER_REQUEST = 10_000;
