@@ -3,6 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
+import { setConfig } from './sync/sync-helpers.ts';
+
+const large = (keys: string) => keys.split('').map((key) => key.repeat(1000));
 
 async function cutOffLeader() {
   const mirror = await startPair({ brokers: [1, 2] });
@@ -34,6 +37,39 @@ test('a leader that no other broker confirms does not count as in sync', async (
   const { progress } = await mirror.partition();
   assert.equal(progress?.lagRecords, null);
   assert.ok((progress.syncedMs ?? Infinity) < replacedMs);
+  assert.match(progress.problem ?? '', /no other source broker confirms/);
+});
+
+test('a clock that is set back does not make a stale copy look current', async (t) => {
+  const mirror = await cutOffLeader();
+  const { clock, internet } = mirror.source;
+  internet.block('n11', 'n2');
+  const wallMs = clock.wallMs.bind(clock);
+  t.mock.method(clock, 'wallMs', () => wallMs() - 3_600_000);
+  await mirror.source.runFor(20_000);
+  const { progress } = await mirror.partition();
+  assert.ok((progress?.syncedMs ?? Infinity) < clock.wallMs() - 10_000);
+  assert.equal(progress?.lagRecords, null);
+});
+
+test('compaction that is enabled during the initial copy does not pass for a leader change', async () => {
+  const mirror = await startPair({ settings: { 'log.cleaner.backoff.ms': '1000' } });
+  const { source, destination } = mirror;
+  await source.createTopic('t', [[1]], {
+    'internal.segment.bytes': '1200',
+    'delete.retention.ms': '30000',
+    'min.cleanable.dirty.ratio': '0',
+  });
+  await produce(source, large('abcdefghhij'));
+  await source.runFor(30_000);
+  await mirror.create({ 'throttle.bytes.per.second': '1024' });
+  await source.runFor(3000);
+  await mirror.pause();
+  await setConfig(source, 't', 'cleanup.policy', 'compact');
+  await source.runFor(10_000);
+  await mirror.resume();
+  await mirror.catchUp();
+  assert.equal((await consume(destination)).length, 10);
 });
 
 test('an initial copy does not continue from a replica that has removed a tombstone', async () => {
@@ -48,8 +84,10 @@ test('an initial copy does not continue from a replica that has removed a tombst
     'delete.retention.ms': '40000',
     'min.cleanable.dirty.ratio': '0',
   });
-  const large = (keys: string) => keys.split('').map((key) => key.repeat(1000));
-  await produce(source, large('abcdefgh'));
+  await produce(source, large('abcdefg'));
+  // A producer's wrong clock must not make the copied records look recent.
+  const timestampMs = source.clock.wallMs() + 3_000_000;
+  await source.wait(source.producer().send({ ...T0, key: 'h', value: 'h'.repeat(1000), timestampMs }));
   await source.wait(source.producer().send({ ...T0, key: 'a', value: null }));
   for (const keys of ['ij', 'kl']) {
     await produce(source, large(keys));

@@ -14,6 +14,8 @@ import type { SyncTracker } from './sync-tracker.ts';
 /** Other partitions share the fetched buffer, so it is dropped if the controller takes longer. */
 const MAX_EPOCH_WAIT_MS = 250;
 const SEVERAL_BROKERS = -1;
+/** A timestamp that is further in the future says nothing about the age of the records. */
+const MAX_CLOCK_SKEW_MS = 60_000;
 
 export interface SessionOwner {
   readonly replica: MirrorReplica;
@@ -259,7 +261,8 @@ export class CopySession implements RecordSink {
     const isInitial = this.#owner.tracker.synced === null;
     if (brokerId === undefined || topic.sourceDeleteRetentionMs === null || !isInitial)
       return state.sourceBrokerId;
-    return this.#isEmpty || brokerId === state.sourceBrokerId ? brokerId : SEVERAL_BROKERS;
+    // None is stored if the topic was not compacted so far.
+    return this.#isEmpty || brokerId === (state.sourceBrokerId ?? brokerId) ? brokerId : SEVERAL_BROKERS;
   }
 
   /**
@@ -274,11 +277,10 @@ export class CopySession implements RecordSink {
     const { synced } = this.#owner.tracker;
     const horizonMs = (offsets.compactedMs ?? host.clock.wallMs()) - retentionMs;
     const isBehind = Math.max(synced?.timeMs ?? 0, state.startedMs ?? 0) < horizonMs;
+    const newestMs = log.segments.findLast(({ sizeBytes }) => sizeBytes > 0)?.maxTimestampMs ?? -1;
+    const mayBeOld = newestMs < horizonMs || newestMs > host.clock.wallMs() + MAX_CLOCK_SKEW_MS;
     // Replicas compact independently: this one may have removed a record and its tombstone long ago.
-    const hasSwitched =
-      synced === null &&
-      this.#initialBrokerId(offsets) === SEVERAL_BROKERS &&
-      (log.segments.findLast(({ sizeBytes }) => sizeBytes > 0)?.maxTimestampMs ?? -1) < horizonMs;
+    const hasSwitched = synced === null && this.#initialBrokerId(offsets) === SEVERAL_BROKERS && mayBeOld;
     if (!isBehind && !hasSwitched) return true;
     const retention = `delete.retention.ms (${retentionMs})`;
     const condition = isBehind
@@ -288,7 +290,9 @@ export class CopySession implements RecordSink {
     const reason =
       `The source has compacted records after offset ${log.logEndOffset - 1} ${condition}, so tombstones ` +
       'and transaction markers may be gone.' +
-      (firstId === SEVERAL_BROKERS ? '' : ` A plain resume works once source broker ${firstId} leads again.`);
+      (firstId === SEVERAL_BROKERS
+        ? ''
+        : ` A plain resume works once source broker ${firstId} leads again, but is unsafe if its replica was rebuilt.`);
     const loss = { startOffset: log.logEndOffset, endOffset: offsets.highWatermark };
     // Without its marker, a transaction would share the outcome of the producer's next one.
     this.#end(newStop('tombstones-expired', reason, log.openTransactionCount > 0 ? null : loss));

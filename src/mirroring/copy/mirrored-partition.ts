@@ -21,6 +21,8 @@ const MAX_BACKOFF_MS = 3000;
 const FAILURES_BEFORE_WARNING = 8;
 /** A partition that has caught up reports no lag while its source keeps responding within this time. */
 const MAX_SILENCE_MS = 10_000;
+const SILENT_SOURCE =
+  "The lag is unknown: the source's leader is slow to respond, or no other source broker confirms it";
 const MAX_CHECKPOINT_AGE_MS = 3_600_000;
 
 /**
@@ -49,6 +51,7 @@ export class MirroredPartition implements SessionOwner {
     const { synced } = replica.state;
     this.replica = replica;
     this.tracker = new SyncTracker(
+      replica.host.clock,
       synced !== null && synced.offset <= replica.log.logEndOffset ? synced : null,
     );
   }
@@ -228,7 +231,7 @@ export class MirroredPartition implements SessionOwner {
       this.#session === null
         ? 0
         : Math.min(MAX_CHECKPOINT_AGE_MS, (topic.sourceDeleteRetentionMs ?? Infinity) / 4);
-    if (synced !== null && synced.timeMs > (state.synced?.timeMs ?? -Infinity) + maxAgeMs)
+    if (synced !== null && Math.abs(synced.timeMs - (state.synced?.timeMs ?? -Infinity)) > maxAgeMs)
       this.replica.propose({ synced });
   }
 
@@ -250,6 +253,7 @@ export class MirroredPartition implements SessionOwner {
     // A large bucket is listed only rarely.
     const isSilent = knownLag === 0 && ageMs >= MAX_SILENCE_MS && host.settings.source.kind === 'cluster';
     const lagRecords = state === 'mirroring' && !isSilent ? knownLag : null;
+    const problem = state === 'mirroring' && isSilent ? SILENT_SOURCE : this.#problem;
     return {
       mirror: host.definition.name,
       topic: partition.topic,
@@ -263,8 +267,7 @@ export class MirroredPartition implements SessionOwner {
       syncedMs: synced?.timeMs ?? null,
       lagMs: lagRecords === 0 && ageMs < MAX_SILENCE_MS ? 0 : ageMs,
       openTransactions: replica.openTransactions(),
-      problem:
-        (isStopped(stored) ? stored.stop?.message : null) ?? (state === 'paused' ? null : this.#problem),
+      problem: (isStopped(stored) ? stored.stop?.message : null) ?? (state === 'paused' ? null : problem),
     };
   }
 

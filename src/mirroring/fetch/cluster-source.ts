@@ -64,8 +64,9 @@ export class ClusterSource implements RecordSource {
   confirmedMs(sink: RecordSink): number {
     const position = this.#positions.get(sink);
     if (position === undefined) return 0;
-    const leaseEndMs = this.#membership.leaseEndMs(position.leaderId);
-    return Math.min(this.#fetcherOf(position).confirmedMs(position), leaseEndMs);
+    const leaseEndMs =
+      this.#cluster.ports.clock.wallMs() + this.#membership.remainingLeaseMs(position.leaderId);
+    return Math.max(0, Math.min(this.#fetcherOf(position).confirmedMs(position), leaseEndMs));
   }
 
   close(): void {

@@ -26,9 +26,9 @@ export class SourceMembership {
     this.#onResponse = onResponse;
   }
 
-  /** The wall-clock time until which the broker's responses count as current. */
-  leaseEndMs(brokerId: number): number {
-    return this.#leases.get(brokerId) ?? 0;
+  /** How much longer the broker's responses count as current. Negative once they no longer do. */
+  remainingLeaseMs(brokerId: number): number {
+    return Math.floor((this.#leases.get(brokerId) ?? -Infinity) - this.#cluster.ports.clock.monotonicMs());
   }
 
   /** Call whenever the cluster's metadata has been updated. */
@@ -50,7 +50,7 @@ export class SourceMembership {
   }
 
   #query(brokerId: number): void {
-    const leaseEndMs = this.#cluster.ports.clock.wallMs() + LEASE_MS;
+    const leaseEndMs = this.#cluster.ports.clock.monotonicMs() + LEASE_MS;
     this.#inFlight.add(brokerId);
     this.#cluster.send(
       brokerId,

@@ -26,7 +26,7 @@ export interface MirrorProgress {
   readonly lagMs: number;
   /** The first 200. */
   readonly openTransactions: readonly OpenTransaction[];
-  /** Why the partition is retrying or stopped. */
+  /** Why the partition is retrying or stopped, or why its lag is unknown. */
   readonly problem: string | null;
 }
 
