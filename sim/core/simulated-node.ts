@@ -200,7 +200,7 @@ export class SimulatedNode {
       () =>
         this.#ifCurrent(clock, () => {
           this.#world.note(`${this.host} shut down`);
-          this.#terminate('kill');
+          this.#terminate('clean');
           this.wasCleanShutdown = !this.hadDiskFault && !this.logCheck.hasStorageFault;
           done();
         }),
@@ -234,13 +234,14 @@ export class SimulatedNode {
     return this.host === BROKER_ADDRESS.host ? 'machine' : `machine ${this.host}`;
   }
 
-  #terminate(kind: CrashKind): void {
+  #terminate(kind: StopKind): void {
     this.thaw();
     this.#clock?.stop();
     this.#clock = null;
     this.#broker = null;
     this.state = 'down';
-    this.#network?.crash(kind === 'power' ? 'power' : 'process');
+    if (kind === 'clean') this.#network?.exit();
+    else this.#network?.crash(kind === 'power' ? 'power' : 'process');
     this.#network = null;
     this.disk.faults.clearCrash();
     this.disk.crash(kind === 'power' ? 'power' : 'process');

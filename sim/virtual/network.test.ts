@@ -129,6 +129,24 @@ test('a process crash resets connections, and new connections fail until the res
   assert.deepEqual(client.events.at(-1), 'open 3');
 });
 
+test('a promise callback that outlives a crash reaches no peer, even after the restart', async () => {
+  for (const kind of ['process', 'power'] as const) {
+    const { clock, internet, server, client, connect } = setUp(5);
+    const queued = Promise.resolve().then(connect);
+    client.network.crash(kind);
+    internet.host('c1');
+    await queued;
+    clock.runUntilIdle();
+    assert.deepEqual([server.events, client.events], [[], []]);
+  }
+});
+
+test('connecting after a clean exit fails an assertion', () => {
+  const { client, connect } = setUp(5);
+  client.network.exit();
+  assert.throws(connect, /c1 is down/);
+});
+
 test('peers do not notice a power loss until they time out or the host reboots', () => {
   for (const reboots of [true, false]) {
     const { clock, internet, server, client, connect } = setUp(6);

@@ -192,6 +192,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   #nextId = 1;
   #nextPort = FIRST_EPHEMERAL_PORT;
   #alive = true;
+  #hasCrashed = false;
   #onAllClosed: (() => void) | null = null;
 
   constructor(
@@ -250,6 +251,8 @@ export class VirtualNetwork implements Network, EndpointOwner {
     limits: ConnectionLimits;
     handler: NetworkHandler;
   }): ConnectionId {
+    // A crash cannot cancel the promise callbacks that the process has queued, so they must have no effect.
+    if (this.#hasCrashed) return this.#nextId++;
     const { host, port } = options;
     const endpoint = this.#addEndpoint({ host, port }, options);
     endpoint.isInitiator = true;
@@ -338,6 +341,16 @@ export class VirtualNetwork implements Network, EndpointOwner {
    * connection.
    */
   crash(kind: 'power' | 'process' = 'power'): void {
+    if (this.#alive) this.#hasCrashed = true;
+    this.#terminate(kind);
+  }
+
+  /** Ends the process after a clean shutdown, which must leave no task that still connects. */
+  exit(): void {
+    this.#terminate('process');
+  }
+
+  #terminate(kind: 'power' | 'process'): void {
     this.#alive = false;
     this.#listeners.clear();
     for (const gate of this.#gates.values()) gate.close();
