@@ -59,6 +59,9 @@ export class ClusterMachines {
   readonly #nodeFaults = new Map<ClusterNode, () => void>();
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
+  readonly #faultSteps = new Set<() => void>();
+  /** Restart the schedules that healing has ended. */
+  readonly #endedSchedules: (() => void)[] = [];
   readonly #checkStride: number;
   #nextCheckEvent = 0;
   #isHealing = false;
@@ -140,12 +143,25 @@ export class ClusterMachines {
   /** Runs `step` at random intervals averaging `meanMs` until healing begins. A mean of 0 disables it. */
   repeatUntilHealed(meanMs: number, step: () => void, random = this.#random): void {
     if (meanMs === 0) return;
+    this.#faultSteps.add(step);
+    const repeat = (): void => this.repeatUntilHealed(meanMs, step, random);
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + random.below(2 * meanMs), () => {
-      if (this.#isHealing) return;
+      if (this.#isHealing) return void this.#endedSchedules.push(repeat);
       step();
-      this.repeatUntilHealed(meanMs, step, random);
+      repeat();
     });
+  }
+
+  /** Runs a random step of `repeatUntilHealed` ahead of its schedule, unless healing has begun. */
+  injectFault(): void {
+    if (!this.#isHealing) this.#random.pick([...this.#faultSteps])();
+  }
+
+  /** Continues to inject faults after `liftFaults`. */
+  resumeFaults(): void {
+    this.#isHealing = false;
+    for (const repeat of this.#endedSchedules.splice(0)) repeat();
   }
 
   /** Starts injecting the scenario's faults. */

@@ -9,13 +9,16 @@ const LINK_FAULT_MS = [300, 1_000, 3_000] as const;
 const MAX_DELAY_MS = 150;
 const MAX_CUTOVER_FAULTS = 2;
 const MAX_CATCH_UP_FAULTS = 2;
+const MAX_EXTRA_FAULTS = 6;
 const CATCH_UP_OFFSETS = 10;
 const POLL_MS = 100;
 
-/** Faults between the clusters, and those that are aimed at a mirror's critical moments. */
+/** Faults in and between the clusters, and those that are aimed at a mirror's critical moments. */
 export class MirrorFaults {
   readonly #clusters: MirroredClusters;
   readonly #random: Random;
+  #isActive = true;
+  #extraFaults = 0;
   #cutoverFaults = 0;
   #catchUpFaults = 0;
   #resumeReplication: (() => void) | null = null;
@@ -25,14 +28,46 @@ export class MirrorFaults {
     this.#random = clusters.world.random.fork();
   }
 
+  /** Whether random faults are being injected. */
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
   schedule(): void {
-    const { source, scenario } = this.#clusters;
+    const { source, destination, scenario } = this.#clusters;
+    source.scheduleFaults();
+    destination.scheduleFaults();
     source.machines.repeatUntilHealed(scenario.linkFaultEveryMs, () => this.#breakLinks());
     if (scenario.hazard === 'unclean-election') this.#forceUncleanElection();
   }
 
   lift(): void {
+    const { source, destination } = this.#clusters;
+    this.#isActive = false;
     this.#resumeReplication?.();
+    source.machines.liftFaults();
+    destination.machines.liftFaults();
+  }
+
+  resume(): void {
+    if (this.#isActive) return;
+    const { world, source, destination } = this.#clusters;
+    this.#isActive = true;
+    world.note('the faults resume');
+    source.machines.resumeFaults();
+    destination.machines.resumeFaults();
+  }
+
+  /** Sometimes adds a random fault, because the steps of a cutover are too short for the scheduled ones. */
+  addFault(partition: MirroredPartition, withinMs: number): void {
+    const { world, source, destination } = this.#clusters;
+    const random = this.#random;
+    if (!random.chance(0.4) || this.#extraFaults++ >= MAX_EXTRA_FAULTS) return;
+    const { machines } = partition.phase === 'promoting' && random.chance(0.3) ? source : destination;
+    this.#after(random.below(withinMs), () => {
+      if (this.#isActive) world.cover(`extra fault while ${partition.phase}`);
+      machines.injectFault();
+    });
   }
 
   /** Sometimes restarts the partition's leader or the controller within the next moments. */
@@ -98,7 +133,7 @@ export class MirrorFaults {
       isDone = true;
       for (const host of machines.brokers) world.internet.dropConnections(host, leader.host);
       this.#restart(source, leader, 2_500);
-      this.lift();
+      this.#resumeReplication?.();
     });
   }
 

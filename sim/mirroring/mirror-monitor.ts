@@ -23,7 +23,7 @@ export const CHANGING_CONFIG = 'max.message.bytes';
 
 /** Follows the disks and the metadata of both clusters, and runs the checkers in `checkers/mirroring/`. */
 export class MirrorMonitor {
-  /** Called when a partition begins a promotion or failover. */
+  /** Called when a partition begins or completes a promotion or failover. */
   onCutover: ((partition: MirroredPartition) => void) | null = null;
   /** Those of the destination's current topics. */
   partitions: readonly MirroredPartition[] = [];
@@ -114,7 +114,7 @@ export class MirrorMonitor {
     partition.checkLog();
     partition.phase = phase;
     if (phase === 'promoting') this.#promotions.delete(partition);
-    if (phase === 'promoting' || phase === 'failing-over') this.onCutover?.(partition);
+    if (phase !== 'mirroring') this.onCutover?.(partition);
     if (isWritablePhase(phase)) checkCutover(clusters, partition);
     if (phase === 'promoted')
       checkPromotion(clusters, partition, this.#promotions.get(partition) as PromotionStart);

@@ -13,6 +13,7 @@ import { watchSourceRequests } from '../checkers/mirroring/read-only-source.ts';
 import { parseRecordKey, type RecordIdentity } from '../core/events.ts';
 import type { World } from '../core/world.ts';
 import { COMPACTED_TOPIC } from '../replication/compacted-topic.ts';
+import { Failback, FAILBACK } from './failback.ts';
 import { MirrorFaults } from './mirror-faults.ts';
 import { MirrorMonitor } from './mirror-monitor.ts';
 import { MirrorOperator } from './mirror-operator.ts';
@@ -24,8 +25,12 @@ import { Workload } from './workload.ts';
 const OPERATION_EVERY_MS = 200;
 const WARM_UP_MS = 300;
 const POLL_MS = 50;
-/** The share of a run's events for which the faults continue once the cutover is due. */
-const CUTOVER_SHARE = 0.6;
+/** For how long the faults continue at most in the later stages, as shares of a run's events. */
+const FAULT_SHARES = { earlyEnd: 0.6, checks: 0.2, cutover: 1, localWrites: 0.4, failback: 0.3 } as const;
+const MAX_FAULTY_ATTEMPTS = 3;
+/** About the duration of an undisturbed cutover, and the time until all brokers know its outcome. */
+const CUTOVER_MS = 120;
+const PROPAGATION_MS = 10;
 const CATCH_UP = 'a mirror catches up after healing';
 const CUTOVER_COMPLETES = 'a cutover completes after healing';
 const USABLE = 'a topic serves new clients after its cutover';
@@ -46,6 +51,8 @@ export class MirroringRun {
   /** Writes to the destination without waiting for the cutover. */
   readonly #prematureLoad: Workload;
   #stage: 'mirroring' | 'settling' | 'cutover' | 'done' = 'mirroring';
+  #resumesFaultsAtCutover = false;
+  #isSourceDestroyed = false;
 
   constructor(world: World, scenario: MirroringScenario) {
     const source = new ObservedCluster(world, scenario.source);
@@ -65,19 +72,18 @@ export class MirroringRun {
 
   /** Mirrors for `events` events, and then cuts over. Throws the first violation. */
   async run(events: number): Promise<void> {
-    const { world, source, destination, scenario } = this.#clusters;
+    const { world, scenario } = this.#clusters;
     await this.#start();
-    source.scheduleFaults();
-    destination.scheduleFaults();
     this.#faults.schedule();
     this.#operate();
     await this.#runEvents(events, () => false);
     if (scenario.ending === 'settled') await this.#settle();
-    await this.#cutOver(events * CUTOVER_SHARE);
+    await this.#cutOver(events);
     const { partitions } = this.#monitor;
     if (partitions.length === 0) return world.cover('no topic at the failover');
-    await this.#writeLocally(partitions);
+    await this.#writeLocally(partitions, events * FAULT_SHARES.localWrites);
     for (const partition of partitions) await this.#audit(partition);
+    if (scenario.failsBack) await this.#failBack(partitions, events * FAULT_SHARES.failback);
   }
 
   async #start(): Promise<void> {
@@ -151,35 +157,71 @@ export class MirroringRun {
 
   async #cutOver(events: number): Promise<void> {
     const { world, source, scenario } = this.#clusters;
-    const { cutover, ending } = scenario;
-    const findPending = (): string | null => {
-      const pending = this.#monitor.partitions.find(({ phase }) => !isWritablePhase(phase));
-      if (pending !== undefined) return `${pending.copy.name} is ${pending.phase}`;
-      const [missing] = cutover === 'promote' ? this.#monitor.pendingLogs : [];
-      return missing === undefined ? null : `${missing.name} is not mirrored`;
-    };
+    const { cutover, ending, hasLastingFaults, failsBack } = scenario;
     world.cover(`${cutover} with a ${ending} source`);
     this.#stage = 'cutover';
     if (ending !== 'writing') this.#sourceLoad.drain();
     if (ending === 'lost') this.#destroySource(this.#random.pick(['kill', 'power'] as const));
     else this.#sourceOperator.commitOffsets();
-    if (ending !== 'settled') {
-      await this.#runEvents(events, () => findPending() === null);
-      if (findPending() === null) world.cover(`${cutover} completed before healing`);
-      if (cutover === 'promote') this.#sourceLoad.drain();
+    if (hasLastingFaults) await this.#cutOverUnderFaults(events);
+    else if (ending !== 'settled')
+      await this.#runEvents(events * FAULT_SHARES.earlyEnd, () => this.#findPending() === null);
+    if (cutover === 'promote') this.#sourceLoad.drain();
+    const isComplete = this.#findPending() === null;
+    if (isComplete && this.#faults.isActive) world.cover(`${cutover} completed under faults`);
+    const findUnfinished = (): string | null =>
+      this.#findPending() ?? (this.#mirrorOperator.isIdle ? null : 'a request is in flight');
+    if (isComplete && hasLastingFaults)
+      await this.#runEvents(events * FAULT_SHARES.checks, () => findUnfinished() === null);
+    if (!hasLastingFaults || findUnfinished() !== null) {
       await this.#heal();
+      await this.#expect(findUnfinished, CUTOVER_COMPLETES);
     }
-    await this.#expect(
-      () => findPending() ?? (this.#mirrorOperator.isIdle ? null : 'a request is in flight'),
-      CUTOVER_COMPLETES,
-    );
     this.#stage = 'done';
-    if (cutover === 'promote' || ending === 'settled') this.#destroySource('power');
+    if (!failsBack && (cutover === 'promote' || ending === 'settled')) this.#destroySource('power');
     if (source.logs.some(({ truncationOffset }) => truncationOffset < Infinity))
       world.cover('source truncated');
   }
 
+  /**
+   * The checks before a promotion need seconds in which both clusters work. So if a cutover does not begin,
+   * the faults stop until the moment when it does.
+   */
+  async #cutOverUnderFaults(events: number): Promise<void> {
+    const faults = this.#faults;
+    const isRunning = (): boolean =>
+      this.#monitor.partitions.some(({ phase }) => phase === 'promoting' || phase === 'failing-over');
+    const hasBegun = (): boolean => isRunning() || this.#findPending() === null;
+    if (faults.isActive) await this.#runEvents(events * FAULT_SHARES.checks, hasBegun);
+    if (this.#clusters.scenario.cutover === 'promote') this.#sourceLoad.drain();
+    for (let attempt = 0; attempt < MAX_FAULTY_ATTEMPTS && this.#findPending() !== null; attempt++) {
+      if (!isRunning()) {
+        faults.lift();
+        this.#resumesFaultsAtCutover = true;
+        await this.#expect(
+          () => (faults.isActive ? null : (this.#findRecoveryProblem() ?? this.#findPending())),
+          CUTOVER_COMPLETES,
+        );
+        this.#resumesFaultsAtCutover = false;
+      }
+      await this.#runEvents(events * FAULT_SHARES.cutover, () => !isRunning());
+      if (isRunning()) return;
+    }
+  }
+
+  #findPending(): string | null {
+    const pending = this.#monitor.partitions.find(({ phase }) => !isWritablePhase(phase));
+    if (pending !== undefined) return `${pending.copy.name} is ${pending.phase}`;
+    const [missing] = this.#clusters.scenario.cutover === 'promote' ? this.#monitor.pendingLogs : [];
+    return missing === undefined ? null : `${missing.name} is not mirrored`;
+  }
+
   #onCutover(partition: MirroredPartition): void {
+    const isComplete = isWritablePhase(partition.phase);
+    if (this.#resumesFaultsAtCutover) this.#faults.resume();
+    if (this.#clusters.scenario.hasLastingFaults)
+      this.#faults.addFault(partition, isComplete ? PROPAGATION_MS : CUTOVER_MS);
+    if (isComplete) return;
     this.#faults.interruptCutover(partition);
     if (partition.phase === 'promoting' && this.#random.chance(0.12))
       this.#sourceOperator.writeLate(partition.original);
@@ -187,6 +229,7 @@ export class MirroringRun {
 
   #destroySource(kind: 'kill' | 'power'): void {
     const { machines, plan } = this.#clusters.source;
+    this.#isSourceDestroyed = true;
     // The retries of its clients would only cost time.
     for (const host of machines.internet.hostNames)
       if (host.startsWith(plan.clientPrefix)) machines.internet.freeze(host);
@@ -194,19 +237,20 @@ export class MirroringRun {
   }
 
   async #heal(): Promise<void> {
-    const { source, destination, scenario } = this.#clusters;
-    this.#faults.lift();
-    source.machines.liftFaults();
-    destination.machines.liftFaults();
-    await this.#expect(
-      () =>
-        destination.findRecoveryProblem() ??
-        (scenario.ending === 'lost' ? null : source.findRecoveryProblem()),
+    if (this.#faults.isActive) this.#faults.lift();
+    await this.#expect(() => this.#findRecoveryProblem());
+  }
+
+  #findRecoveryProblem(): string | null {
+    const { source, destination } = this.#clusters;
+    return (
+      destination.findRecoveryProblem() ?? (this.#isSourceDestroyed ? null : source.findRecoveryProblem())
     );
   }
 
-  async #writeLocally(partitions: readonly MirroredPartition[]): Promise<void> {
-    const load = new Workload(this.#clusters.destination, this.#random);
+  async #writeLocally(partitions: readonly MirroredPartition[], faultyEvents: number): Promise<void> {
+    const { world, destination, scenario } = this.#clusters;
+    const load = new Workload(destination, this.#random);
     const logs = partitions.map(({ copy }) => copy);
     let id = FIRST_LOCAL_PRODUCER + 2;
     for (const topic of new Set(logs.map((log) => log.topic))) {
@@ -214,11 +258,29 @@ export class MirroringRun {
       load.addWriter({ id: id++, topic, partitions: length, idempotent: true, pauseMs: 100 });
     }
     load.addTransactor(FIRST_LOCAL_PRODUCER, logs, 40);
+    if (this.#faults.isActive) {
+      await this.#runEvents(faultyEvents, () => false);
+      world.cover(`write acknowledged under faults after ${scenario.cutover}`, load.acknowledged);
+      await this.#heal();
+    }
     this.#prematureLoad.drain();
     await this.#expect(() => load.findStalled(), USABLE);
     load.drain();
     this.#sourceLoad.drain();
     await this.#expect(() => load.findBusy() ?? this.#prematureLoad.findBusy(), USABLE);
+  }
+
+  async #failBack(partitions: readonly MirroredPartition[], faultyEvents: number): Promise<void> {
+    const failback = new Failback(this.#clusters, partitions);
+    await this.#expect(() => this.#sourceLoad.findBusy());
+    // `watchSourceRequests` would take the destination's responses for requests.
+    this.#clusters.world.internet.onSend = null;
+    await this.#complete(failback.begin(), 'the reverse mirror cannot be created');
+    this.#faults.resume();
+    await this.#runEvents(faultyEvents, () => false);
+    await this.#heal();
+    await this.#expect(() => failback.findBacklog(), FAILBACK);
+    failback.check();
   }
 
   async #audit(partition: MirroredPartition): Promise<void> {

@@ -53,10 +53,14 @@ export interface MirroringScenario {
   readonly linkFaultEveryMs: number;
   readonly cutover: 'promote' | 'failover';
   /**
-   * The state of the source at the cutover. With `settled`, the random faults end first and the mirror must
+   * The state of the source at the cutover. With `settled`, the random faults stop first and the mirror must
    * catch up. With `lost`, the source fails permanently.
    */
   readonly ending: 'settled' | 'draining' | 'writing' | 'lost';
+  /** Whether the faults last through the cutover and the first local writes. Otherwise they end early. */
+  readonly hasLastingFaults: boolean;
+  /** Whether the source finally mirrors its topics back in place. */
+  readonly failsBack: boolean;
 }
 
 /** Generates a scenario deterministically from the state of `random`. */
@@ -74,7 +78,7 @@ export function drawMirroringScenario(random: Random): MirroringScenario {
   const hasLateTopic = !isUnclean && hazard !== 'recreation';
   const cutover = random.pick(['promote', 'failover'] as const);
   const usualEnding = cutover === 'promote' ? 'draining' : 'lost';
-  return {
+  const scenario: Omit<MirroringScenario, 'failsBack'> = {
     source: { ...source, topics: topics.filter(({ name }) => name !== PLAIN_TOPIC || !hasLateTopic) },
     destination,
     topics,
@@ -94,7 +98,10 @@ export function drawMirroringScenario(random: Random): MirroringScenario {
     linkFaultEveryMs: random.pick([0, 400, 1_200]),
     cutover,
     ending: random.pick(['settled', 'writing', usualEnding, usualEnding] as const),
+    hasLastingFaults: random.chance(0.85),
   };
+  const canFailBack = hazard === null && scenario.ending !== 'lost';
+  return { ...scenario, failsBack: canFailBack && random.chance(0.4) };
 }
 
 /** Both sides use the same node IDs, as real clusters often do. */

@@ -84,6 +84,11 @@ export class Workload {
     this.#compacted.start();
   }
 
+  /** The number of acknowledged records outside of transactions. */
+  get acknowledged(): number {
+    return this.#writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
+  }
+
   /** Describes an application that has not written anything, or returns null. */
   findStalled(): string | null {
     const stalled =

@@ -174,9 +174,24 @@ export class MirroredPartition {
         `has ${isControl ? 'a marker' : String(key)} at ${offset}, which follows its earlier records in no log of the source`,
       );
     if (!isWritablePhase(this.phase)) this.fail(READ_ONLY, `accepted ${String(key)} at ${offset}`);
+    if (this.#abortsDeletedTransaction(entry))
+      return this.#clusters.world.cover('deleted transaction aborted');
     if (this.#mirrored.some((other) => other.batch.header.producerId === producerId))
       this.fail(DISTINCT_PRODUCERS, `has producer ${producerId} again at ${offset}`);
     this.#clusters.world.cover(isControl ? 'local marker' : 'local record');
+  }
+
+  /**
+   * A replica that joined after a transaction's records were deleted does not abort it in a failover, so a
+   * later leader must. Nothing else justifies a late marker, because no committed one is lost in these runs.
+   */
+  #abortsDeletedTransaction(marker: Entry): boolean {
+    if (!marker.batch.isAbortMarker || this.phase !== 'failed-over') return false;
+    const { current, maxStartOffset } = this.copy;
+    const { producerId } = marker.batch.header;
+    const last = this.#mirrored.findLast(({ batch }) => batch.header.producerId === producerId);
+    if (last === undefined || last.batch.header.isControl || !last.batch.header.isTransactional) return false;
+    return last.offset < maxStartOffset && current.markerOf(last) === marker;
   }
 
   #checkGap(offset: number): void {
@@ -208,7 +223,7 @@ export class MirroredPartition {
   }
 }
 
-function isCopyOf(entry: Entry, original: Entry | undefined): boolean {
+export function isCopyOf(entry: Entry, original: Entry | undefined): boolean {
   return (
     original !== undefined &&
     isSameRecord(entry, original) &&
