@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { sameList } from '../base/same-list.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { MetadataResponse } from '../protocol/messages/metadata.ts';
 
@@ -146,10 +147,16 @@ export class MetadataCache {
 
 /**
  * Keeps the entry with the higher leader epoch, since a lagging or partitioned broker may report a stale
- * leader (KIP-320).
+ * leader (KIP-320). An unchanged entry is also kept, so that refreshes do not fill the old generation.
  */
 function latestByEpoch(cached: PartitionInfo | undefined, received: PartitionInfo): PartitionInfo {
-  return cached !== undefined && received.leaderEpoch >= 0 && received.leaderEpoch < cached.leaderEpoch
-    ? cached
-    : received;
+  if (cached?.partition !== received.partition) return received;
+  const isStale = received.leaderEpoch >= 0 && received.leaderEpoch < cached.leaderEpoch;
+  const isUnchanged =
+    received.leaderEpoch === cached.leaderEpoch &&
+    received.leader === cached.leader &&
+    received.errorCode === cached.errorCode &&
+    sameList(received.replicas, cached.replicas) &&
+    sameList(received.isr, cached.isr);
+  return isStale || isUnchanged ? cached : received;
 }

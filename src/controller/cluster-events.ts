@@ -9,7 +9,7 @@ import {
   type PartitionRegistration,
   RECOVERING,
 } from '../metadata/topics/partition-registration.ts';
-import { sameList } from '../metadata/topics/interned-lists.ts';
+import { sameList } from '../base/same-list.ts';
 import { isReassigning, targetReplicas } from './partitions/reassignment.ts';
 
 /** The log level and message of each event. */

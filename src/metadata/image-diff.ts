@@ -5,7 +5,7 @@ import type { MetadataImage } from './metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 import type { MetadataVersion } from './features/metadata-version.ts';
 import { type PartitionRegistration, partitionToRecord } from './topics/partition-registration.ts';
-import { sameList } from './topics/interned-lists.ts';
+import { sameList } from '../base/same-list.ts';
 import type { RecordTable, TableRecord } from './record-table.ts';
 import type { TopicsImage } from './topics/topics-image.ts';
 

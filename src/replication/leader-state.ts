@@ -17,7 +17,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
-import { sameList } from '../metadata/topics/interned-lists.ts';
+import { sameList } from '../base/same-list.ts';
 import type { ReadReplica } from './replica-selector.ts';
 
 /** Backoff before proposing to expand the ISR after the controller rejected a proposal. */

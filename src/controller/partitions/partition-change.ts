@@ -7,7 +7,7 @@ import {
   type PartitionRegistration,
   RECOVERING,
 } from '../../metadata/topics/partition-registration.ts';
-import { sameList } from '../../metadata/topics/interned-lists.ts';
+import { sameList } from '../../base/same-list.ts';
 import { type Assignment, advanceReassignment } from './reassignment.ts';
 import type { RecoveredLeader, RecoveryCandidates, UncleanRecovery } from './unclean-recovery.ts';
 import { type MetadataRecordOf, metadataRecord } from '../../metadata/metadata-record.ts';

@@ -1,3 +1,4 @@
+import { sameList } from '../../base/same-list.ts';
 import type { Uuid } from '../../base/uuid.ts';
 
 /**
@@ -36,12 +37,4 @@ function intern<T>(table: (readonly T[] | undefined)[], hash: number, list: read
   if (cached !== undefined && sameList(cached, list)) return cached;
   table[slot] = list;
   return list;
-}
-
-/** Whether two lists have the same elements in the same order. */
-export function sameList<T>(a: readonly T[], b: readonly T[]): boolean {
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
 }

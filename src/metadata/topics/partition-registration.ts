@@ -5,7 +5,8 @@ import type { PartitionRecord } from '../../protocol/records/partition-record.ts
 import { MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from '../cluster/directory-id.ts';
 import { type MetadataRecordOf, metadataRecord } from '../metadata-record.ts';
 import { type MetadataVersion, partitionRecordVersion } from '../features/metadata-version.ts';
-import { sameList, internBrokers, internDirectories } from './interned-lists.ts';
+import { sameList } from '../../base/same-list.ts';
+import { internBrokers, internDirectories } from './interned-lists.ts';
 
 export const NO_LEADER = -1;
 /** Leader value in a PartitionChangeRecord that leaves the leader and leader epoch unchanged. */
