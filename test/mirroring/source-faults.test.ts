@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
+import { alterReassignments } from '../../src/client/admin/reassignments.ts';
 import { consume, leaderLog, produce, startPair, T0 } from './mirror-fixture.ts';
 import { setConfig } from './sync/sync-helpers.ts';
 
@@ -72,16 +73,17 @@ test('compaction that is enabled during the initial copy does not pass for a lea
   assert.equal((await consume(destination)).length, 10);
 });
 
-test('an initial copy does not continue from a replica that has removed a tombstone', async () => {
+/** Begins to copy from broker 1, which has a record and its tombstone that broker 2 has removed. */
+async function copyFromUncleanedReplica() {
   const mirror = await startPair({
     brokers: [1, 2],
-    nodeSettings: (id) => ({ 'log.cleaner.enable': String(id === 2) }),
+    nodeSettings: (id) => ({ 'log.cleaner.enable': String(id === 2), 'log.cleaner.backoff.ms': '1000' }),
   });
-  const { source, destination } = mirror;
+  const { source } = mirror;
   await source.createTopic('t', [[1, 2]], {
     'cleanup.policy': 'compact',
     'internal.segment.bytes': '1200',
-    'delete.retention.ms': '40000',
+    'delete.retention.ms': '25000',
     'min.cleanable.dirty.ratio': '0',
   });
   await produce(source, large('abcdefg'));
@@ -91,10 +93,29 @@ test('an initial copy does not continue from a replica that has removed a tombst
   await source.wait(source.producer().send({ ...T0, key: 'a', value: null }));
   for (const keys of ['ij', 'kl']) {
     await produce(source, large(keys));
-    await source.runFor(60_000);
+    await source.runFor(keys === 'ij' ? 28_000 : 3000);
   }
   await mirror.create({ 'throttle.bytes.per.second': '1024' });
   await source.runFor(3000);
+  return mirror;
+}
+
+test('an initial copy does not continue from a leader that was rebuilt from another replica', async () => {
+  const mirror = await copyFromUncleanedReplica();
+  const { source } = mirror;
+  await mirror.pause();
+  for (const replicas of [[2], [1]]) {
+    await source.wait(alterReassignments(source.admin, [{ ...T0, replicas }]));
+    await source.runFor(2000);
+  }
+  await mirror.resume();
+  await source.runFor(5000);
+  assert.match((await mirror.partition()).stop?.message ?? '', /unsafe if its replica was rebuilt/);
+});
+
+test('an initial copy does not continue from a replica that has removed a tombstone', async () => {
+  const mirror = await copyFromUncleanedReplica();
+  const { source, destination } = mirror;
   await source.stopNode(1);
   await mirror.waitUntil('it stops', ({ topics }) => topics[0]?.partitions[0]?.progress?.state === 'stopped');
   assert.match((await mirror.partition()).stop?.message ?? '', /changed its leader during the initial copy/);

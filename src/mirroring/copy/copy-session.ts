@@ -1,6 +1,11 @@
 import type { Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import type { MirrorStop, SourceEpoch, StopCause } from '../../protocol/mirrors/mirror-state.ts';
+import type {
+  MirrorPartitionState,
+  MirrorStop,
+  SourceEpoch,
+  StopCause,
+} from '../../protocol/mirrors/mirror-state.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, HEADER_BYTES_TO_MAGIC } from '../../records/batch.ts';
 import { buildEmptyBatch } from '../../records/builder.ts';
 import type { RecordSink, RecordSource, SourceOffsets } from '../record-source.ts';
@@ -16,6 +21,12 @@ const MAX_EPOCH_WAIT_MS = 250;
 const SEVERAL_BROKERS = -1;
 /** A timestamp that is further in the future says nothing about the age of the records. */
 const MAX_CLOCK_SKEW_MS = 60_000;
+
+type InitialLeader = Pick<MirrorPartitionState, 'sourceBrokerId' | 'sourceLeaderEpoch'>;
+
+function isSameLeader(a: InitialLeader, b: InitialLeader): boolean {
+  return a.sourceBrokerId === b.sourceBrokerId && a.sourceLeaderEpoch === b.sourceLeaderEpoch;
+}
 
 export interface SessionOwner {
   readonly replica: MirrorReplica;
@@ -238,9 +249,9 @@ export class CopySession implements RecordSink {
     if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
     if (!this.#replica.admitsProducers(copied.bytes))
       return this.interrupt("The broker's memory for producer state is full until some producers expire");
-    const brokerId = this.#initialBrokerId(offsets);
-    const isRecorded = copied.epochs === state.epochs && brokerId === state.sourceBrokerId;
-    if (!isRecorded && !(yield* this.#recordEpochs(copied.epochs, brokerId))) return;
+    const leader = this.#initialLeader(offsets);
+    const isRecorded = copied.epochs === state.epochs && isSameLeader(leader, state);
+    if (!isRecorded && !(yield* this.#recordEpochs(copied.epochs, leader))) return;
     let { bytes } = copied;
     let failure = yield* this.#replica.append(bytes);
     if (failure !== null) bytes = intactPrefix(bytes, host.compute);
@@ -255,14 +266,18 @@ export class CopySession implements RecordSink {
     this.interrupt(`The source sent a corrupt batch header at or after offset ${this.#nextOffset}`);
   }
 
-  /** What `sourceBrokerId` must be before records with these offsets are appended. */
-  #initialBrokerId({ brokerId }: SourceOffsets): number | null {
+  /** What must be stored before records with these offsets are appended. */
+  #initialLeader({ brokerId, leaderEpoch = -1 }: SourceOffsets): InitialLeader {
     const { state, topic } = this.#replica;
     const isInitial = this.#owner.tracker.synced === null;
-    if (brokerId === undefined || topic.sourceDeleteRetentionMs === null || !isInitial)
-      return state.sourceBrokerId;
+    if (brokerId === undefined || topic.sourceDeleteRetentionMs === null || !isInitial) return state;
+    const current = { sourceBrokerId: brokerId, sourceLeaderEpoch: leaderEpoch };
     // None is stored if the topic was not compacted so far.
-    return this.#isEmpty || brokerId === (state.sourceBrokerId ?? brokerId) ? brokerId : SEVERAL_BROKERS;
+    if (this.#isEmpty || state.sourceBrokerId === null) return current;
+    if (brokerId !== state.sourceBrokerId)
+      return { sourceBrokerId: SEVERAL_BROKERS, sourceLeaderEpoch: null };
+    // If another broker has led in between, this one's replica may have been rebuilt from it.
+    return leaderEpoch > (state.sourceLeaderEpoch ?? leaderEpoch) + 1 ? state : current;
   }
 
   /**
@@ -280,7 +295,11 @@ export class CopySession implements RecordSink {
     const newestMs = log.segments.findLast(({ sizeBytes }) => sizeBytes > 0)?.maxTimestampMs ?? -1;
     const mayBeOld = newestMs < horizonMs || newestMs > host.clock.wallMs() + MAX_CLOCK_SKEW_MS;
     // Replicas compact independently: this one may have removed a record and its tombstone long ago.
-    const hasSwitched = synced === null && this.#initialBrokerId(offsets) === SEVERAL_BROKERS && mayBeOld;
+    const hasSwitched =
+      synced === null &&
+      offsets.leaderEpoch !== undefined &&
+      this.#initialLeader(offsets).sourceLeaderEpoch !== offsets.leaderEpoch &&
+      mayBeOld;
     if (!isBehind && !hasSwitched) return true;
     const retention = `delete.retention.ms (${retentionMs})`;
     const condition = isBehind
@@ -292,7 +311,7 @@ export class CopySession implements RecordSink {
       'and transaction markers may be gone.' +
       (firstId === SEVERAL_BROKERS
         ? ''
-        : ` A plain resume works once source broker ${firstId} leads again, but is unsafe if its replica was rebuilt.`);
+        : ` A plain resume works while source broker ${firstId} leads, but is unsafe if its replica was rebuilt.`);
     const loss = { startOffset: log.logEndOffset, endOffset: offsets.highWatermark };
     // Without its marker, a transaction would share the outcome of the producer's next one.
     this.#end(newStop('tombstones-expired', reason, log.openTransactionCount > 0 ? null : loss));
@@ -330,17 +349,16 @@ export class CopySession implements RecordSink {
   /** Returns false if they have not been recorded in time. */
   *#recordEpochs(
     epochs: readonly SourceEpoch[],
-    sourceBrokerId = this.#replica.state.sourceBrokerId,
+    leader: InitialLeader = this.#replica.state,
   ): Steps<boolean> {
+    const { sourceBrokerId, sourceLeaderEpoch } = leader;
     const replica = this.#replica;
     this.#isRecordingEpochs = true;
     const startedMs = this.#isEmpty ? replica.host.clock.wallMs() : replica.state.startedMs;
-    replica.propose({ epochs, sourceBrokerId, startedMs });
+    replica.propose({ epochs, sourceBrokerId, sourceLeaderEpoch, startedMs });
     yield* replica.sleep(MAX_EPOCH_WAIT_MS);
     const { proposal, state } = replica;
-    return (
-      proposal === null && state.epochs.join() === epochs.join() && state.sourceBrokerId === sourceBrokerId
-    );
+    return proposal === null && state.epochs.join() === epochs.join() && isSameLeader(state, leader);
   }
 
   *#commit(offsets: SourceOffsets): Steps<void> {

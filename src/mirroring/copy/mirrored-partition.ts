@@ -184,7 +184,8 @@ export class MirroredPartition implements SessionOwner {
       cause,
       why,
     });
-    yield* replica.record({ stop, synced: this.tracker.synced });
+    const sourceLeaderEpoch = cause === 'tombstones-expired' ? null : replica.state.sourceLeaderEpoch;
+    yield* replica.record({ stop, synced: this.tracker.synced, sourceLeaderEpoch });
   }
 
   *#accept(stop: MirrorStop): Steps<void> {

@@ -189,7 +189,12 @@ export class SourceFetcher {
       return position.sink.interrupt(
         "The source's replica.selector.class does not allow fetching from the leader",
       );
-    position.offsets = { logStartOffset, highWatermark, brokerId: this.#leaderId };
+    position.offsets = {
+      logStartOffset,
+      highWatermark,
+      brokerId: this.#leaderId,
+      leaderEpoch: position.leaderEpoch,
+    };
     this.#write(position, data.records ?? NO_RECORDS, sentMs);
   }
 

@@ -116,6 +116,8 @@ export interface MirrorPartitionState {
   readonly startedMs: number | null;
   /** The source broker of the initial copy, or -1 if it had several. Kept only for a compacted topic. */
   readonly sourceBrokerId: number | null;
+  /** The last epoch of that broker's unbroken leadership. A stop clears it, so that a resume works. */
+  readonly sourceLeaderEpoch: number | null;
   readonly skipped: SkippedOffsets | null;
   /** An operator has accepted that tombstones below this offset may be missing. */
   readonly uncheckedEndOffset: number;
@@ -131,6 +133,7 @@ export const INITIAL_PARTITION_STATE: MirrorPartitionState = {
   synced: null,
   startedMs: null,
   sourceBrokerId: null,
+  sourceLeaderEpoch: null,
   skipped: null,
   uncheckedEndOffset: 0,
   stop: null,

@@ -42,6 +42,7 @@ const partitionState = struct<MirrorPartitionState>({
   synced: nullable(struct({ offset: int64, timeMs: time })),
   startedMs: nullable(time),
   sourceBrokerId: nullable(int32),
+  sourceLeaderEpoch: nullable(int32),
   skipped: nullable(struct({ ...RANGE, earlier: list(struct(RANGE)), totalCount: int64 })),
   uncheckedEndOffset: int64,
   stop: nullable(
