@@ -136,8 +136,6 @@ export class LogCore implements SegmentOwner {
   missingOffset: number | null;
   /** Whether any records were found to be lost or corrupt since the log was loaded. */
   hasFoundLoss: boolean;
-  /** Whether `LogCorruption.acceptLogEnd` has given up any records since the log was loaded. */
-  hasAcceptedLostEnd = false;
   /** Number of segments repaired since the log was loaded. */
   repairCount = 0;
   /** Segments that have had a read error. Created lazily. */

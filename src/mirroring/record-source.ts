@@ -6,8 +6,7 @@ export interface SourceOffsets {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   /** Only for a cluster: the replica that was read. */
-  readonly brokerId?: number;
-  readonly leaderEpoch?: number;
+  readonly leader?: { readonly leaderId: number; readonly leaderEpoch: number };
   /** Only for a bucket: no record was removed after this time. */
   readonly compactedMs?: number;
 }

@@ -135,9 +135,10 @@ export class MirrorCopier implements CopyHost {
   *#maintain(): Steps<void> {
     for (;;) {
       yield* this.#sleeper.sleep(MAINTENANCE_INTERVAL_MS);
+      const nowMs = this.clock.wallMs();
       let isInUse = false;
       for (const partition of this.partitions.all()) {
-        partition.checkpoint();
+        partition.checkpoint(nowMs);
         isInUse ||= partition.isUsingSource;
         yield;
       }

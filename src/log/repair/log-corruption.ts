@@ -29,13 +29,7 @@ export class LogCorruption {
 
   /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
   acceptLogEnd(): void {
-    this.#core.hasAcceptedLostEnd ||= this.hasLostRecords;
     if (this.hasLostRecords) this.#setLostEnd(false);
-  }
-
-  /** Whether records were missing or corrupt at any time since the log was loaded, including at its end. */
-  get hasHadLoss(): boolean {
-    return this.#core.hasFoundLoss || this.#core.hasAcceptedLostEnd || this.hasLostRecords;
   }
 
   /** Sets `hasLostRecords` on the empty replacement of a log. */

@@ -1,11 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import type {
-  MirrorPartitionState,
-  MirrorStop,
-  SourceEpoch,
-  StopCause,
-} from '../../protocol/mirrors/mirror-state.ts';
+import type { MirrorStop, SourceEpoch, StopCause } from '../../protocol/mirrors/mirror-state.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, HEADER_BYTES_TO_MAGIC } from '../../records/batch.ts';
 import { buildEmptyBatch } from '../../records/builder.ts';
 import type { RecordSink, RecordSource, SourceOffsets } from '../record-source.ts';
@@ -15,18 +10,10 @@ import { convertBatches, intactPrefix, MAX_APPEND_OFFSETS } from './source-batch
 import { sourceEpochOf, UNKNOWN_EPOCH, withEpoch } from './source-epochs.ts';
 import { newStop, nextSourceOffset } from './stops.ts';
 import type { SyncTracker } from './sync-tracker.ts';
+import { checkTombstones, type InitialLeader, initialLeader, isSameLeader } from './tombstone-check.ts';
 
 /** Other partitions share the fetched buffer, so it is dropped if the controller takes longer. */
 const MAX_EPOCH_WAIT_MS = 250;
-const SEVERAL_BROKERS = -1;
-/** A timestamp that is further in the future says nothing about the age of the records. */
-const MAX_CLOCK_SKEW_MS = 60_000;
-
-type InitialLeader = Pick<MirrorPartitionState, 'sourceBrokerId' | 'sourceLeaderEpoch'>;
-
-function isSameLeader(a: InitialLeader, b: InitialLeader): boolean {
-  return a.sourceBrokerId === b.sourceBrokerId && a.sourceLeaderEpoch === b.sourceLeaderEpoch;
-}
 
 export interface SessionOwner {
   readonly replica: MirrorReplica;
@@ -141,12 +128,6 @@ export class CopySession implements RecordSink {
     return nextSourceOffset(this.#replica.state, this.#replica.log.logEndOffset);
   }
 
-  /** Whether the log has nothing but padding. */
-  get #isEmpty(): boolean {
-    const { log, state } = this.#replica;
-    return log.logEndOffset <= Math.max(log.logStartOffset, state.startOffset ?? 0);
-  }
-
   *#begin(offsets: SourceOffsets): Steps<void> {
     const replica = this.#replica;
     const { logEndOffset, localStartOffset } = replica.log;
@@ -246,10 +227,12 @@ export class CopySession implements RecordSink {
       salt: host.definition.salt,
     });
     if (copied === null || copied.bytes.length === 0) return this.#onCorruptHeader();
-    if (!this.#checkTombstones(copied.sparseEndOffset, offsets)) return;
+    const { synced } = this.#owner.tracker;
+    const stop = checkTombstones(this.#replica, synced, offsets, copied.sparseEndOffset);
+    if (stop !== null) return this.#end(stop);
     if (!this.#replica.admitsProducers(copied.bytes))
       return this.interrupt("The broker's memory for producer state is full until some producers expire");
-    const leader = this.#initialLeader(offsets);
+    const leader = synced === null ? initialLeader(this.#replica, offsets) : state;
     const isRecorded = copied.epochs === state.epochs && isSameLeader(leader, state);
     if (!isRecorded && !(yield* this.#recordEpochs(copied.epochs, leader))) return;
     let { bytes } = copied;
@@ -264,58 +247,6 @@ export class CopySession implements RecordSink {
 
   #onCorruptHeader(): void {
     this.interrupt(`The source sent a corrupt batch header at or after offset ${this.#nextOffset}`);
-  }
-
-  /** What must be stored before records with these offsets are appended. */
-  #initialLeader({ brokerId, leaderEpoch = -1 }: SourceOffsets): InitialLeader {
-    const { state, topic } = this.#replica;
-    const isInitial = this.#owner.tracker.synced === null;
-    if (brokerId === undefined || topic.sourceDeleteRetentionMs === null || !isInitial) return state;
-    const current = { sourceBrokerId: brokerId, sourceLeaderEpoch: leaderEpoch };
-    // None is stored if the topic was not compacted so far.
-    if (this.#isEmpty || state.sourceBrokerId === null) return current;
-    if (brokerId !== state.sourceBrokerId)
-      return { sourceBrokerId: SEVERAL_BROKERS, sourceLeaderEpoch: null };
-    // If another broker has led in between, this one's replica may have been rebuilt from it.
-    return leaderEpoch > (state.sourceLeaderEpoch ?? leaderEpoch) + 1 ? state : current;
-  }
-
-  /**
-   * Stops and returns false if the records that the source has removed below `sparseEndOffset` may include
-   * the tombstone or the marker of a record that was copied.
-   */
-  #checkTombstones(sparseEndOffset: number, offsets: SourceOffsets): boolean {
-    const { host, log, state, topic } = this.#replica;
-    const retentionMs = topic.sourceDeleteRetentionMs;
-    if (sparseEndOffset < 0 || retentionMs === null || this.#isEmpty) return true;
-    if (sparseEndOffset <= state.uncheckedEndOffset) return true;
-    const { synced } = this.#owner.tracker;
-    const horizonMs = (offsets.compactedMs ?? host.clock.wallMs()) - retentionMs;
-    const isBehind = Math.max(synced?.timeMs ?? 0, state.startedMs ?? 0) < horizonMs;
-    const newestMs = log.segments.findLast(({ sizeBytes }) => sizeBytes > 0)?.maxTimestampMs ?? -1;
-    const mayBeOld = newestMs < horizonMs || newestMs > host.clock.wallMs() + MAX_CLOCK_SKEW_MS;
-    // Replicas compact independently: this one may have removed a record and its tombstone long ago.
-    const hasSwitched =
-      synced === null &&
-      offsets.leaderEpoch !== undefined &&
-      this.#initialLeader(offsets).sourceLeaderEpoch !== offsets.leaderEpoch &&
-      mayBeOld;
-    if (!isBehind && !hasSwitched) return true;
-    const retention = `delete.retention.ms (${retentionMs})`;
-    const condition = isBehind
-      ? `while this copy was more than ${retention} behind`
-      : `and changed its leader during the initial copy of records older than ${retention}`;
-    const firstId = isBehind ? SEVERAL_BROKERS : (state.sourceBrokerId ?? SEVERAL_BROKERS);
-    const reason =
-      `The source has compacted records after offset ${log.logEndOffset - 1} ${condition}, so tombstones ` +
-      'and transaction markers may be gone.' +
-      (firstId === SEVERAL_BROKERS
-        ? ''
-        : ` A plain resume works while source broker ${firstId} leads, but is unsafe if its replica was rebuilt.`);
-    const loss = { startOffset: log.logEndOffset, endOffset: offsets.highWatermark };
-    // Without its marker, a transaction would share the outcome of the producer's next one.
-    this.#end(newStop('tombstones-expired', reason, log.openTransactionCount > 0 ? null : loss));
-    return false;
   }
 
   /**
@@ -354,7 +285,7 @@ export class CopySession implements RecordSink {
     const { sourceBrokerId, sourceLeaderEpoch } = leader;
     const replica = this.#replica;
     this.#isRecordingEpochs = true;
-    const startedMs = this.#isEmpty ? replica.host.clock.wallMs() : replica.state.startedMs;
+    const startedMs = replica.isEmpty ? replica.host.clock.wallMs() : replica.state.startedMs;
     replica.propose({ epochs, sourceBrokerId, sourceLeaderEpoch, startedMs });
     yield* replica.sleep(MAX_EPOCH_WAIT_MS);
     const { proposal, state } = replica;

@@ -80,6 +80,12 @@ export class MirrorReplica {
     return this.partition.log as PartitionLog;
   }
 
+  /** Whether the log has nothing but padding. */
+  get isEmpty(): boolean {
+    const { log, state } = this;
+    return log.logEndOffset <= Math.max(log.logStartOffset, state.startOffset ?? 0);
+  }
+
   get logFields(): { topic: string; partition: number } {
     return { topic: this.partition.topic, partition: this.partition.partition };
   }

@@ -223,17 +223,18 @@ export class MirroredPartition implements SessionOwner {
   }
 
   /** Stores the sync point now and then, from which the next leader judges lag and missed tombstones. */
-  checkpoint(): void {
-    const { topic, state, isCurrent } = this.replica;
-    if (!isCurrent || topic.phase !== 'mirroring') return;
-    this.#session?.updateTracker();
-    const { synced } = this.tracker;
+  checkpoint(nowMs: number): void {
+    const { topic, state } = this.replica;
+    const storedMs = state.synced?.timeMs ?? -Infinity;
     const maxAgeMs =
       this.#session === null
         ? 0
         : Math.min(MAX_CHECKPOINT_AGE_MS, (topic.sourceDeleteRetentionMs ?? Infinity) / 4);
-    if (synced !== null && Math.abs(synced.timeMs - (state.synced?.timeMs ?? -Infinity)) > maxAgeMs)
-      this.replica.propose({ synced });
+    if (Math.abs(nowMs - storedMs) <= maxAgeMs || topic.phase !== 'mirroring' || !this.replica.isCurrent)
+      return;
+    this.#session?.updateTracker();
+    const { synced } = this.tracker;
+    if (synced !== null && Math.abs(synced.timeMs - storedMs) > maxAgeMs) this.replica.propose({ synced });
   }
 
   /** Null if the topic is writable, or this broker is no longer the leader. */

@@ -5,6 +5,7 @@ import type { MirrorSeal } from '../../protocol/mirrors/mirror-state.ts';
 import { SCHEMA_ID_GAP } from '../../protocol/mirrors/schema-id-gap.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
+import { readLastBatch } from './last-batch.ts';
 import type { MirrorReplica } from './mirror-replica.ts';
 import type { SyncTracker } from './sync-tracker.ts';
 
@@ -23,9 +24,12 @@ export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Step
   const isFailover = topic.phase === 'failing-over';
   const seal = currentSeal(replica, tracker);
   const isResumed = seal === state.seal;
-  const lacksIdGap =
-    replica.partition.topic === replica.host.schemasTopic &&
-    log.logEndOffset <= seal.endOffset + seal.openTransactionCount;
+  let lacksIdGap = isFailover && replica.partition.topic === replica.host.schemasTopic;
+  if (lacksIdGap && log.logEndOffset > seal.endOffset) {
+    const last = yield* readLastBatch(replica);
+    if (last === 'unreadable') return 'Cannot read the last batch of the local log';
+    lacksIdGap = last?.isControl ?? true;
+  }
   if (isFailover && (log.openTransactionCount > 0 || lacksIdGap)) {
     if (isResumed)
       return yield* log.openTransactionCount > 0

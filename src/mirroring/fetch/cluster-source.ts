@@ -127,7 +127,8 @@ export class ClusterSource implements RecordSource {
       this.#membership.start();
     }
     for (const sink of sinks) {
-      if (sink.isEnded) continue;
+      yield;
+      if ((clusterId === this.#clusterId && this.#isUnchanged(sink)) || sink.isEnded) continue;
       if (clusterId === this.#clusterId) this.#assign(sink);
       else
         this.#onMismatch(
@@ -135,8 +136,18 @@ export class ClusterSource implements RecordSource {
           'source-cluster-changed',
           `The source's cluster ID is now ${clusterId} instead of ${this.#clusterId}.`,
         );
-      yield;
     }
+  }
+
+  #isUnchanged(sink: RecordSink): boolean {
+    const position = this.#positions.get(sink);
+    if (position === undefined) return false;
+    const topic = this.#cluster.metadata.topic(position.topic);
+    return (
+      topic?.errorCode === ErrorCode.NONE &&
+      topic.topicId === position.topicId &&
+      topic.partitions[position.partition]?.leaderEpoch === position.leaderEpoch
+    );
   }
 
   #assign(sink: RecordSink): void {
@@ -156,11 +167,8 @@ export class ClusterSource implements RecordSource {
       );
     const leaderId = metadata.leader(topic, partition);
     const leaderEpoch = metadata.leaderEpoch(topic, partition);
-    const current = this.#positions.get(sink);
-    if (current !== undefined) {
-      if (current.leaderEpoch !== leaderEpoch) sink.interrupt("The source partition's leader has changed");
-      return;
-    }
+    if (this.#positions.has(sink))
+      return sink.interrupt("The source partition's leader or topic ID has changed");
     if (leaderId < 0 || leaderEpoch < 0) return sink.interrupt('The source partition has no leader');
     if (leaderEpoch < (sink.lastCopied?.sourceEpoch ?? 0)) {
       const reason = `The source's leader epoch has gone back to ${leaderEpoch}`;

@@ -189,12 +189,7 @@ export class SourceFetcher {
       return position.sink.interrupt(
         "The source's replica.selector.class does not allow fetching from the leader",
       );
-    position.offsets = {
-      logStartOffset,
-      highWatermark,
-      brokerId: this.#leaderId,
-      leaderEpoch: position.leaderEpoch,
-    };
+    position.offsets = { logStartOffset, highWatermark, leader: position };
     this.#write(position, data.records ?? NO_RECORDS, sentMs);
   }
 
