@@ -1,6 +1,7 @@
 // Tests promotions from a source whose high watermark hides acknowledged records.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterCatalog } from '../../../src/mirroring/catalog/cluster-catalog.ts';
 import { consume, produce, startPair } from '../mirror-fixture.ts';
 import { codesOf } from './sync-helpers.ts';
 
@@ -34,5 +35,10 @@ test('a promotion does not trust a leader that is unaware of its successor', asy
   }
   await source.waitUntil('broker 2 leads', () => source.partition('t').leader === 2);
   await produce(source, ['b'], source.producer({ bootstrap: ['n2:9092'] }));
-  assert.ok(codesOf(await pair.requestCutover('promote')).includes('lag t'));
+  // A promotion's metadata comes from either broker, whereas a new catalog knows only the stale one.
+  const catalog = new ClusterCatalog(source.clientPorts, { bootstrap: ['n1:9092'] });
+  const ends = await source.wait(catalog.logEnds(['t']));
+  catalog.close();
+  assert.deepEqual(ends.map(({ broker, offset }) => `${broker}:${offset}`).sort(), ['1:1', '2:2']);
+  assert.equal((await pair.requestCutover('promote')).isStarted, false);
 });
