@@ -59,4 +59,6 @@ test('controller requests wait for and follow the controller of a ZooKeeper clus
   assert.deepEqual(await run(listOngoingReassignments), []);
   assert.deepEqual(await run(tryListReassignments), new Map());
   assert.equal(await run(tryListReassignments, Infinity), null);
+  network.setHost(2, null);
+  assert.equal(await run(tryListReassignments, 0), null);
 });

@@ -94,18 +94,18 @@ function describePage(
 export async function tryListReassignments(
   admin: Admin,
 ): Promise<ReadonlyMap<string, OngoingReassignment> | null> {
+  let hasReachedBroker = false;
   const response = await nullIfUnsupported(
     admin.requestForwarded(
       LIST_PARTITION_REASSIGNMENTS,
       () => ({ topics: null }),
-      (body) => [body],
+      (body) => {
+        hasReachedBroker = true;
+        return [body];
+      },
     ),
   ).catch((error: unknown) => {
-    if (
-      error instanceof ClientError &&
-      (error.reason === 'REQUEST_TIMEOUT' || error.errorCode === ErrorCode.NOT_CONTROLLER)
-    )
-      return null;
+    if (error instanceof ClientError && (error.reason === 'REQUEST_TIMEOUT' || hasReachedBroker)) return null;
     throw error;
   });
   if (response === null || response.errorCode !== ErrorCode.NONE) return null;
