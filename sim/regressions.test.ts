@@ -69,11 +69,6 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 860297627,
     scenario: 'tiering',
   },
-  {
-    title: 'a failover reports the copied batches that an election has brought back',
-    seed: 903673708,
-    scenario: 'mirroring',
-  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { mirrorEntries, parsePartitionState } from '../../src/metadata/mirrors/mirror-records.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -133,6 +134,51 @@ test("a failover's markers do not count as copied on a leader that knows more tr
   await destination.runFor(20_000);
   await mirror.waitUntil('it is writable', ({ topics }) => topics[0]?.phase === 'failed-over');
   assert.deepEqual([(await mirror.partition()).seal?.endOffset, logOf(original)?.lastStableOffset], [2, 4]);
+});
+
+test('a failover reports the copied batches that an election has brought back', async () => {
+  const settings = { 'min.insync.replicas': '1', 'replica.lag.time.max.ms': '5000' };
+  const mirror = await startPair({}, { brokers: [11, 12], settings });
+  const { source, destination } = mirror;
+  const { internet, admin } = destination;
+  const storedSeal = () =>
+    parsePartitionState(mirrorEntries(destination.image.configs, 'm', 't').get('0')).seal;
+  await source.createTopic('t', [[1]]);
+  await produce(source, ['a']);
+  await mirror.create({ 'replication.factor': '2' });
+  await mirror.catchUp();
+  const first = destination.partition('t').leader;
+  const second = first === 11 ? 12 : 11;
+  internet.block('n11', 'n12');
+  await produce(source, ['b']);
+  await destination.waitUntil('the leader has it', () => leaderLog(destination).logEndOffset === 2);
+  // The failover waits a while for the group offsets of a silent source.
+  source.node(1).freeze();
+  await destination.wait(alterReassignments(admin, [{ ...T0, replicas: [second, first] }]));
+  await destination.wait(electLeaders(admin, 'preferred', [T0]));
+  await destination.waitUntil('one is in sync', () => destination.partition('t').isr.length === 1);
+  await mirror.requestCutover('failover');
+  await destination.waitUntil('it is sealed', () => storedSeal()?.endOffset === 1);
+  await destination.stopNode(second);
+  await destination.wait(electLeaders(admin, 'unclean', [T0]));
+  await mirror.waitUntil('it is writable', ({ topics }) => topics[0]?.phase === 'failed-over');
+  assert.deepEqual(await consume(destination), ['0:a', '1:b']);
+  assert.equal(storedSeal()?.endOffset, 2);
+});
+
+test("a failover keeps its schema ID gap if the copy has not reached the source's start", async () => {
+  const mirror = await startPair({}, { brokers: [11, 12], settings: { 'min.insync.replicas': '2' } });
+  const { source, destination } = mirror;
+  await source.createTopic('_schemas', [[1]]);
+  await produce(source, ['a', 'b', 'c'], undefined, '_schemas');
+  await source.wait(source.admin.deleteRecords([{ topic: '_schemas', partition: 0, offset: 2 }]));
+  await destination.stopNode(12);
+  await mirror.create({ 'replication.factor': '2' });
+  await mirror.waitUntil('it has begun', ({ topics }) => topics[0]?.partitions[0]?.startOffset === 2);
+  await mirror.pause();
+  await destination.startNode(12);
+  await mirror.cutOver('failover');
+  assert.deepEqual(await consume(destination, 'read_committed', '_schemas'), ['0:{"count":100000}']);
 });
 
 test('downloads that a full disk makes futile are limited to 8 MiB per second', async () => {

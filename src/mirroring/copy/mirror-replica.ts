@@ -164,10 +164,10 @@ export class MirrorReplica {
   }
 
   /** Deletes the offsets before the start of the copy and, if retention follows it, of the source. */
-  trim(): void {
+  trim(maxOffset: number = Infinity): void {
     const followed = this.host.settings.retention === 'source' ? this.sourceStartOffset : 0;
     const offset = Math.max(this.state.startOffset ?? 0, followed);
-    this.log.advanceLogStart(Math.min(offset, this.partition.highWatermark));
+    this.log.advanceLogStart(Math.min(offset, maxOffset, this.partition.highWatermark));
   }
 
   /** An initial copy brings the producers of months within minutes, and followers cannot reject them. */

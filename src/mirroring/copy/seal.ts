@@ -17,15 +17,16 @@ export function isSealed({ state: { seal }, topic, leaderEpoch }: MirrorReplica)
 export function* advanceSeal(replica: MirrorReplica, tracker: SyncTracker): Steps<string | null> {
   // A follower may still have batches that the previous leader did not commit, and could be elected.
   yield* replica.awaitCondition(() => replica.partition.hasConverged);
-  replica.trim();
   tracker.update(0, replica.partition.highWatermark);
   const { log, state, topic, leaderEpoch } = replica;
   const { synced } = tracker;
   const isFailover = topic.phase === 'failing-over';
   const seal = currentSeal(replica, tracker);
+  // The source may start beyond the end of the copy, where the failover writes its own records.
+  replica.trim(seal.endOffset);
   const isResumed = seal === state.seal;
   let lacksIdGap = isFailover && replica.partition.topic === replica.host.schemasTopic;
-  if (lacksIdGap && log.logEndOffset > seal.endOffset) {
+  if (lacksIdGap && log.logEndOffset > Math.max(seal.endOffset, log.localStartOffset)) {
     const last = yield* readLastBatch(replica);
     if (last === 'unreadable') return 'Cannot read the last batch of the local log';
     lacksIdGap = last?.isControl ?? true;
