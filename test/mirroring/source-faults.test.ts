@@ -111,6 +111,12 @@ test('an initial copy does not continue from a leader that was rebuilt from anot
   await mirror.resume();
   await source.runFor(5000);
   assert.match((await mirror.partition()).stop?.message ?? '', /unsafe if its replica was rebuilt/);
+  for (const topics of [null, ['t']]) {
+    await mirror.change({ type: 'pause', mirror: 'm', topics });
+    await mirror.change({ type: 'resume', mirror: 'm', topics, acceptedLosses: [] });
+    await source.runFor(10_000);
+    assert.equal((await mirror.partition()).stop?.cause, 'tombstones-expired');
+  }
 });
 
 test('an initial copy does not continue from a replica that has removed a tombstone', async () => {
@@ -123,7 +129,7 @@ test('an initial copy does not continue from a replica that has removed a tombst
   await source.startNode(1);
   await source.waitUntil('1 is in sync', () => source.partition('t').isr.length === 2);
   await source.wait(electLeaders(source.admin, 'preferred', [T0]));
-  await mirror.resume();
+  await mirror.change({ type: 'resume', mirror: 'm', topics: ['t'], acceptedLosses: [] });
   await mirror.catchUp();
   assert.ok((await consume(destination)).includes('8:null'));
 });

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { StopCause } from '../../src/protocol/mirrors/mirror-state.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { consume, leaderLog, MirrorFixture, produce, startCluster, startPair, T0 } from './mirror-fixture.ts';
+import { setConfig } from './sync/sync-helpers.ts';
 
 async function startMirrored(configs = {}, settings = {}) {
   const mirror = await startPair();
@@ -140,10 +141,19 @@ for (const retentionMs of [10_000, 600_000])
     await mirror.resume();
     if (retentionMs < 60_000) {
       await expectStop(mirror, 'tombstones-expired', /delete.retention.ms \(10000\)/);
+      // A longer retention does not bring back what was removed.
+      await setConfig(mirror.source, 't', 'delete.retention.ms', '600000');
+      await mirror.source.runFor(35_000);
+      await mirror.resume();
+      await expectStop(mirror, 'tombstones-expired', /delete.retention.ms \(10000\)/);
       await mirror.resume(true);
     }
     await mirror.catchUp();
     assert.deepEqual(await consume(mirror.destination), ['0:a1', '1:b1', '3:c2', '4:d1']);
+    await mirror.waitUntil(
+      'the retention applies',
+      ({ topics }) => topics[0]?.sourceDeleteRetentionMs === 600_000,
+    );
   });
 
 test('a failover keeps a copy that stopped because the source has deleted its records', async () => {

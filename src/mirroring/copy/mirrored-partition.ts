@@ -184,8 +184,7 @@ export class MirroredPartition implements SessionOwner {
       cause,
       why,
     });
-    const sourceLeaderEpoch = cause === 'tombstones-expired' ? null : replica.state.sourceLeaderEpoch;
-    yield* replica.record({ stop, synced: this.tracker.synced, sourceLeaderEpoch });
+    yield* replica.record({ stop, synced: this.tracker.synced });
   }
 
   *#accept(stop: MirrorStop): Steps<void> {

@@ -42,7 +42,8 @@ export function acceptLoss(
   { cause, loss }: MirrorStop,
 ): Partial<MirrorPartitionState> {
   if (loss === null) return { stop: null };
-  if (cause === 'tombstones-expired') return { stop: null, uncheckedEndOffset: loss.endOffset };
+  if (cause === 'tombstones-expired')
+    return { stop: null, uncheckedEndOffset: loss.endOffset, sourceLeaderEpoch: null };
   const totalCount = (skipped?.totalCount ?? 0) + loss.endOffset - loss.startOffset;
   // The log may still end before an adjacent range.
   if (skipped?.endOffset === loss.startOffset)

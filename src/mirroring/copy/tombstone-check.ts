@@ -55,7 +55,8 @@ export function checkTombstones(
     `and changed its leader during the initial copy of records older than ${retention}`,
     state.sourceBrokerId === SEVERAL_BROKERS
       ? ''
-      : ` A plain resume works while source broker ${state.sourceBrokerId} leads, but is unsafe if its replica was rebuilt.`,
+      : ` Resuming this topic by name works while source broker ${state.sourceBrokerId} leads, but is ` +
+          'unsafe if its replica was rebuilt.',
   );
 }
 

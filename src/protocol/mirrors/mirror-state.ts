@@ -116,7 +116,7 @@ export interface MirrorPartitionState {
   readonly startedMs: number | null;
   /** The source broker of the initial copy, or -1 if it had several. Kept only for a compacted topic. */
   readonly sourceBrokerId: number | null;
-  /** The last epoch of that broker's unbroken leadership. A stop clears it, so that a resume works. */
+  /** The last epoch of that broker's unbroken leadership. An operator can clear it after a stop. */
   readonly sourceLeaderEpoch: number | null;
   readonly skipped: SkippedOffsets | null;
   /** An operator has accepted that tombstones below this offset may be missing. */

@@ -7,7 +7,7 @@ import { chunksOf } from '../../../mirroring/catalog/chunks.ts';
 import { blocker, warning } from '../../../mirroring/catalog/problems.ts';
 import { configChanges, deleteRetentionMsOf } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
-import type { MirrorProblem } from '../../../protocol/mirrors/mirror-status.ts';
+import type { MirrorProblem, MirrorProgress } from '../../../protocol/mirrors/mirror-status.ts';
 import { isDivergence } from '../../../mirroring/catalog/failback.ts';
 import { fenceOf, type MirroredTopic } from './mirrored-topics.ts';
 import type { CommandResult, SyncSession } from './sync-session.ts';
@@ -42,8 +42,7 @@ export class TopicUpdater {
     const { configs, problems } = this.changes(topic.topic, source.configs);
     const localCount = session.topics.partitionCount(topic);
     const partitionCount = Math.max(localCount, source.partitionCount);
-    const sourceDeleteRetentionMs =
-      source.configs === null ? topic.sourceDeleteRetentionMs : deleteRetentionMsOf(source.configs);
+    const sourceDeleteRetentionMs = await this.#deleteRetentionMs(topic, source);
     const isOtherwiseEqual =
       partitionCount === localCount && sourceDeleteRetentionMs === topic.sourceDeleteRetentionMs;
     if ((isOtherwiseEqual && Object.keys(configs).length === 0) || session.topics.hasDiverged(topic))
@@ -65,13 +64,26 @@ export class TopicUpdater {
     return [...problems, ...commandProblems(topic.topic, result)];
   }
 
+  /** A longer retention brings back no tombstones, so it applies only once none can have been missed. */
+  async #deleteRetentionMs(topic: MirroredTopic, { configs }: SourceTopic): Promise<number | null> {
+    const storedMs = topic.sourceDeleteRetentionMs;
+    const currentMs = configs === null ? storedMs : deleteRetentionMsOf(configs);
+    if (storedMs === null || (currentMs ?? Infinity) <= storedMs) return currentMs;
+    const reports = await this.#reportsOf(topic);
+    const timely = reports.filter((report) => report?.state === 'mirroring' && report.lagMs <= storedMs);
+    return timely.length === this.#session.topics.partitionCount(topic) ? currentMs : storedMs;
+  }
+
+  async #reportsOf({ topic }: MirroredTopic): Promise<(MirrorProgress | undefined)[]> {
+    this.#progress ??= this.#session.progress(this.#session.topics.readOnly());
+    return (await this.#progress).get(topic) ?? [];
+  }
+
   /** Without topic IDs, only the leaders can detect a recreated topic, once they reach the source again. */
   async #mayBeRecreated(topic: MirroredTopic): Promise<boolean> {
     if (topic.sourceTopicId !== ZERO_UUID || topic.phase !== 'mirroring') return false;
-    const session = this.#session;
-    this.#progress ??= session.progress(session.topics.readOnly());
-    const reports = (await this.#progress).get(topic.topic) ?? [];
-    return session.topics
+    const reports = await this.#reportsOf(topic);
+    return this.#session.topics
       .partitions(topic)
       .some(({ stop }, i) => (stop === null ? reports[i]?.state !== 'mirroring' : isDivergence(stop)));
   }
