@@ -78,8 +78,15 @@ export const ACLS = {
   }),
 };
 
+const CORRUPTION = {
+  /** The time of the latest corruption marker that has been handled, or 0. */
+  corruptedMs: isInteger,
+  /** Whether the log had an unresolved loss. Resolving it may discard more records. */
+  hasOpenLoss: isFlag,
+};
+
 export const GROUPS = {
-  header: objectOf({ corruptedMs: isInteger }),
+  header: objectOf(CORRUPTION),
   row: objectOf({
     groupId: isText,
     topicId: isUuid,
@@ -113,8 +120,7 @@ export const COPY = {
     rewrittenMs: isInteger,
     /** The ends of earlier copies, after which tombstones may have expired before the next backup. */
     lapsedOffsets: listOf(isCount),
-    /** The time of the latest corruption marker that has been handled, or 0. */
-    corruptedMs: isInteger,
+    ...CORRUPTION,
   }),
   row: objectOf({
     name: isPartName,

@@ -48,6 +48,7 @@ test('a backup is reported if it fails, or is overdue for its interval', () => {
     ageMs: 3 * HOUR_MS,
     failureCount: 1,
     uploadedBytes: 0,
+    kept: [],
     problem: null,
   };
   assert.deepEqual(

@@ -1,6 +1,7 @@
 /** Only a stop is an error: this cluster is not unhealthy because its source is slow or down. */
 import { pluralize } from '../../base/units.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
+import { GROUP_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { BackupStatus } from '../../mirroring/bucket/backup-status.ts';
 import type { MirroringStatus } from '../../mirroring/mirroring-status.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
@@ -75,7 +76,25 @@ export function mirrorFindings(status: MirroringStatus, nodeId: number, wallMs: 
   return findings;
 }
 
-export function backupFindings({ problem, ageMs, intervalMs }: BackupStatus, nodeId: number): Finding[] {
+export function backupFindings(status: BackupStatus, nodeId: number): Finding[] {
+  return [...staleBackupFindings(status, nodeId), ...keptBackupFindings(status, nodeId)];
+}
+
+function keptBackupFindings({ kept }: BackupStatus, nodeId: number): Finding[] {
+  const [first] = kept;
+  if (first === undefined) return [];
+  const partitions = new Map(kept.map((each) => [`${each.topic}:${each.partition}`, each]));
+  return [
+    {
+      severity: 'warning',
+      code: 'backup_kept',
+      message: `Broker ${nodeId} keeps ${pluralize(kept.length, 'earlier backup')} of ${formatSomePartitions([...partitions.values()])}, which may have lost records.`,
+      action: `Restore ${first.topic === GROUP_METADATA_TOPIC ? 'the group offsets' : first.topic} to another cluster with --backup ${first.backup} (see docs/guides/restore.md). To discard that version, delete the object ${first.key}.`,
+    },
+  ];
+}
+
+function staleBackupFindings({ problem, ageMs, intervalMs }: BackupStatus, nodeId: number): Finding[] {
   if (problem === null && ageMs <= MAX_BACKUP_INTERVALS * intervalMs + MAX_LAG_MS) return [];
   const [code, message] =
     problem === null

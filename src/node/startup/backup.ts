@@ -5,11 +5,12 @@ import type { NodeParts } from '../node-parts.ts';
 /** Call once the broker serves requests. Returns null if tiered storage or the backup is disabled. */
 export function startBackup(
   context: NodeContext,
-  { tiering, partitions, apis, clusterId }: NodeParts,
+  { tiering, partitions, replication, apis, clusterId }: NodeParts,
   hasRecentHeartbeat: () => boolean,
 ): Backup | null {
   const intervalMs = context.config.get('odradek.remote.backup.interval.ms');
-  if (tiering === null || partitions === null || apis === null || intervalMs === 0) return null;
+  if (tiering === null || partitions === null || replication === null || apis === null || intervalMs === 0)
+    return null;
   const { store, keyPrefix, copyQuota, config } = tiering.uploads;
   const { ports, logger, metadataCache } = context;
   return new Backup({
@@ -24,6 +25,7 @@ export function startBackup(
     partitions,
     hasRecentHeartbeat,
     clusterId,
+    corruptReplicas: replication.health.corrupt,
     groups: apis.coordinators.groups,
     createMetadataTopic: () => tiering.createMetadataTopic(),
   });

@@ -6,6 +6,7 @@ import type { BucketOptions } from '../../../mirroring/bucket/bucket-view.ts';
 import type { CopyQuota } from '../../../tiering/tasks/copy-quota.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
+import type { CorruptReplicas } from '../../replicas/health/corrupt-replicas.ts';
 import type { Partitions } from '../../replicas/partitions.ts';
 
 export interface BackupContext extends BucketOptions {
@@ -18,6 +19,7 @@ export interface BackupContext extends BucketOptions {
   readonly copyQuota: CopyQuota;
   readonly metadataCache: MetadataCache;
   readonly partitions: Partitions;
+  readonly corruptReplicas: CorruptReplicas;
   readonly groups: GroupCoordinator;
   readonly hasRecentHeartbeat: () => boolean;
   /** Returns the error of the previous attempt. */

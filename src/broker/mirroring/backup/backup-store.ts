@@ -1,5 +1,6 @@
 import type { Steps } from '../../../base/steps.ts';
 import { completeStore, listAll } from '../../../io/object-store-steps.ts';
+import { GROUP_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import {
   type BackupDocument,
   encodeDocument,
@@ -14,6 +15,7 @@ import {
   STATE_DIRECTORY,
   versionOf,
 } from '../../../mirroring/bucket/backup-keys.ts';
+import type { KeptVersion } from '../../../mirroring/bucket/backup-status.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
@@ -36,6 +38,7 @@ export class BackupStore {
   readonly #directory: string;
   readonly #onUploaded: (bytes: number) => void;
   readonly #saved = new Map<string, Readonly<{ key: string; digest: string; savedMs: number }>>();
+  readonly #loggedKeys = new Set<string>();
   #sequence = 0;
 
   constructor(context: BackupContext, backupId: string, onUploaded: (bytes: number) => void) {
@@ -119,7 +122,7 @@ export class BackupStore {
     { topic, partition, leaderEpoch }: Pick<Partition, 'topic' | 'partition' | 'leaderEpoch'>,
     document: BackupDocument<object, unknown> | null,
   ): Steps<void> {
-    const { store, ports, logger, keyPrefix } = this.#context;
+    const { store, ports, logger } = this.#context;
     const newest = this.#replaceableKey(name, leaderEpoch);
     const kept = this.kept.get(name) ?? [];
     if (document?.rows.length === 0) return;
@@ -137,13 +140,32 @@ export class BackupStore {
       yield* this.put(key, bytes);
       this.kept.set(name, [...kept, key]);
     }
+    if (this.#loggedKeys.has(key)) return;
+    this.#loggedKeys.add(key);
     logger.warn('Keeping the previous backup of a partition that has lost records', {
       event: 'backup.kept',
       topic,
       partition,
-      backup: `${this.backupId}@${parseDocumentKey(keyPrefix, key)?.keptMs}`,
+      backup: this.#selectorOf(key),
       key,
     });
+  }
+
+  /** The kept versions of the partitions that this broker leads. */
+  keptVersions(kind: 'copy' | 'groups'): KeptVersion[] {
+    const { metadataCache, partitions } = this.#context;
+    return [...this.kept].flatMap(([name, keys]) => {
+      const [prefix, id = '', index = id] = name.split('.');
+      const topic = kind === 'groups' ? GROUP_METADATA_TOPIC : metadataCache.image.topics.byId(id)?.name;
+      const partition = Number(index);
+      if (prefix !== kind || topic === undefined) return [];
+      if (partitions.ofTopic(topic)?.get(partition)?.isLeader !== true) return [];
+      return keys.map((key) => ({ topic, partition, backup: this.#selectorOf(key), key }));
+    });
+  }
+
+  #selectorOf(keptKey: string): string {
+    return `${this.backupId}@${parseDocumentKey(this.#context.keyPrefix, keptKey)?.keptMs}`;
   }
 
   #replaceableKey(name: string, rank: number): string {

@@ -4,6 +4,7 @@ import type { TimerHandle } from '../../../io/clock.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import { formatBackupId } from '../../../mirroring/bucket/backup-keys.ts';
 import type { BackupStatus } from '../../../mirroring/bucket/backup-status.ts';
+import type { Partition } from '../../../replication/partition.ts';
 import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import { BackupStore } from './backup-store.ts';
@@ -12,6 +13,7 @@ import { StateBackup } from './state-backup.ts';
 
 /** The longest delay after startup or an incomplete round, and the shortest between two warnings. */
 const RETRY_MS = 60_000;
+const LOSS_POLL_MS = 1000;
 
 interface Task {
   run(): Steps<void>;
@@ -37,6 +39,7 @@ export class Backup {
       ageMs: ports.clock.monotonicMs() - Math.min(state.currentMs, copies.currentMs),
       failureCount: state.failureCount + copies.failureCount,
       uploadedBytes: state.uploadedBytes + copies.uploadedBytes,
+      kept: [...(copies.store?.keptVersions('copy') ?? []), ...(state.store?.keptVersions('groups') ?? [])],
       problem: state.problem ?? copies.problem,
     };
   }
@@ -57,6 +60,8 @@ class BackupLoop {
   readonly #taskClass: TaskClass;
   #target: { readonly store: BackupStore; readonly task: Task } | null = null;
   #timer: TimerHandle;
+  /** The replicas with lost records when the last round began. */
+  #seenLosses: ReadonlySet<Partition> = new Set();
   #warnedMs = -Infinity;
   #isClosed = false;
 
@@ -65,14 +70,31 @@ class BackupLoop {
     this.#context = context;
     this.#taskClass = taskClass;
     this.currentMs = clock.monotonicMs();
-    this.#timer = clock.schedule(this.currentMs + Math.min(context.intervalMs, RETRY_MS), () =>
-      this.#start(),
-    );
+    this.#timer = this.#schedule(this.currentMs + Math.min(context.intervalMs, RETRY_MS));
+  }
+
+  get store(): BackupStore | undefined {
+    return this.#target?.store;
   }
 
   close(): void {
     this.#isClosed = true;
     this.#context.ports.clock.cancel(this.#timer);
+  }
+
+  /** A loss starts the round early, because its evidence may not survive a restart or a reassignment. */
+  #schedule(dueMs: number): TimerHandle {
+    const { clock } = this.#context.ports;
+    const wakeMs = Math.min(dueMs, clock.monotonicMs() + LOSS_POLL_MS);
+    return clock.schedule(wakeMs, () => {
+      if (wakeMs === dueMs || this.#losses().some((replica) => !this.#seenLosses.has(replica))) this.#start();
+      else this.#timer = this.#schedule(dueMs);
+    });
+  }
+
+  #losses(): Partition[] {
+    const replicas = this.#context.corruptReplicas.withLostRecords();
+    return replicas.filter((replica) => replica.isLeader && replica.hasCurrentHighWatermark);
   }
 
   #start(): void {
@@ -96,7 +118,7 @@ class BackupLoop {
           outcome === 'complete'
             ? startedMs + intervalMs
             : clock.monotonicMs() + Math.min(intervalMs, RETRY_MS);
-        this.#timer = clock.schedule(dueMs, () => this.#start());
+        this.#timer = this.#schedule(dueMs);
       },
     );
   }
@@ -105,6 +127,7 @@ class BackupLoop {
     const { metadataCache, partitions, clusterId, hasRecentHeartbeat, createMetadataTopic } = this.#context;
     if (!partitions.settled) yield (resume) => partitions.onceSettled(resume);
     if (!hasRecentHeartbeat()) return 'postponed';
+    this.#seenLosses = new Set(this.#losses());
     const { topics, acls } = metadataCache.image;
     if (topics.size + acls.records.size === 0) return 'complete';
     const instanceId = topics.byName(REMOTE_LOG_METADATA_TOPIC)?.id;

@@ -1,11 +1,13 @@
-/** Detects that a backup has records that its log has lost, using only evidence that survives restarts. */
+/** Detects that a backup has records that its log has lost. */
 import type { Steps } from '../../../base/steps.ts';
 import { completeDisk } from '../../../io/disk-steps.ts';
 import { CORRUPTION_MARKER_FILE } from '../../../log/directory/file-names.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
-import type { COPY, DocumentOf } from '../../../mirroring/bucket/backup-documents.ts';
+import type { COPY, DocumentOf, GROUPS } from '../../../mirroring/bucket/backup-documents.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { BackupContext } from './backup-context.ts';
+
+export type Corruption = DocumentOf<typeof GROUPS>['header'];
 
 function isOnlyReplica({ metadataCache }: BackupContext, { topicId, partition }: Partition): boolean {
   return metadataCache.image.topics.byId(topicId)?.partition(partition)?.replicas.length === 1;
@@ -38,10 +40,28 @@ export function hasLostEdge(
 }
 
 /**
- * When the log's corruption marker was written, or 0. It remains unless another replica repairs the log.
+ * Returns the header fields for the document that replaces `saved`.
  * @throws DiskError
  */
-export function corruptionTime({ ports: { disk } }: BackupContext, log: PartitionLog): number {
+export function currentCorruption(
+  context: BackupContext,
+  replica: Partition,
+  saved?: Corruption,
+): Corruption {
+  const markedMs = replica.log === null ? 0 : markerTime(context, replica.log);
+  return {
+    corruptedMs: Math.max(markedMs, saved?.corruptedMs ?? 0),
+    hasOpenLoss: context.corruptReplicas.hasOpenLoss(replica),
+  };
+}
+
+/** Whether a loss was found or resolved after a document was saved. */
+export function hasChangedSince({ corruptedMs, hasOpenLoss }: Corruption, saved?: Corruption): boolean {
+  return corruptedMs > (saved?.corruptedMs ?? 0) || hasOpenLoss !== (saved?.hasOpenLoss ?? false);
+}
+
+/** When the log's corruption marker was written, or 0. It remains unless another replica repairs the log. */
+function markerTime({ ports: { disk } }: BackupContext, log: PartitionLog): number {
   if (log.corruption.markedOffset === null) return 0;
   return Math.ceil(disk.list(log.path).find(({ name }) => name === CORRUPTION_MARKER_FILE)?.modifiedMs ?? 0);
 }

@@ -18,10 +18,17 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import { type BackupStore, ROUNDS_PER_REPAIR } from './backup-store.ts';
 import { LogScan, PART_BYTES, type ScannedPart } from './log-scan.ts';
-import { corruptionTime, flushOnlyReplica, hasLostEdge, hasRestartedSince } from './lost-log.ts';
+import {
+  type Corruption,
+  currentCorruption,
+  flushOnlyReplica,
+  hasChangedSince,
+  hasLostEdge,
+  hasRestartedSince,
+} from './lost-log.ts';
 
 type Copy = DocumentOf<typeof COPY>;
-type NewCopy = Omit<Copy, 'header'> & { readonly header: Omit<Copy['header'], 'corruptedMs'> };
+type NewCopy = Omit<Copy, 'header'> & { readonly header: Omit<Copy['header'], keyof Corruption> };
 type Part = RowOf<typeof COPY>;
 
 /** A smaller last part is uploaded again together with the new batches. */
@@ -98,7 +105,8 @@ export class PartitionCopy {
     this.#checkLeader();
     if (!this.#replica.hasCurrentHighWatermark)
       throw new TieringError('local', 'the high watermark is not current');
-    this.#isDirty ||= this.#hasLoss(corruptionTime(this.#context, log));
+    // The scan of a corrupt log may fail, so this cannot wait for the commit.
+    yield* this.#keepIfLost();
     const started = this.#observe();
     const copy = this.#copy;
     if (!log.config.cleanupPolicy.includes('compact')) {
@@ -142,13 +150,24 @@ export class PartitionCopy {
     this.#hasAllParts = copy.rows.every(({ name }) => stored.has(this.#directory + name));
   }
 
+  /** Returns the header fields that mark the log's corruption as handled. */
+  *#keepIfLost(): Steps<Corruption> {
+    const corruption = currentCorruption(this.#context, this.#replica, this.#copy?.header);
+    if (this.#hasLoss(corruption)) {
+      this.#isDirty = true;
+      yield* this.#store.keep(this.#name, this.#replica, this.#copy);
+      this.#checkLeader();
+    }
+    return corruption;
+  }
+
   /** Whether the stored copy may have records that the log has lost. */
-  #hasLoss(corruptedMs: number): boolean {
+  #hasLoss(corruption: Corruption): boolean {
     if (this.#key === undefined) return false;
     if (this.#copy === null)
-      return corruptedMs > 0 || hasRestartedSince(this.#log, parseVersion(this.#key)?.rank ?? 0);
+      return hasChangedSince(corruption) || hasRestartedSince(this.#log, parseVersion(this.#key)?.rank ?? 0);
     const { header, rows } = this.#copy;
-    return rows.length > 0 && (corruptedMs > header.corruptedMs || hasLostEdge(this.#log, header));
+    return rows.length > 0 && (hasChangedSince(corruption, header) || hasLostEdge(this.#log, header));
   }
 
   /** Reads this round's share of the objects, as a restore would. */
@@ -260,13 +279,8 @@ export class PartitionCopy {
     const { store } = this.#context;
     yield* flushOnlyReplica(this.#context, this.#replica);
     this.#checkLeader();
-    const corruptedMs = Math.max(
-      corruptionTime(this.#context, this.#log),
-      this.#copy?.header.corruptedMs ?? 0,
-    );
-    if (this.#hasLoss(corruptedMs)) yield* this.#store.keep(this.#name, this.#replica, this.#copy);
-    this.#checkLeader();
-    const copy = { ...next, header: { ...next.header, corruptedMs } };
+    const corruption = yield* this.#keepIfLost();
+    const copy = { ...next, header: { ...next.header, ...corruption } };
     const used = new Set([this.#claim, ...copy.rows.map(({ name }) => this.#directory + name)]);
     const wasDirty = this.#isDirty;
     this.#isDirty = true;

@@ -25,7 +25,13 @@ import { attempt, TieringError } from '../../../tiering/tasks/tiering-error.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupCleanup } from './backup-cleanup.ts';
-import { corruptionTime, flushOnlyReplica, hasRestartedSince } from './lost-log.ts';
+import {
+  type Corruption,
+  currentCorruption,
+  flushOnlyReplica,
+  hasChangedSince,
+  hasRestartedSince,
+} from './lost-log.ts';
 
 type Entries<Key, Value> = Iterable<readonly [Key, Value]>;
 type CommittedOffsets = Entries<string, Entries<string, Entries<number, OffsetAndMetadata>>>;
@@ -37,7 +43,7 @@ export class StateBackup {
   /** The group documents that this broker has saved, which it need not download to check for a loss. */
   readonly #savedGroups = new Map<
     string,
-    Readonly<{ key: string | undefined; leaderEpoch: number; corruptedMs: number }>
+    Readonly<{ key: string | undefined; leaderEpoch: number; header: Corruption }>
   >();
 
   constructor(context: BackupContext, store: BackupStore) {
@@ -95,31 +101,31 @@ export class StateBackup {
 
   /**
    * Deletes the document of a deleted offsets topic, and keeps that of a log that has lost records.
-   * @returns `corruptedMs` for the next version
+   * @returns the header for the next version
    */
-  *#checkSavedGroups(name: string, { topic, partition, leaderEpoch, log }: Partition): Steps<number> {
+  *#checkSavedGroups(name: string, shard: Partition): Steps<Corruption> {
+    const { topic, partition, leaderEpoch, log } = shard;
     if (log === null) throw new TieringError('local', 'the log is offline');
-    const corruptedMs = corruptionTime(this.#context, log);
+    const own = this.#savedGroups.get(name);
+    const header = currentCorruption(this.#context, shard, own?.header);
     const { store, ports, metadataCache } = this.#context;
     const key = this.#store.newestKey(name) ?? '';
     const version = parseVersion(key);
-    if (version === null) return corruptedMs;
+    if (version === null) return header;
     const { topics, provenance } = metadataCache.image;
     if (version.rank > (topics.byName(GROUP_METADATA_TOPIC)?.partition(partition)?.leaderEpoch ?? Infinity)) {
       // If the writer had later metadata, it is this broker's successor.
       if (version.metadataOffset <= provenance.offset)
         yield* this.#store.delete(this.#store.documents.get(name)?.splice(0) ?? []);
-      return corruptedMs;
+      return header;
     }
-    const own = this.#savedGroups.get(name);
-    if (own?.key === key && own.leaderEpoch === leaderEpoch && corruptedMs <= own.corruptedMs)
-      return own.corruptedMs;
+    if (own?.key === key && own.leaderEpoch === leaderEpoch && !hasChangedSince(header, own.header))
+      return header;
     const hasRestarted = hasRestartedSince(log, version.rank);
     const saved = yield* unlessCorrupt(fetchDocument(store, ports.compute, key, GROUPS));
-    const handledMs = saved?.header.corruptedMs ?? 0;
-    if (hasRestarted || corruptedMs > handledMs)
+    if (hasRestarted || hasChangedSince(header, saved?.header))
       yield* this.#store.keep(name, { topic, partition, leaderEpoch }, saved);
-    return Math.max(corruptedMs, handledMs);
+    return { ...header, corruptedMs: Math.max(header.corruptedMs, saved?.header.corruptedMs ?? 0) };
   }
 
   /** Returns the document's name. */
@@ -127,7 +133,7 @@ export class StateBackup {
     const { partition, leaderEpoch } = shard;
     const { groups, metadataCache } = this.#context;
     const name = `groups.${partition}`;
-    const corruptedMs = yield* this.#checkSavedGroups(name, shard);
+    const header = yield* this.#checkSavedGroups(name, shard);
     const committed = yield* awaitResult<CommittedOffsets | null>((done) =>
       groups.writeToPartition(
         partition,
@@ -153,8 +159,8 @@ export class StateBackup {
               };
         }
     }
-    yield* this.#store.save(name, leaderEpoch, { savedMs, header: { corruptedMs }, rows: rows() });
-    this.#savedGroups.set(name, { key: this.#store.newestKey(name), leaderEpoch, corruptedMs });
+    yield* this.#store.save(name, leaderEpoch, { savedMs, header, rows: rows() });
+    this.#savedGroups.set(name, { key: this.#store.newestKey(name), leaderEpoch, header });
     return name;
   }
 }

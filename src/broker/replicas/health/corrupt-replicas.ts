@@ -58,6 +58,8 @@ export class CorruptReplicas {
   readonly #corrupt = new Map<Partition, CorruptionState>();
   /** Has an entry for every partition in `#corrupt`. */
   readonly #unrepaired = new Map<Partition, Unrepaired>();
+  /** The compacted logs whose lost start was skipped, and whether their marker has been written. */
+  readonly #trimmed = new Map<Partition, boolean>();
 
   constructor(options: CorruptReplicasOptions) {
     this.#options = options;
@@ -71,16 +73,33 @@ export class CorruptReplicas {
 
   /** The replicas that await a repair, and those that a repair has left with lost records. */
   list(): { readonly topic: string; readonly partition: number; readonly isUnrepairable: boolean }[] {
-    return [...this.#unrepaired].flatMap(([replica, { ranges }]) => {
-      const { topic, partition, log, stopped } = replica;
-      const state = this.#corrupt.get(replica);
-      const hasLostRange = [...ranges.values()].some((end) => end > (log?.localStartOffset ?? 0));
-      if (!stopped && (state !== undefined || hasLostRange))
-        return [{ topic, partition, isUnrepairable: state?.isUnrepairable ?? true }];
+    return [...this.#unrepaired.keys()].flatMap((replica) => {
+      const { topic, partition, stopped } = replica;
+      const isUnrepairable = this.#isUnrepairable(replica);
+      if (!stopped && (isUnrepairable || this.#corrupt.has(replica)))
+        return [{ topic, partition, isUnrepairable }];
       this.#corrupt.delete(replica);
       this.#unrepaired.delete(replica);
       return [];
     });
+  }
+
+  /** The replicas that are known to have lost records that no other replica can supply. */
+  withLostRecords(): Partition[] {
+    for (const replica of this.#trimmed.keys()) if (replica.stopped) this.#trimmed.delete(replica);
+    const unrepairable = [...this.#unrepaired.keys()].filter((replica) => this.#isUnrepairable(replica));
+    return [...unrepairable, ...this.#trimmed.keys()];
+  }
+
+  /** Whether the replica has a loss that has yet to be resolved, or that no marker records. */
+  hasOpenLoss(replica: Partition): boolean {
+    return this.#isUnrepairable(replica) || this.#trimmed.get(replica) === false;
+  }
+
+  #isUnrepairable(replica: Partition): boolean {
+    const ends = [...(this.#unrepaired.get(replica)?.ranges.values() ?? [])];
+    const startOffset = replica.log?.localStartOffset ?? 0;
+    return this.#corrupt.get(replica)?.isUnrepairable ?? ends.some((end) => end > startOffset);
   }
 
   /** Called when a corrupt batch is detected in the log of `partition`. */
@@ -212,8 +231,13 @@ export class CorruptReplicas {
     // Losing the oldest segments of the only replica amounts to retention, which consumers can detect.
     if (replicas.length === 1 && offset < baseOffset) {
       // The backup must not take it for retention, even after another restart.
-      if (log.config.cleanupPolicy.includes('compact'))
-        log.corruption.writeMarker(baseOffset, (error) => this.#logMarkerFailure(partition, error));
+      if (log.config.cleanupPolicy.includes('compact')) {
+        this.#trimmed.set(partition, false);
+        log.corruption.writeMarker(baseOffset, (error) => {
+          this.#logMarkerFailure(partition, error);
+          this.#trimmed.set(partition, error === null);
+        });
+      }
       log.highWatermark = Math.max(log.highWatermark, baseOffset);
       // Remote storage has the earlier records of a tiered log, and maybe these too.
       return log.config.tiering === null

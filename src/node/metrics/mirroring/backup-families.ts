@@ -14,6 +14,12 @@ export const BACKUP_FAMILIES: readonly ScrapeFamily[] = [
     'Configured time between backups.',
     ({ intervalMs }) => intervalMs / 1000,
   ),
+  family(
+    'gauge',
+    'kept_versions',
+    'Backups from before a loss, for the partitions that this broker leads.',
+    ({ kept }) => kept.length,
+  ),
   family('counter', 'failures_total', 'Failed backup attempts.', ({ failureCount }) => failureCount),
   family(
     'counter',
