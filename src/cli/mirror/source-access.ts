@@ -39,20 +39,25 @@ export function sourceClientOptions(properties: Properties, timeoutMs: number): 
 
 /** @param destination its own uploads to the bucket are ignored */
 export async function openBucket(
-  ports: Session['ports'],
+  ports: BucketOptions['ports'] & Pick<Session['ports'], 'openObjectStore'>,
   properties: Properties,
   backupId: string | undefined,
   destination: Admin | null,
 ): Promise<BucketOptions & BackupChoice> {
   const settings = settingsFrom(Object.fromEntries(resolveLocally(properties)), '--source-config');
   const { store, keyPrefix } = bucketSource(settings);
-  const local = new Set((await destination?.describeTopics(null))?.map(({ topicId }) => topicId));
+  const local = new Set<string>();
+  const refreshLocalTopics = async (): Promise<void> => {
+    for (const { topicId } of (await destination?.describeTopics(null)) ?? []) local.add(topicId);
+  };
+  await refreshLocalTopics();
   return {
     ports,
     store: ports.openObjectStore(store),
     keyPrefix,
     backupId,
     isLocalTopic: (topicId) => local.has(topicId),
+    refreshLocalTopics,
   };
 }
 

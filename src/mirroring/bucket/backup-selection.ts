@@ -1,5 +1,5 @@
 /** Several clusters may have used one prefix, including the one that restores from it. */
-import type { Steps } from '../../base/steps.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { SourceError } from '../source-catalog.ts';
 import { type DocumentOf, GROUPS, HEARTBEAT, TOPICS } from './backup-documents.ts';
@@ -12,6 +12,8 @@ export interface BackupChoice {
   readonly backupId?: string | undefined;
   /** Whether the destination has this topic. Its own uploads and its backup are ignored. */
   readonly isLocalTopic?: ((topicId: Uuid) => boolean) | undefined;
+  /** Updates `isLocalTopic` after a listing, since a new destination may just have saved its first backup. */
+  readonly refreshLocalTopics?: () => Promise<void>;
 }
 
 export interface SelectedBackup {
@@ -24,9 +26,15 @@ export interface SelectedBackup {
 /** Returns null to restore without a backup. */
 export function* selectBackup(
   view: BucketView,
-  { backupId, isLocalTopic }: BackupChoice,
+  { backupId, isLocalTopic, refreshLocalTopics }: BackupChoice,
 ): Steps<SelectedBackup | null> {
   if (backupId === '') return null;
+  if (refreshLocalTopics !== undefined) {
+    const error = yield* awaitResult<Error | null>(
+      (done) => void refreshLocalTopics().then(() => done(null), done),
+    );
+    if (error !== null) throw error;
+  }
   const { backups, hasUnknownFormat } = view.listing;
   const ids = [...backups.keys()].filter(
     (id) => backups.get(id)?.has('topics') === true && isLocalTopic?.(instanceIdOf(id)) !== true,

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { openBucket } from '../../../src/cli/mirror/source-access.ts';
+import { BucketCatalog } from '../../../src/mirroring/bucket/bucket-catalog.ts';
 import { Random } from '../../../src/base/random.ts';
 import { finishSteps } from '../../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../../src/client/admin/configs.ts';
@@ -275,8 +277,15 @@ test('a cluster with the same ID and prefix restores across a hole, and aborts t
   assert.match(report, /records-not-uploaded: .*offsets 6 to 6 of t-0/);
 
   const destination = await startCluster(1, { settings, clusterId: backupId.slice(0, 22) }, source);
+  const live = new BucketFixture(source.clock, store).options();
+  const ports = { ...live.ports, openObjectStore: () => live.store };
+  const early = await source.wait(
+    openBucket(ports, { 'remote.storage': LOCATION }, undefined, destination.admin),
+  );
   await destination.createTopic('other', [[11]]);
   await destination.runFor(3000);
+  const listing = await source.wait(new BucketCatalog(early).topics(() => true));
+  assert.equal(listing.clusterId, backupId, "the destination's first backup may appear during a check");
   const bucket = BucketFixture.snapshotOf(store);
   await assert.rejects(bucket.describe(), new RegExp(`several clusters.*${backupId}`));
   const isLocalTopic = (topicId: string) => destination.image.topics.byId(topicId) !== undefined;
