@@ -278,7 +278,7 @@ test('a cluster with the same ID and prefix restores across a hole, and aborts t
 
   const destination = await startCluster(1, { settings, clusterId: backupId.slice(0, 22) }, source);
   const live = new BucketFixture(source.clock, store).options();
-  const ports = { ...live.ports, openObjectStore: () => live.store };
+  const ports = { ...source.clientPorts, openObjectStore: () => live.store };
   const early = await source.wait(
     openBucket(ports, { 'remote.storage': LOCATION }, undefined, destination.admin),
   );
