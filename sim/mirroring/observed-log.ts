@@ -12,10 +12,14 @@ export interface Entry extends RecordView {
   readonly batch: HistoryBatch;
 }
 
+export type Position = Pick<Entry, 'offset' | 'batch'>;
+
 /** A log as it was appended, before compaction and retention. */
 export class Lineage {
   readonly entries: Entry[] = [];
   readonly byOffset = new Map<number, Entry>();
+  /** A copied batch that the source's cleaner has emptied still opens a transaction. */
+  readonly #emptyBatches: Position[] = [];
   endOffset = 0;
   highWatermark = 0;
 
@@ -25,6 +29,8 @@ export class Lineage {
     if (limitOffset <= this.endOffset) return;
     for (const batch of readBatches(node, log, this.endOffset)) {
       if (batch.endOffset > limitOffset) break;
+      const { recordCount, isControl, baseOffset } = batch.header;
+      if (recordCount === 0 && !isControl) this.#emptyBatches.push({ offset: baseOffset, batch });
       for (const entry of entriesOf(batch)) {
         if (entry.offset < this.endOffset) continue;
         this.entries.push(entry);
@@ -36,7 +42,7 @@ export class Lineage {
   }
 
   /** The marker that ends the transaction of a record. */
-  markerOf({ offset, batch }: Entry): Entry | undefined {
+  markerOf({ offset, batch }: Position): Entry | undefined {
     const { producerId } = batch.header;
     return this.entries.find(
       (other) =>
@@ -59,10 +65,10 @@ export class Lineage {
     return this.entries.some(({ offset, key }) => offset > entry.offset && isSameBytes(key, entry.key));
   }
 
-  /** The first entry of each transaction that is open at `endOffset`. */
-  openTransactions(endOffset = Infinity): Entry[] {
-    const open = new Map<number, Entry>();
-    for (const entry of this.entries) {
+  /** The start of each transaction that is open at `endOffset`. */
+  openTransactions(endOffset = Infinity): Position[] {
+    const open = new Map<number, Position>();
+    for (const entry of [...this.entries, ...this.#emptyBatches].sort((a, b) => a.offset - b.offset)) {
       const { isControl, isTransactional, producerId } = entry.batch.header;
       if (entry.offset >= endOffset) break;
       if (isControl) open.delete(producerId);

@@ -15,6 +15,7 @@ import {
   isSameRecord,
   type Lineage,
   type ObservedLog,
+  type Position,
 } from '../../mirroring/observed-log.ts';
 import { COMPACTED_TOPIC } from '../../replication/compacted-topic.ts';
 import { Violation } from '../checker.ts';
@@ -218,7 +219,7 @@ export class MirroredPartition {
     return (value ?? this.#mirrored.findLast((entry) => isSameBytes(entry.key, key))?.value ?? null) !== null;
   }
 
-  sourceProducerId({ offset }: Entry): number | undefined {
+  sourceProducerId({ offset }: Position): number | undefined {
     return this.lineage.byOffset.get(offset)?.batch.header.producerId;
   }
 }
