@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
+import { METADATA } from '../../../src/client/apis.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import {
   Producer,
@@ -71,6 +72,14 @@ export class RecordsFixture {
   ): Promise<void> {
     const topic = { name, numPartitions, replicationFactor, configs: { 'retention.ms': '-1', ...configs } };
     assert.ifError((await this.admin.createTopics([topic]))[0]?.error);
+    // The next request may go to a broker that has not replayed the creation yet.
+    const query = { topics: [{ name }], allowAutoTopicCreation: false };
+    for (const { nodeId } of (await this.admin.request(METADATA, () => query)).brokers) {
+      const isKnown = async (): Promise<boolean> =>
+        (await this.admin.request(METADATA, () => query, nodeId)).topics[0]?.partitions.length ===
+        numPartitions;
+      await eventually(`broker ${nodeId} knows ${name}`, isKnown, WAIT);
+    }
   }
 
   producer(options: Partial<ProducerOptions> = {}): Producer {
