@@ -1,4 +1,5 @@
 import type { Uuid } from '../../src/base/uuid.ts';
+import type { DiskFile } from '../../src/io/disk.ts';
 import { LOG_SUFFIX, offsetFileName, SWAP_SUFFIX } from '../../src/log/directory/file-names.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
 import { BatchView } from '../../src/records/batch.ts';
@@ -6,6 +7,7 @@ import type { RecordView } from '../../src/records/reader.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { HistoryBatch, splitBatches } from '../tiering/partition-history.ts';
 import { peekFile } from '../tiering/replica-tracker.ts';
+import type { TreeNode } from '../virtual/disk-tree.ts';
 
 /** A record or a transaction marker. */
 export interface Entry extends RecordView {
@@ -13,6 +15,9 @@ export interface Entry extends RecordView {
 }
 
 export type Position = Pick<Entry, 'offset' | 'batch'>;
+
+/** A replica whose directory was removed keeps appending to its open segment. */
+const openFiles = new WeakMap<DiskFile, TreeNode | null>();
 
 /** A log as it was appended, before compaction and retention. */
 export class Lineage {
@@ -26,8 +31,11 @@ export class Lineage {
   /** Adds the replica's new batches below `limitOffset`. */
   extend(node: ClusterNode, log: PartitionLog, limitOffset: number): void {
     this.highWatermark = Math.max(this.highWatermark, log.highWatermark);
+    const active = log.segments.at(-1)?.file;
+    if (active !== undefined && !openFiles.has(active))
+      openFiles.set(active, node.machine.disk.tree.find(active.path));
     if (limitOffset <= this.endOffset) return;
-    for (const batch of readBatches(node, log, this.endOffset)) {
+    for (const batch of readBatches(node, log, this.endOffset, openFiles)) {
       if (batch.endOffset > limitOffset) break;
       const { recordCount, isControl, baseOffset } = batch.header;
       if (recordCount === 0 && !isControl) this.#emptyBatches.push({ offset: baseOffset, batch });
@@ -142,13 +150,14 @@ export function* readBatches(
   { machine }: ClusterNode,
   log: PartitionLog,
   offset: number,
+  unlinked?: typeof openFiles,
 ): Generator<HistoryBatch> {
   const { tree } = machine.disk;
   const view = new BatchView();
   const first = log.segments.findLastIndex(({ baseOffset }) => baseOffset <= offset);
-  for (const { baseOffset } of log.segments.slice(Math.max(first, 0))) {
+  for (const { baseOffset, file: handle } of log.segments.slice(Math.max(first, 0))) {
     const path = `${log.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`;
-    const file = peekFile(tree.find(path) ?? tree.find(path + SWAP_SUFFIX));
+    const file = peekFile(tree.find(path) ?? tree.find(path + SWAP_SUFFIX) ?? unlinked?.get(handle) ?? null);
     if (file === null) return;
     for (const bytes of splitBatches(file))
       if (view.moveTo(bytes, 0).endOffset > offset) yield new HistoryBatch(Buffer.from(bytes), null);
