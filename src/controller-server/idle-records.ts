@@ -2,8 +2,8 @@ import type { Clock, TimerHandle } from '../io/clock.ts';
 
 /**
  * Makes the active controller append a no-op record after `metadata.max.idle.interval.ms` without a write
- * (KIP-835), so that followers can tell an idle cluster from a network partition. Only an append to a log
- * that has followers starts the timer.
+ * (KIP-835), so that followers can tell an idle cluster from a network partition. The timer runs only
+ * while the log has followers.
  */
 export class IdleRecords {
   readonly #clock: Clock;
@@ -22,13 +22,13 @@ export class IdleRecords {
     this.#write = write;
   }
 
-  /**
-   * Called after each append.
-   * @param hasFollowers whether any other node fetches the log
-   */
-  onAppend(hasFollowers: boolean): void {
+  onAppend(): void {
     this.#lastAppendMs = this.#clock.monotonicMs();
-    if (hasFollowers && this.#intervalMs > 0 && this.#timer === null) this.#armTimer();
+  }
+
+  /** Called whenever the active controller finds that another node fetches the log. */
+  start(): void {
+    if (this.#intervalMs > 0 && this.#timer === null) this.#armTimer();
   }
 
   stop(): void {
@@ -39,8 +39,9 @@ export class IdleRecords {
   #armTimer(): void {
     this.#timer = this.#clock.schedule(this.#lastAppendMs + this.#intervalMs, () => {
       this.#timer = null;
-      if (this.#clock.monotonicMs() < this.#lastAppendMs + this.#intervalMs) this.#armTimer();
-      else this.#write();
+      if (this.#clock.monotonicMs() < this.#lastAppendMs + this.#intervalMs) return this.#armTimer();
+      this.onAppend();
+      this.#write();
     });
   }
 }

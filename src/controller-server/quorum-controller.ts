@@ -334,7 +334,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#snapshots.addBytes(buffer.length);
     this.commitLatency.onAppend(endOffset);
     if (!this.#controller.isActive) return;
-    this.#idleRecords.onAppend(this.#raftClient?.machine.hasFollowers === true);
+    this.#idleRecords.onAppend();
     const provenance = { offset: endOffset - 1, epoch, timestampMs };
     this.#commits.addPublication(endOffset, this.#controller.completeBatch(provenance));
   }
@@ -370,6 +370,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
         this.#activate(leadership);
       return;
     }
+    if (machine.hasFollowers) this.#idleRecords.start();
     const endOffset = raftClient.readableEndOffset;
     if (endOffset > this.#commits.committedEndOffset) this.#commit(endOffset);
     else this.#commits.completeReady();

@@ -134,6 +134,17 @@ test('an idle leader appends periodic no-op records only if it has followers', (
   assert.equal(single.leader?.committedEndOffset, committedEndOffset);
 });
 
+test('a sole controller appends no-op records once an observer arrives after its last append', () => {
+  const quorum = new QuorumHarness(2, 2, 1);
+  quorum.isolated.add(2);
+  quorum.createTopic('quiet');
+  quorum.clock.runFor(2_000);
+  const before = quorum.leader?.committedEndOffset ?? 0;
+  quorum.isolated.clear();
+  quorum.clock.runFor(5_000);
+  assert.ok((quorum.leader?.committedEndOffset ?? 0) >= before + 5);
+});
+
 test('a member that fetches a snapshot while replaying its own log continues from the snapshot', () => {
   const quorum = new QuorumHarness(8, 3, 3, {
     'metadata.log.max.record.bytes.between.snapshots': '120000',
