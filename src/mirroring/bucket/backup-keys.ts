@@ -38,6 +38,11 @@ export function parseVersion(key: string): ObjectVersion | null {
   return rank === undefined ? null : { rank, sequence, brokerId, metadataOffset };
 }
 
+/** Orders the versions of a document even if its ranks start over, as in a recreated offsets topic. */
+export function sequenceOf(key: string): number {
+  return parseVersion(key)?.sequence ?? 0;
+}
+
 /** The formatted version in a key, which sorts in the order of writing. */
 export function versionOf(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1).replace(/\..*/, '');

@@ -15,6 +15,7 @@ import {
   parseSelector,
   parseVersion,
   RETENTION_DOCUMENT,
+  sequenceOf,
   STATE_DIRECTORY,
 } from './backup-keys.ts';
 
@@ -89,8 +90,7 @@ export class BucketListing {
       throw new SourceError(
         `${missing} because no version was retained since; omit the time for the latest state`,
       );
-    // Ranks start over if __consumer_offsets is recreated.
-    selected.sort((a, b) => (parseVersion(a.key)?.sequence ?? 0) - (parseVersion(b.key)?.sequence ?? 0));
+    selected.sort((a, b) => sequenceOf(a.key) - sequenceOf(b.key));
     for (const { name, key } of selected.reverse()) documents.set(name, key);
   }
 

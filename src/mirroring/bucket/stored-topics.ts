@@ -3,7 +3,7 @@ import type { StepClock, Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
 import type { SourceTopic } from '../source-catalog.ts';
-import { isExpiring } from './backup-keys.ts';
+import { isExpiring, sequenceOf } from './backup-keys.ts';
 import type { SelectedBackup } from './backup-selection.ts';
 import { forEachConcurrently } from './bucket-steps.ts';
 import { type BucketView, MAX_CONCURRENT_LOOKUPS } from './bucket-view.ts';
@@ -122,7 +122,9 @@ export function keptWarnings(
     if (isExpiring(key)) continue;
     const [kind, topicId = ''] = name.split('.');
     const topic = kind === 'groups' ? null : names.get(topicId);
-    if (backupId === id && topic !== undefined && key < (listing.backups.get(id)?.get(name) ?? `${key}~`))
+    const restored = listing.backups.get(id)?.get(name);
+    const isEarlier = restored === undefined || (restored !== key && sequenceOf(key) <= sequenceOf(restored));
+    if (backupId === id && topic !== undefined && isEarlier)
       firstMs.set(topic, Math.min(keptMs, firstMs.get(topic) ?? Infinity));
   }
   return [...firstMs].map(([topic, keptMs]) =>

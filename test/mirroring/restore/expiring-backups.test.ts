@@ -150,6 +150,7 @@ test('a time selects the earliest group offsets although a recreated topic has l
   const timeMs = cluster.clock.wallMs();
   await restart(cluster);
   await advance();
+  const deletedMs = cluster.clock.wallMs();
   await cluster.wait(cluster.admin.deleteTopics(['__consumer_offsets']));
   await cluster.runFor(500);
   await cluster.createTopic('__consumer_offsets', [[1]]);
@@ -157,4 +158,19 @@ test('a time selects the earliest group offsets although a recreated topic has l
   await restart(cluster);
   await advance();
   assert.deepEqual(await stateAt(timeMs), ['01', 'g:2']);
+  assert.equal((await stateAt(deletedMs))[1], 'g:3');
+});
+
+test('a restore points out kept group offsets although a recreated topic has lower leader epochs', async () => {
+  const { cluster, store, advance } = await start({});
+  await restart(cluster);
+  await advance();
+  await loseLog(cluster, '__consumer_offsets');
+  await advance();
+  await cluster.wait(cluster.admin.deleteTopics(['__consumer_offsets']));
+  await cluster.runFor(500);
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await advance();
+  const { report } = await BucketFixture.snapshotOf(store).describe();
+  assert.match(report, /earlier-backup-kept: The source had lost group offsets/);
 });

@@ -98,7 +98,7 @@ export class StateBackup {
   }
 
   /**
-   * Deletes the document of a deleted offsets topic, and keeps that of a log that may have lost records.
+   * Retires the document of a deleted offsets topic, and keeps that of a log that may have lost records.
    * @returns the header for the next version
    */
   *#checkSavedGroups(name: string, shard: Partition): Steps<Corruption> {
@@ -116,8 +116,9 @@ export class StateBackup {
     const { topics, provenance } = metadataCache.image;
     if (version.rank > (topics.byName(GROUP_METADATA_TOPIC)?.partition(partition)?.leaderEpoch ?? Infinity)) {
       // If the writer had later metadata, it is this broker's successor.
-      if (version.metadataOffset <= provenance.offset)
-        yield* this.#store.delete(this.#store.documents.get(name)?.splice(0) ?? []);
+      if (version.metadataOffset > provenance.offset) return header;
+      yield* this.#store.takeOver(name, Infinity, yield* this.#store.read(key, GROUPS));
+      yield* this.#store.delete(this.#store.documents.get(name)?.splice(0) ?? []);
       return header;
     }
     if (own?.key === key && !isNewLeader && !hasChangedSince(header, own.header)) return header;
