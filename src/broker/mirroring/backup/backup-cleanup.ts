@@ -29,9 +29,11 @@ export class BackupCleanup {
 
   *run(image: MetadataImage): Steps<void> {
     const store = this.#store;
-    const documents = [...store.documents.values(), ...store.kept.values()]
-      .flat()
-      .filter((key) => isObsolete(key, image));
+    const documents: string[] = [];
+    for (const keys of [...store.documents.values(), ...store.kept.values()]) {
+      documents.push(...keys.filter((key) => isObsolete(key, image)));
+      yield;
+    }
     if (documents.length > 0) this.#roundsUntilSweep = 0;
     const expired = yield* this.#expire();
     yield* store.delete([...documents, ...expired].slice(0, MAX_DELETIONS_PER_ROUND));
@@ -54,20 +56,24 @@ export class BackupCleanup {
   *#expire(): Steps<string[]> {
     const { ports, keyPrefix, retentionMs } = this.#context;
     const horizonMs = ports.clock.wallMs() - retentionMs;
-    const expired = [...this.#store.kept.values()]
-      .flat()
-      .filter(isExpiring)
-      .map((key) => ({ key, keptMs: parseDocumentKey(keyPrefix, key)?.keptMs ?? Infinity }))
-      .filter(({ keptMs }) => keptMs < horizonMs)
-      .sort((a, b) => a.keptMs - b.keptMs);
-    const expiredMs = expired.at(-1)?.keptMs ?? 0;
+    const expired: string[] = [];
+    let expiredMs = 0;
+    for (const keys of [...this.#store.kept.values()]) {
+      for (const key of keys.filter(isExpiring)) {
+        const keptMs = parseDocumentKey(keyPrefix, key)?.keptMs ?? Infinity;
+        if (keptMs >= horizonMs) continue;
+        expired.push(key);
+        expiredMs = Math.max(expiredMs, keptMs);
+      }
+      yield;
+    }
     if (expiredMs > (parseVersion(this.#store.newestKey(RETENTION_DOCUMENT) ?? '')?.rank ?? 0))
       yield* this.#store.save(RETENTION_DOCUMENT, expiredMs, {
         savedMs: ports.clock.wallMs(),
         header: { expiredMs },
         rows: [],
       });
-    return expired.map(({ key }) => key);
+    return expired;
   }
 }
 
