@@ -207,7 +207,7 @@ groups:
         expr: odradek_backup_kept_versions > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} leads partitions that have lost records which their backup still has. Run odradek cluster health.'
+          summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} leads partitions that may have lost records which their backup still has. Run odradek cluster health.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

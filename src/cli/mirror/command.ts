@@ -43,7 +43,8 @@ export function mirrorCommand(): Command {
   const forNewSource = (usage: string): Command =>
     withSettingOptions(subcommand(usage)).option(
       '--backup <id>',
-      'the backup to restore if the bucket has several, ID@TIME for an earlier state, or "none"',
+      'the backup to restore if the bucket has several, ID@ISO_DATE for the state before the next leader ' +
+        'change, ID@MILLISECONDS for the state before a reported loss, or "none"',
     );
   forNewSource('check')
     .summary('List blockers and missing permissions, and estimate the size.')
