@@ -97,6 +97,7 @@ export class ObservedLog {
   /** The highest log start offset and log end offset that a replica has had. */
   maxStartOffset = 0;
   maxEndOffset = 0;
+  maxLeaderEpoch = 0;
   readonly #mayDiverge: boolean;
   #latestEpoch = 0;
 
@@ -135,6 +136,7 @@ export class ObservedLog {
     if (log === null) return;
     this.maxStartOffset = Math.max(this.maxStartOffset, log.logStartOffset);
     this.maxEndOffset = Math.max(this.maxEndOffset, log.logEndOffset);
+    this.maxLeaderEpoch = Math.max(this.maxLeaderEpoch, log.latestEpoch);
     if (!this.#mayDiverge) return this.current.extend(node, log, log.highWatermark);
     const replica = node.machine.servingBroker?.partition(this.topic, this.partition);
     if (replica?.isLeader !== true) return;

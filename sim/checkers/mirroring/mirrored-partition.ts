@@ -135,6 +135,7 @@ export class MirroredPartition {
     if (cause === 'source-leader-changed' || cause === 'source-leader-returned')
       return (
         scenario.compaction !== null &&
+        this.original.maxLeaderEpoch > (this.state.sourceLeaderEpoch ?? 0) &&
         this.copy.topic === COMPACTED_TOPIC &&
         (synced?.timeMs ?? -1) < Math.max(startedMs ?? 0, acceptedMs)
       );
