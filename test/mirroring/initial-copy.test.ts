@@ -1,10 +1,12 @@
 /** When the copy of a compacted topic depends on one source replica, and when it no longer does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { executeVerify } from '../../src/cli/mirror/verify.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { cutOver, run, status } from './cli/virtual-cli.ts';
 import { consume, leaderLog, MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
-import { codesOf, setConfig, useOldApiVersions } from './sync/sync-helpers.ts';
+import { codesOf, setConfig } from './sync/sync-helpers.ts';
 
 const THROTTLED = { 'throttle.bytes.per.second': '1024' };
 const DAY_MS = 86_400_000;
@@ -179,22 +181,91 @@ for (const isLate of [true, false])
     await back.create({ failback: 'true' });
     if (isLate) assert.equal((await expectStop(back)).cause, 'tombstones-expired');
     else await back.catchUp();
-    assert.ok(codesOf(await back.requestCutover('failover', null, true)).includes('(tombstones-unchecked)'));
+    const codes = codesOf(await back.requestCutover('failover', null, true));
+    assert.equal(codes.includes('(tombstones-unchecked)'), !isLate);
   });
 
-for (const isOld of [true, false])
-  test(`a compacted topic of ${isOld ? 'an old source needs' : 'a current source needs no'} verification`, async (t) => {
-    const mirror = await start([], DAY_MS);
-    await mirror.source.createTopic('plain', [[1]]);
-    if (isOld) useOldApiVersions(t);
-    await mirror.create();
-    await mirror.source.runFor(15_000);
-    await setConfig(mirror.source, 't', 'cleanup.policy', 'delete');
-    await mirror.source.runFor(15_000);
-    const reports = [(await mirror.describe()).sync, await mirror.requestCutover('promote', null, true)];
-    for (const id of [1, 2]) await mirror.source.stopNode(id);
-    for (const report of [...reports, await mirror.requestCutover('failover', null, true)]) {
-      const warning = report?.problems.find(({ code }) => code === 'tombstones-unchecked');
-      assert.match(warning?.message ?? '', isOld ? /^The initial copy of t may lack .* verify/ : /^$/);
+const UNCHECKED = /tombstones-unchecked/;
+
+function verify(mirror: MirrorFixture) {
+  return mirror.source.wait(run(mirror, (session) => executeVerify(session, 'm', null, {})));
+}
+
+async function startAcrossGaps() {
+  const mirror = await start([1], DAY_MS);
+  await produce(mirror.source, large('aabbccddeeffgghhiijjkkllmn'));
+  await mirror.source.runFor(3000);
+  await mirror.create(THROTTLED);
+  await mirror.source.runFor(5000);
+  return mirror;
+}
+
+test('verify clears the warning of an initial copy only after it has caught up', async () => {
+  const mirror = await startAcrossGaps();
+  assert.match(await verify(mirror), /not copied yet\nNo differences/);
+  assert.match(await status(mirror, true), UNCHECKED);
+  assert.doesNotMatch(await verify(mirror), /FAILED|warning/);
+  assert.doesNotMatch(await status(mirror), UNCHECKED);
+});
+
+test('a gap that is crossed during a verification renews the warning', async () => {
+  const mirror = await startAcrossGaps();
+  await status(mirror, true);
+  const unverifiedMs = (await mirror.partition()).unverifiedMs ?? assert.fail();
+  await produce(mirror.source, large('ooppqqrrsstu'));
+  await status(mirror, true);
+  const { topicId } = leaderLog(mirror.destination);
+  await mirror.change({ type: 'mark-verified', mirror: 'm', copies: [{ ...T0, topicId, unverifiedMs }] });
+  assert.match(await status(mirror), UNCHECKED);
+});
+
+test('the verification of another topic of that name does not clear the warning', async () => {
+  const mirror = await startAcrossGaps();
+  const unverifiedMs = (await mirror.partition()).unverifiedMs ?? assert.fail();
+  const { topicId } = leaderLog(mirror.source);
+  await mirror.change({ type: 'mark-verified', mirror: 'm', copies: [{ ...T0, topicId, unverifiedMs }] });
+  assert.match(await status(mirror), UNCHECKED);
+});
+
+test('a tombstone that expires sooner than the mirror can know leaves a warning, and fails verify', async () => {
+  const mirror = await start([1], DAY_MS);
+  const { source } = mirror;
+  await source.wait(source.producer().send({ ...T0, key: 'deleted', value: 'v' }));
+  await produce(source, large('abcdefghij'));
+  await mirror.create(THROTTLED);
+  await source.runFor(3000);
+  await mirror.pause();
+  await setConfig(source, 't', 'delete.retention.ms', '25000');
+  await source.wait(source.producer().send({ ...T0, key: 'deleted', value: null }));
+  await expireTombstones(source);
+  await setConfig(source, 't', 'delete.retention.ms', String(DAY_MS));
+  await mirror.resume();
+  await source.runFor(30_000);
+  assert.match(await verify(mirror), /offset 0: .* a key that is deleted on the source/);
+  await setConfig(source, 't', 'cleanup.policy', 'delete');
+  assert.match(await status(mirror, true), UNCHECKED);
+});
+
+test('an initial copy without gaps needs no verification', async () => {
+  const mirror = await start([1], DAY_MS);
+  await produce(mirror.source, large('abcdef'));
+  await mirror.create(THROTTLED);
+  assert.doesNotMatch(await status(mirror, true), /FAILED|tombstones-unchecked/);
+});
+
+for (const mode of ['promote', 'failover'] as const)
+  test(`status and ${mode} warn once about unchecked tombstones, and succeed`, async () => {
+    const mirror = await startAcrossGaps();
+    const outputs = [await status(mirror, true)];
+    for (const topics of [null, ['t']]) {
+      await mirror.change({ type: 'pause', mirror: 'm', topics });
+      await mirror.source.runFor(12_000);
+      outputs.push(await status(mirror));
+      await mirror.change({ type: 'resume', mirror: 'm', topics, acceptedLosses: [] });
     }
+    await status(mirror, true);
+    for (const isPreview of [true, false])
+      outputs.push(await mirror.source.wait(cutOver(mirror, mode, isPreview)));
+    for (const output of outputs)
+      assert.deepEqual(output.match(/tombstones-unchecked|FAILED/g), ['tombstones-unchecked'], output);
   });

@@ -1,9 +1,12 @@
 /** Implements `odradek mirror verify`. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
+import { changeMirror } from '../../client/admin/mirror-admin.ts';
+import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import type { DifferenceKind, UncomparedRange } from '../../mirroring/verify/compare-logs.ts';
 import { bucketSide, clusterSide, type ReadableSide } from '../../mirroring/verify/readable-side.ts';
 import { type Verification, verifyMirror } from '../../mirroring/verify/verify-mirror.ts';
+import type { VerifiedCopy } from '../../protocol/mirrors/mirror-commands.ts';
 import type { MirrorDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
@@ -45,31 +48,44 @@ const LOCATION_SETTING = /^(bootstrap\.servers|remote\.storage|rsm\.config\.(key
 
 export async function verify(name: string, flags: TopicFlags & SourceFlags): Promise<void> {
   const topics = parseTopics(flags);
-  await withSession(flags, async (session) => {
-    const mirror = await describeMirror(session, name);
-    const settings = parseSelection(mirror.settings);
-    const source = await openSource(session, mirror, flags);
-    const destination = clusterSide(session.ports, session.clientOptions);
-    const result = await verifyMirror({
-      compute: session.ports.compute,
-      mirror,
-      settings,
-      topics,
-      source,
-      destination,
-      onRead: (topic, partition, offset) =>
-        showProgress(`Comparing ${topic}-${partition} at offset ${offset}`),
-    }).finally(() => {
-      source.close();
-      destination.close();
-    });
-    if (session.json) session.out(JSON.stringify({ mirror: name, ...result }, null, 2));
-    else printLines(session.out, resultLines(result));
-    if (result.verdict === 'different')
-      throw new BrokerError('MIRROR_DIFFERS', `mirror ${name} differs from its source`);
-    if (result.verdict === 'incomplete')
-      throw new BrokerError('MIRROR_UNVERIFIED', `mirror ${name} could not be verified completely`);
+  await withSession(flags, (session) => executeVerify(session, name, topics, flags));
+}
+
+export async function executeVerify(
+  session: Session,
+  name: string,
+  topics: readonly string[] | null,
+  flags: SourceFlags,
+): Promise<void> {
+  const mirror = await describeMirror(session, name);
+  const settings = parseSelection(mirror.settings);
+  const source = await openSource(session, mirror, flags);
+  const destination = clusterSide(session.ports, session.clientOptions);
+  const copies: VerifiedCopy[] = [];
+  const result = await verifyMirror({
+    compute: session.ports.compute,
+    mirror,
+    settings,
+    topics,
+    source,
+    destination,
+    onCopyVerified: (copy) => copies.push(copy),
+    onRead: (topic, partition, offset) => showProgress(`Comparing ${topic}-${partition} at offset ${offset}`),
+  }).finally(() => {
+    source.close();
+    destination.close();
   });
+  if (session.json) session.out(JSON.stringify({ mirror: name, ...result }, null, 2));
+  else printLines(session.out, resultLines(result));
+  if (copies.length > 0)
+    await changeMirror(session.admin, { type: 'mark-verified', mirror: name, copies }).catch(
+      (error: unknown) =>
+        session.note(`warning: cannot clear tombstones-unchecked: ${asClientError(error).message}`),
+    );
+  if (result.verdict === 'different')
+    throw new BrokerError('MIRROR_DIFFERS', `mirror ${name} differs from its source`);
+  if (result.verdict === 'incomplete')
+    throw new BrokerError('MIRROR_UNVERIFIED', `mirror ${name} could not be verified completely`);
 }
 
 async function openSource(

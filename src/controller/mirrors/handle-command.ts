@@ -13,7 +13,7 @@ import { beginCutover, completeCutover, rollBack } from './cutover.ts';
 import { setAcls } from './mirror-acls.ts';
 import { NO_CHANGE, type Outcome } from './mirror-changes.ts';
 import { attachTopic, updatePartitions, updateTopic } from './mirror-topics.ts';
-import { alterMirror, createMirror, deleteMirror, pauseOrResume } from './operator-commands.ts';
+import { alterMirror, createMirror, deleteMirror, markVerified, pauseOrResume } from './operator-commands.ts';
 
 /** Repeating a command that has been applied succeeds, because its first response may have been lost. */
 export function* handleMirrorCommand(
@@ -47,6 +47,8 @@ function* apply(context: ControllerContext, command: MirrorCommand): Steps<Outco
     case 'pause':
     case 'resume':
       return yield* pauseOrResume(context, definition, command);
+    case 'mark-verified':
+      return yield* markVerified(context, command);
     case 'delete':
       return yield* deleteMirror(context, definition, command);
     case 'attach-topic':

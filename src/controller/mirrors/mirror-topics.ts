@@ -171,7 +171,7 @@ function* adoptedStates(
 }
 
 function attachmentRecords(context: ControllerContext, command: Attachment, topicId: Uuid): RecordGroup {
-  const { mirror, topic, sourceTopicId, sourceDeleteRetentionMs, mayExpireEarly } = command;
+  const { mirror, topic, sourceTopicId, sourceDeleteRetentionMs } = command;
   const state: MirrorTopicState = {
     topicId,
     sourceTopicId,
@@ -180,7 +180,6 @@ function attachmentRecords(context: ControllerContext, command: Attachment, topi
     isPaused: false,
     attachedMs: context.wallMs(),
     sourceDeleteRetentionMs,
-    mayExpireEarly,
     rollbackReason: null,
   };
   return [stateRecord([mirror], topic, state), markerRecord(topic, mirror)];

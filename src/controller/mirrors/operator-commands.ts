@@ -112,6 +112,24 @@ function lossKey({ topic, partition, cause, startOffset, endOffset }: AcceptedLo
   return [topic, partition, cause, startOffset, endOffset].join();
 }
 
+export function* markVerified(
+  context: ControllerContext,
+  { mirror, copies }: CommandOf<'mark-verified'>,
+): Steps<Outcome> {
+  const records: MetadataRecord[] = [];
+  for (const [topic, listed] of Map.groupBy(copies, (copy) => copy.topic)) {
+    const topicId = attachedTopic(context, mirror, topic)?.state.topicId;
+    const current = listed.filter((copy) => copy.topicId === topicId);
+    const verified = new Map(current.map(({ partition, unverifiedMs }) => [partition, unverifiedMs]));
+    yield;
+    if (verified.size === 0) continue;
+    yield* changePartitionStates(context, [mirror, topic], records, ({ unverifiedMs }, partition) =>
+      verified.get(partition) === unverifiedMs ? { unverifiedMs: null } : null,
+    );
+  }
+  return { records };
+}
+
 export function* deleteMirror(
   context: ControllerContext,
   definition: MirrorDefinition,

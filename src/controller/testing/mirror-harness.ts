@@ -95,7 +95,6 @@ export class MirrorHarness extends ControllerHarness {
       replicationFactor: -1,
       configs: {},
       sourceDeleteRetentionMs: null,
-      mayExpireEarly: false,
       adoption: null,
       ...options,
     });

@@ -45,3 +45,10 @@ export function mirrorTopicState(
 export function parsePartitionState(text: string | undefined): MirrorPartitionState {
   return text === undefined ? INITIAL_PARTITION_STATE : (JSON.parse(text) as MirrorPartitionState);
 }
+
+/** Searches the JSON, because parsing every partition for each status report would block the event loop. */
+export function hasUnverifiedCopy(configs: ConfigurationsImage, mirror: string, topic: string): boolean {
+  for (const text of mirrorEntries(configs, mirror, topic).values())
+    if (!text.includes('"unverifiedMs":null')) return true;
+  return false;
+}

@@ -27,7 +27,6 @@ import { asClientError, requireSuccess, SourceClient } from './source-client.ts'
 import { SOURCE_CONFIGS } from './topic-configs.ts';
 
 const DESCRIBE_ACLS = defineCall(DescribeAclsRequest, DescribeAclsResponse);
-const KAFKA_3_1_METADATA_VERSION = 12;
 const ANY = 1;
 const TOPICS_PER_REQUEST = 200;
 const PARTITIONS_PER_REQUEST = 1000;
@@ -47,11 +46,6 @@ export class ClusterCatalog implements SourceCatalog {
   /** The size of the last listing, including the topics that were not selected. */
   get partitionCount(): number {
     return this.#partitionCount;
-  }
-
-  /** Before KIP-534, a tombstone expires by the age of its segment, not by the time of its first cleaning. */
-  get hasLegacyCleaner(): boolean {
-    return this.#client.lowestMetadataVersion < KAFKA_3_1_METADATA_VERSION;
   }
 
   /** @param needsConfigs the other topics are returned without configs */

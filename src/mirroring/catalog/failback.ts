@@ -18,14 +18,21 @@ const DIVERGENCES: ReadonlySet<StopCause> = new Set([
   'destination-differs',
 ]);
 
-/** @param mirrors those of the source, or why they are unknown */
-export function failbackObstacle(
+/**
+ * @param mirrors those of the source, or why they are unknown
+ * @returns the obstacle, or the latest known time at which the source's topic was still read-only
+ */
+export function checkFailback(
   mirrors: readonly MirrorDescription[] | Error,
   source: SourceTopic,
   local: ExistingTopic,
-): string | null {
+): string | { readonly syncedMs: number } {
   if (mirrors instanceof Error) return `the source did not describe its mirrors (${mirrors.message})`;
-  const copy = findCopy(mirrors, source, local);
+  const copy = mirrors
+    .filter(({ sourceClusterId }) => sourceClusterId === local.clusterId)
+    .flatMap(({ topics }) => topics.filter(({ topicId }) => topicId === source.topicId))
+    .filter(({ sourceTopicId }) => sourceTopicId === local.topicId)
+    .sort((a, b) => b.attachedMs - a.attachedMs)[0];
   if (copy === undefined) return 'the source has no mirror that copied it from this cluster';
   if (!isWritablePhase(copy.phase)) return 'the source is still mirroring it';
   const partitions = new Map(copy.partitions.map((state) => [state.partition, state]));
@@ -37,25 +44,9 @@ export function failbackObstacle(
     if (isDivergence(stop)) return `partition ${partition} had diverged before the failover`;
     if (seal.openTransactionCount > 0) return `the failover aborted transactions in partition ${partition}`;
   }
-  return null;
-}
-
-/** A time at which the source's topic was still read-only, as close to its cutover as is known. */
-export function lastReadOnlyMs(
-  mirrors: readonly MirrorDescription[] | Error,
-  source: SourceTopic,
-  local: ExistingTopic,
-): number {
-  const copy = mirrors instanceof Error ? undefined : findCopy(mirrors, source, local);
-  return copy?.partitions.reduce((ms, { synced }) => Math.max(ms, synced?.timeMs ?? 0), copy.attachedMs) ?? 0;
-}
-
-function findCopy(mirrors: readonly MirrorDescription[], source: SourceTopic, local: ExistingTopic) {
-  return mirrors
-    .filter(({ sourceClusterId }) => sourceClusterId === local.clusterId)
-    .flatMap(({ topics }) => topics.filter(({ topicId }) => topicId === source.topicId))
-    .filter(({ sourceTopicId }) => sourceTopicId === local.topicId)
-    .sort((a, b) => b.attachedMs - a.attachedMs)[0];
+  return {
+    syncedMs: copy.partitions.reduce((ms, { synced }) => Math.max(ms, synced?.timeMs ?? 0), copy.attachedMs),
+  };
 }
 
 export function isDivergence(stop: MirrorStop | null): boolean {

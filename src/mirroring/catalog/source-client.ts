@@ -10,8 +10,6 @@ const DEFAULT_REQUEST_TIMEOUT_MS = 10_000;
 /** Sends read-only requests to a source. It does not back off and retry, because its callers poll. */
 export class SourceClient {
   readonly cluster: Cluster;
-  /** Of all the brokers that were asked. */
-  lowestMetadataVersion = Infinity;
 
   constructor(ports: ClientPorts, options: ClientOptions) {
     const requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS;
@@ -38,10 +36,7 @@ export class SourceClient {
   /** Describes the named topics, or all. Only the brokers are cached. */
   async metadata(names: readonly string[] | null): Promise<MetadataResponse> {
     const topics = names?.map((name) => ({ name })) ?? null;
-    const response = await this.send('any', METADATA, (version) => {
-      this.lowestMetadataVersion = Math.min(this.lowestMetadataVersion, version);
-      return { topics, allowAutoTopicCreation: false };
-    });
+    const response = await this.send('any', METADATA, () => ({ topics, allowAutoTopicCreation: false }));
     requireSuccess('Metadata', response.errorCode);
     // A ZooKeeper broker lists neither brokers nor topics until the controller has contacted it.
     if (response.brokers.length === 0) throw responseError('Metadata', ErrorCode.BROKER_NOT_AVAILABLE);

@@ -8,7 +8,7 @@ import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { normalizeTopicName } from '../../metadata/topics/topic-names.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
-import { failbackObstacle } from '../catalog/failback.ts';
+import { checkFailback } from '../catalog/failback.ts';
 import { someNames } from '../catalog/problems.ts';
 import type { SourceReport } from './source-report.ts';
 
@@ -91,16 +91,16 @@ async function checkTopicNames(
       continue;
     else if (settings.isFailback && local.name === name) {
       const endOffsets = await endOffsetsOf(admin, local);
-      const obstacle = failbackObstacle(report.mirrors, source, {
+      const outcome = checkFailback(report.mirrors, source, {
         clusterId,
         topicId: local.topicId,
         endOffsets,
       });
-      if (obstacle === null) continue;
+      if (typeof outcome !== 'string') continue;
       report.addBlocker(
         'topic-exists',
         name,
-        `${name} cannot fail back, because ${obstacle}. Save the records that you need and delete it on the ` +
+        `${name} cannot fail back, because ${outcome}. Save the records that you need and delete it on the ` +
           `destination, or use --exclude-topic ${name}.`,
       );
     } else

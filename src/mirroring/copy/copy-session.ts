@@ -19,7 +19,7 @@ import {
 } from './tombstone-check.ts';
 
 /** Other partitions share the fetched buffer, so it is dropped if the controller takes longer. */
-const MAX_EPOCH_WAIT_MS = 250;
+const MAX_PROPOSAL_WAIT_MS = 250;
 
 export interface SessionOwner {
   readonly replica: MirrorReplica;
@@ -49,7 +49,7 @@ export class CopySession implements RecordSink {
   readonly #source: RecordSource;
   /** The local batch that the source has yet to confirm. */
   #unconfirmed: BatchView | null = null;
-  #isRecordingEpochs = false;
+  #isRecording = false;
   #hasBegun = false;
   #isClosed = false;
 
@@ -235,6 +235,7 @@ export class CopySession implements RecordSink {
     if (stop !== null) return this.#end(stop);
     if (!this.#replica.admitsProducers(copied.bytes))
       return this.interrupt("The broker's memory for producer state is full until some producers expire");
+    if (copied.sparseEndOffset >= 0 && !this.#replica.isEmpty && !(yield* this.#recordGap())) return;
     const isInitial = this.#replica.isEmpty || isInitialCopy(state, synced);
     const leader = isInitial ? initialLeader(this.#replica, offsets) : state;
     const isRecorded = copied.epochs === state.epochs && isSameLeader(leader, state);
@@ -281,6 +282,23 @@ export class CopySession implements RecordSink {
     return failure === null;
   }
 
+  /**
+   * Any gap may hide a tombstone, because no client can tell for certain when one expires. The retention may
+   * have been shorter meanwhile, and Kafka counts it from the start of a cleaner pass or, before 3.1, by
+   * segment age. Returns false if the gap has not been recorded in time.
+   */
+  *#recordGap(): Steps<boolean> {
+    const replica = this.#replica;
+    const syncedMs = this.#owner.tracker.synced?.timeMs ?? 0;
+    // After a later sync point, a verification may be running that does not cover this gap.
+    if (replica.state.unverifiedMs === replica.gapMs && syncedMs < replica.gapMs) return true;
+    replica.gapMs = Math.max(replica.host.clock.wallMs(), syncedMs + 1);
+    this.#isRecording = true;
+    replica.propose({ unverifiedMs: replica.gapMs });
+    yield* replica.sleep(MAX_PROPOSAL_WAIT_MS);
+    return replica.state.unverifiedMs === replica.gapMs;
+  }
+
   /** Returns false if they have not been recorded in time. */
   *#recordEpochs(
     epochs: readonly SourceEpoch[],
@@ -288,18 +306,18 @@ export class CopySession implements RecordSink {
   ): Steps<boolean> {
     const { sourceBrokerId, sourceLeaderEpoch } = leader;
     const replica = this.#replica;
-    this.#isRecordingEpochs = true;
+    this.#isRecording = true;
     const startedMs = replica.isEmpty ? replica.host.clock.wallMs() : replica.state.startedMs;
     replica.propose({ epochs, sourceBrokerId, sourceLeaderEpoch, startedMs });
-    yield* replica.sleep(MAX_EPOCH_WAIT_MS);
+    yield* replica.sleep(MAX_PROPOSAL_WAIT_MS);
     const { proposal, state } = replica;
     return proposal === null && state.epochs.join() === epochs.join() && isSameLeader(state, leader);
   }
 
   *#commit(offsets: SourceOffsets): Steps<void> {
     const replica = this.#replica;
-    if (this.#isRecordingEpochs) yield* replica.awaitProposal();
-    this.#isRecordingEpochs = false;
+    if (this.#isRecording) yield* replica.awaitProposal();
+    this.#isRecording = false;
     if (offsets.highWatermark === this.#nextOffset && replica.log.logEndOffset < this.#nextOffset)
       return this.interrupt('The controller was slow to record the skipped offsets');
     while (this.isValidated && replica.state.stop !== null) yield* replica.record({ stop: null });

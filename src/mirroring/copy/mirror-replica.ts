@@ -58,6 +58,8 @@ export class MirrorReplica {
   proposal: PartitionUpdate | null = null;
   /** The source's log start offset, as of the last time that the source continued this log. */
   sourceStartOffset = 0;
+  /** The `unverifiedMs` that this leader last proposed. A predecessor's may have had a later sync point. */
+  gapMs = 0;
   #isClosed = false;
   readonly #sleeper: Sleeper;
 

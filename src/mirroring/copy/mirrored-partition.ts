@@ -104,9 +104,12 @@ export class MirroredPartition implements SessionOwner {
 
   onReplicated(): void {
     // Until the first sync point is stored, the next leader applies the stricter rules of an initial copy.
-    const { state, topic, host } = this.replica;
-    if (topic.sourceDeleteRetentionMs !== null && isInitialCopy(state, state.synced))
-      this.checkpoint(host.clock.wallMs());
+    const { state, topic, isCurrent } = this.replica;
+    if (topic.sourceDeleteRetentionMs === null || !isInitialCopy(state, state.synced)) return;
+    if (topic.phase !== 'mirroring' || !isCurrent) return;
+    this.#session?.updateTracker();
+    const { synced } = this.tracker;
+    if (!isInitialCopy(state, synced)) this.replica.propose({ synced });
   }
 
   onSessionEnded(outcome: MirrorStop | string): void {

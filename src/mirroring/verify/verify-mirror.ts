@@ -2,6 +2,7 @@ import { isOperationalError } from '../../base/printable.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import type { Compute } from '../../io/compute.ts';
+import type { VerifiedCopy } from '../../protocol/mirrors/mirror-commands.ts';
 import {
   isWritablePhase,
   type OffsetRange,
@@ -26,6 +27,7 @@ export interface VerifyOptions {
   readonly source: ReadableSide;
   readonly destination: ReadableSide;
   readonly onRead?: (topic: string, partition: number, offset: number) => void;
+  readonly onCopyVerified?: (copy: VerifiedCopy) => void;
 }
 
 export interface PartitionVerification extends ComparisonResult {
@@ -141,8 +143,22 @@ async function verifyTopic(
       if (stop !== null && !isWritable) throw new SourceError(`the partition has stopped (${stop.cause})`);
       if (state.phase === 'promoted' && result.uncompared.some(({ reason }) => reason === 'after-cutover'))
         throw new SourceError('the source has received records since the promotion');
+      reportVerifiedCopy(options, state, result);
     }),
   );
+}
+
+function reportVerifiedCopy(
+  { settings, onCopyVerified }: VerifyOptions,
+  { topicId, phase, partitions }: MirrorTopicDescription,
+  { topic, partition, differenceCount, uncompared }: PartitionVerification,
+): void {
+  const { unverifiedMs = null, progress } = partitions[partition] ?? {};
+  if (unverifiedMs === null || differenceCount > 0 || isWritablePhase(phase)) return;
+  // An unfinished copy can still miss a tombstone. The mirror was described before the comparison began.
+  if ((progress?.syncedMs ?? -Infinity) < unverifiedMs) return;
+  if (settings.retention === 'local' && uncompared.some(({ reason }) => reason === 'not-on-source')) return;
+  onCopyVerified?.({ topic, topicId, partition, unverifiedMs });
 }
 
 /** An operator may have skipped offsets because their object is corrupt. */

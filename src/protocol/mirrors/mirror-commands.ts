@@ -14,12 +14,22 @@ export interface AcceptedLoss extends OffsetRange {
   readonly cause: string;
 }
 
+/** A partition that had caught up before a comparison began, and has passed it. */
+export interface VerifiedCopy {
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly unverifiedMs: number;
+}
+
 export type OperatorCommand = { readonly mirror: string } & (
   | { readonly type: 'create'; readonly sourceClusterId: string; readonly settings: Configs }
   | { readonly type: 'alter'; readonly settings: Readonly<Record<string, string | null>> }
   | { readonly type: 'pause'; readonly topics: Topics }
   /** Without `acceptedLosses`, also retries the stopped partitions. With them, other stops remain. */
   | { readonly type: 'resume'; readonly topics: Topics; readonly acceptedLosses: readonly AcceptedLoss[] }
+  /** Ignores the partitions that have crossed another compaction gap since. */
+  | { readonly type: 'mark-verified'; readonly copies: readonly VerifiedCopy[] }
   /** Rejected while the mirror has read-only topics, unless they are deleted with it. */
   | { readonly type: 'delete'; readonly deletesTopics: boolean }
 );
@@ -32,7 +42,6 @@ export interface TopicAttachment {
   readonly replicationFactor: number;
   readonly configs: Configs;
   readonly sourceDeleteRetentionMs: number | null;
-  readonly mayExpireEarly: boolean;
   /** Attaches an existing topic, whose partitions must end at these offsets. */
   readonly adoption: {
     readonly topicId: Uuid;

@@ -35,8 +35,6 @@ export interface MirrorTopicState {
   readonly attachedMs: number;
   /** The source's `delete.retention.ms`, or null if the source does not compact the topic. */
   readonly sourceDeleteRetentionMs: number | null;
-  /** Whether the source may have removed tombstones sooner than that before the copy first caught up. */
-  readonly mayExpireEarly: boolean;
   /** Why the last promotion was rolled back. */
   readonly rollbackReason: string | null;
 }
@@ -127,6 +125,8 @@ export interface MirrorPartitionState {
   readonly uncheckedEndOffset: number;
   /** When that was accepted, or 0. */
   readonly acceptedMs: number;
+  /** When the copy crossed a compaction gap. A verification that follows a later sync point clears it. */
+  readonly unverifiedMs: number | null;
   readonly stop: MirrorStop | null;
   readonly seal: MirrorSeal | null;
 }
@@ -143,6 +143,7 @@ export const INITIAL_PARTITION_STATE: MirrorPartitionState = {
   skipped: null,
   uncheckedEndOffset: 0,
   acceptedMs: 0,
+  unverifiedMs: null,
   stop: null,
   seal: null,
 };

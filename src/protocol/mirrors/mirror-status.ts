@@ -56,7 +56,7 @@ export interface MirrorSyncStatus {
 export interface MirrorPartitionDescription
   extends Pick<
     MirrorPartitionState,
-    'startOffset' | 'adoptedOffset' | 'synced' | 'skipped' | 'stop' | 'seal'
+    'startOffset' | 'adoptedOffset' | 'synced' | 'skipped' | 'unverifiedMs' | 'stop' | 'seal'
   > {
   readonly partition: number;
   /** Null if the topic is writable, or its leader did not respond. */

@@ -46,6 +46,7 @@ const partitionState = struct<MirrorPartitionState>({
   skipped: nullable(struct({ ...RANGE, earlier: list(struct(RANGE)), totalCount: int64 })),
   uncheckedEndOffset: int64,
   acceptedMs: time,
+  unverifiedMs: nullable(time),
   stop: nullable(
     struct<MirrorStop>({ cause: text, message: text, loss: nullable(struct(RANGE)), isAccepted: flag }),
   ),
@@ -81,6 +82,10 @@ const OPERATOR_COMMANDS: Variants<OperatorCommand> = {
     topics: topicNames,
     acceptedLosses: list(struct({ ...RANGE, topic: text, partition: index, cause: text })),
   },
+  'mark-verified': {
+    mirror: text,
+    copies: list(struct({ topic: text, topicId: uuid, partition: index, unverifiedMs: time })),
+  },
   delete: { mirror: text, deletesTopics: flag },
 };
 
@@ -91,7 +96,6 @@ const BROKER_COMMANDS: Variants<BrokerCommand> = {
     topic: text,
     sourceTopicId: uuid,
     replicationFactor: int32,
-    mayExpireEarly: flag,
     adoption: nullable(struct({ topicId: uuid, endOffsets: list(int64), syncedMs: nullable(time) })),
   },
   'update-topic': { ...MIRROR, ...FENCE, ...TOPIC },

@@ -83,8 +83,8 @@ for (const version of ['2.8.2', '2.1.1'] as const) {
     await guide.follow('Trying it', ['check', 'create', 'status', 'verify']);
     await load.crashBrokers(destination, [1, 2, 3]);
     await load.stopAndCompare(destination);
-    assert.match(await odradek(destination, 'mirror status prod'), /initial copy of compacted may lack/);
     await guide.follow('Trying it', ['verify']);
+    assert.doesNotMatch(await odradek(destination, 'mirror status prod'), /tombstones-unchecked/);
     await assertGroupMoves(source, destination);
   });
 

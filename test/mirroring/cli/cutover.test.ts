@@ -1,49 +1,10 @@
 // Runs `odradek mirror status`, `promote` and `failover` in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeCutover } from '../../../src/cli/mirror/cutover.ts';
 import { printStatus } from '../../../src/cli/mirror/status.ts';
-import type { Session } from '../../../src/cli/session.ts';
-import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import { mirrorTopicState } from '../../../src/metadata/mirrors/mirror-records.ts';
-import { consume, type MirrorFixture, produce, startPair, T0 } from '../mirror-fixture.ts';
-import { useOldApiVersions } from '../sync/sync-helpers.ts';
-
-/** Returns the output, which ends with `FAILED: ...` if the command would exit with 1. */
-async function run(
-  { destination }: MirrorFixture,
-  command: (session: Session) => Promise<void>,
-): Promise<string> {
-  const lines: string[] = [];
-  const print = (line: string): void => void lines.push(line);
-  const fail = (error: Error): void => print(`FAILED: ${error.message}`);
-  const timeoutMs = 20_000;
-  await command({
-    ports: {
-      ...destination.clientPorts,
-      secrets: nodeSecurityPorts.secrets,
-      openObjectStore: () => assert.fail(),
-    },
-    clientOptions: { ...destination.clientOptions, timeoutMs },
-    bootstrapsFromControllers: false,
-    timeoutMs,
-    json: false,
-    admin: destination.admin,
-    out: print,
-    note: print,
-    fail,
-    hasFailed: () => false,
-  }).catch(fail);
-  return lines.join('\n');
-}
-
-function cutOver(pair: MirrorFixture, mode: 'promote' | 'failover', isPreview = false): Promise<string> {
-  return run(pair, (session) => executeCutover(session, { mirror: 'm', mode, topics: null, isPreview }));
-}
-
-function status(pair: MirrorFixture, wait = false): Promise<string> {
-  return pair.source.wait(run(pair, (session) => printStatus(session, 'm', { timeout: '', wait })));
-}
+import { consume, produce, startPair, T0 } from '../mirror-fixture.ts';
+import { cutOver, run, status } from './virtual-cli.ts';
 
 async function startWithOpenTransaction() {
   const pair = await startPair();
@@ -158,28 +119,3 @@ test('status --wait gives up before the timeout if nothing is selected', async (
   await pair.source.runFor(15_000);
   assert.match(output, /FAILED: mirror m has no topics/);
 });
-
-for (const mode of ['promote', 'failover'] as const)
-  test(`status and ${mode} warn once about unchecked tombstones, and succeed`, async (t) => {
-    const pair = await startPair();
-    const { source } = pair;
-    for (const topic of ['u', 't', 'a'])
-      await source.createTopic(topic, [[1]], { 'cleanup.policy': 'compact' });
-    useOldApiVersions(t);
-    await pair.create();
-    await source.runFor(3000);
-    const outputs: Record<string, string> = { new: await status(pair), waited: await status(pair, true) };
-    for (const topics of [null, ['a', 't', 'u']]) {
-      await pair.change({ type: 'pause', mirror: 'm', topics });
-      await source.runFor(12_000);
-      outputs[`paused ${topics?.join() ?? 'mirror'}`] = await status(pair);
-      await pair.change({ type: 'resume', mirror: 'm', topics, acceptedLosses: [] });
-    }
-    await status(pair, true);
-    outputs['preview'] = await source.wait(cutOver(pair, mode, true));
-    outputs['cutover'] = await source.wait(cutOver(pair, mode));
-    const wrong = Object.entries(outputs).filter(
-      ([, output]) => output.match(/tombstones-unchecked|FAILED/g)?.join() !== 'tombstones-unchecked',
-    );
-    assert.deepEqual(wrong, []);
-  });

@@ -30,11 +30,11 @@ export function* storedState(
       yield { topic: { ...state, name } };
       const entries = mirrorEntries(configs, mirror, name);
       for (const [partition, { leader }] of topic.inOrder()) {
-        const { startOffset, adoptedOffset, synced, skipped, stop, seal } = parsePartitionState(
+        const { startOffset, adoptedOffset, synced, skipped, unverifiedMs, stop, seal } = parsePartitionState(
           entries.get(String(partition)),
         );
         yield {
-          partition: { partition, startOffset, adoptedOffset, synced, skipped, stop, seal },
+          partition: { partition, startOffset, adoptedOffset, synced, skipped, unverifiedMs, stop, seal },
           leaderId: leader,
         };
       }

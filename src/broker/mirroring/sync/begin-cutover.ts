@@ -53,7 +53,7 @@ async function check(
   request: CutoverRequest,
   topics: readonly MirroredTopic[],
 ): Promise<MirrorProblem[]> {
-  const problems: MirrorProblem[][] = [tombstoneWarnings(topics)];
+  const problems: MirrorProblem[][] = [tombstoneWarnings(session, topics)];
   if (request.mode === 'failover') problems.push(await failoverProblems(session, topics));
   else if (topics.length > 0) problems.push(await promotionProblems(session, topics));
   if (request.mode === 'promote' && request.topics === null) {

@@ -1,4 +1,5 @@
 /** The blockers and warnings of a cutover that has not begun. */
+import { hasUnverifiedCopy } from '../../../metadata/mirrors/mirror-records.ts';
 import { blocker, type ProblemCode, someNames, warning } from '../../../mirroring/catalog/problems.ts';
 import type { SourceGroup } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem, MirrorProgress } from '../../../protocol/mirrors/mirror-status.ts';
@@ -44,17 +45,16 @@ export function stopProblems(session: SyncSession, topics: readonly MirroredTopi
 }
 
 /** Covers the lost tombstones that no leader can detect. */
-export function tombstoneWarnings(topics: readonly MirroredTopic[]): MirrorProblem[] {
+export function tombstoneWarnings(session: SyncSession, topics: readonly MirroredTopic[]): MirrorProblem[] {
+  const { metadataCache, definition } = session.context;
   const names = topics
-    .filter(
-      ({ mayExpireEarly, sourceDeleteRetentionMs }) => mayExpireEarly && sourceDeleteRetentionMs !== null,
-    )
     .map(({ topic }) => topic)
+    .filter((topic) => hasUnverifiedCopy(metadataCache.image.configs, definition.name, topic))
     .sort();
   if (names.length === 0) return [];
   const message =
-    `The initial copy of ${someNames(names)} may lack tombstones or transaction markers, which a mirror ` +
-    'cannot rule out in a failback or before Kafka 3.1. Run "odradek mirror verify" once after it catches up.';
+    `The source compacted records of ${someNames(names)} before they were copied. To rule out missed ` +
+    'tombstones and transaction markers, run "odradek mirror verify" once the mirror has caught up.';
   return [warning('tombstones-unchecked', null, message)];
 }
 

@@ -4,7 +4,7 @@ import { Admin } from '../../../client/admin/admin.ts';
 import { describeMirrors } from '../../../client/admin/mirror-admin.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import type { TopicImage } from '../../../metadata/topics/topics-image.ts';
-import { failbackObstacle, lastReadOnlyMs } from '../../../mirroring/catalog/failback.ts';
+import { checkFailback } from '../../../mirroring/catalog/failback.ts';
 import { blocker } from '../../../mirroring/catalog/problems.ts';
 import { deleteRetentionMsOf, restoredTiering } from '../../../mirroring/catalog/topic-configs.ts';
 import type { SourceTopic } from '../../../mirroring/source-catalog.ts';
@@ -41,16 +41,7 @@ export class TopicAttacher {
     const localConfigs = metadataCache.image.configs.of(ConfigResourceType.TOPIC, topic);
     const sourceDeleteRetentionMs =
       deleteRetentionMsOf(source.configs) ?? (isFailback ? deleteRetentionMsOf(localConfigs) : null);
-    const mayExpireEarly = isFailback || session.cluster?.hasLegacyCleaner === true;
-    const attachment = {
-      topic,
-      sourceTopicId,
-      partitionCount,
-      configs,
-      sourceDeleteRetentionMs,
-      mayExpireEarly,
-      adoption,
-    };
+    const attachment = { topic, sourceTopicId, partitionCount, configs, sourceDeleteRetentionMs, adoption };
     const brokerCount = metadataCache.image.cluster.brokers.size;
     let replicationFactor =
       settings.replicationFactor ?? Math.min(source.replicationFactor ?? -1, brokerCount);
@@ -86,9 +77,9 @@ export class TopicAttacher {
     this.#sourceMirrors ??= this.#describeSourceMirrors().catch(asOperationalError);
     const mirrors = await this.#sourceMirrors;
     const existing = { ...adoption, clusterId: this.#session.context.clusterId };
-    const obstacle = failbackObstacle(mirrors, source, existing);
-    if (obstacle !== null) return existsProblem(name, `cannot fail back, because ${obstacle}`);
-    return { ...adoption, syncedMs: lastReadOnlyMs(mirrors, source, existing) };
+    const outcome = checkFailback(mirrors, source, existing);
+    if (typeof outcome === 'string') return existsProblem(name, `cannot fail back, because ${outcome}`);
+    return { ...adoption, ...outcome };
   }
 
   async #describeSourceMirrors(): Promise<MirrorDescription[]> {

@@ -69,8 +69,6 @@ export class TopicUpdater {
     const storedMs = topic.sourceDeleteRetentionMs;
     const currentMs = configs === null ? storedMs : deleteRetentionMsOf(configs);
     if (storedMs === null || (currentMs ?? Infinity) <= storedMs) return currentMs;
-    // Turning compaction off does not repair the initial copy, so its warning must remain.
-    if (currentMs === null && topic.mayExpireEarly) return storedMs;
     const reports = await this.#reportsOf(topic);
     const timely = reports.filter((report) => report?.state === 'mirroring' && report.lagMs <= storedMs);
     return timely.length === this.#session.topics.partitionCount(topic) ? currentMs : storedMs;

@@ -27,7 +27,6 @@ function topic(phase: MirrorPhase, lags: readonly (number | null)[]): MirrorTopi
     isPaused: false,
     attachedMs: 0,
     sourceDeleteRetentionMs: null,
-    mayExpireEarly: false,
     rollbackReason: null,
     partitions: lags.map((lag, partition) => ({
       ...INITIAL_PARTITION_STATE,
