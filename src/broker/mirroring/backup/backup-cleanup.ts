@@ -58,7 +58,7 @@ export class BackupCleanup {
     const horizonMs = ports.clock.wallMs() - retentionMs;
     const expired: string[] = [];
     let expiredMs = 0;
-    for (const keys of [...this.#store.kept.values()]) {
+    for (const keys of this.#store.kept.values()) {
       for (const key of keys.filter(isExpiring)) {
         const keptMs = parseDocumentKey(keyPrefix, key)?.keptMs ?? Infinity;
         if (keptMs >= horizonMs) continue;
