@@ -1,10 +1,9 @@
 /** When the copy of a compacted topic depends on one source replica, and when it no longer does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeVerify } from '../../src/cli/mirror/verify.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import { cutOver, run, status } from './cli/virtual-cli.ts';
+import { cutOver, status, verify } from './cli/virtual-cli.ts';
 import { consume, leaderLog, MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
 import { codesOf, setConfig } from './sync/sync-helpers.ts';
 
@@ -186,10 +185,6 @@ for (const isLate of [true, false])
   });
 
 const UNCHECKED = /tombstones-unchecked/;
-
-function verify(mirror: MirrorFixture) {
-  return mirror.source.wait(run(mirror, (session) => executeVerify(session, 'm', null, {})));
-}
 
 async function startAcrossGaps() {
   const mirror = await start([1], DAY_MS);

@@ -90,8 +90,11 @@ export function emptyResult(): ComparisonResult {
   return { identicalCount: 0, oneSidedCount: 0, differenceCount: 0, differences: [], uncompared: [] };
 }
 
-/** Updates `result` as it proceeds, so that the findings survive a failed read. */
-export function compareLogs(comparison: Comparison, result: ComparisonResult): Promise<void> {
+/**
+ * Updates `result` as it proceeds, so that the findings survive a failed read.
+ * @returns whether every record of the destination could be checked for a missed tombstone or marker
+ */
+export function compareLogs(comparison: Comparison, result: ComparisonResult): Promise<boolean> {
   return new LogComparer(comparison, result).run();
 }
 
@@ -112,7 +115,7 @@ class LogComparer {
     this.#endOffset = Math.min(this.#copiedEndOffset, ...SIDES.map((side) => logs[side].highWatermark));
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<boolean> {
     const { source, destination } = this.#logs;
     const startOffset = Math.min(
       this.#endOffset,
@@ -138,6 +141,9 @@ class LogComparer {
     }
     const reason = this.#logs.sealOffset === null ? 'not-copied-yet' : 'after-cutover';
     this.#skip(reason, this.#copiedEndOffset, source.highWatermark);
+    // The source's next marker may belong to a later transaction than the records that it has removed.
+    for (const { lacks } of this.#transactions.values()) if (lacks.source !== undefined) return false;
+    return !this.#result.uncompared.some((range) => range.reason === 'not-on-source');
   }
 
   async #merge(originals: LogCursor, copies: LogCursor): Promise<void> {

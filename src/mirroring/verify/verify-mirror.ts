@@ -139,25 +139,24 @@ async function verifyTopic(
         adoptedOffset: adoptedOffset ?? 0,
         maxKeys: MAX_KEYS,
       };
-      await compareLogs(comparison, result).finally(() => source.close());
+      const isConclusive = await compareLogs(comparison, result).finally(() => source.close());
       if (stop !== null && !isWritable) throw new SourceError(`the partition has stopped (${stop.cause})`);
       if (state.phase === 'promoted' && result.uncompared.some(({ reason }) => reason === 'after-cutover'))
         throw new SourceError('the source has received records since the promotion');
-      reportVerifiedCopy(options, state, result);
+      if (isConclusive) reportVerifiedCopy(options, state, result);
     }),
   );
 }
 
 function reportVerifiedCopy(
-  { settings, onCopyVerified }: VerifyOptions,
+  { onCopyVerified }: VerifyOptions,
   { topicId, phase, partitions }: MirrorTopicDescription,
-  { topic, partition, differenceCount, uncompared }: PartitionVerification,
+  { topic, partition, differenceCount }: PartitionVerification,
 ): void {
   const { unverifiedMs = null, progress } = partitions[partition] ?? {};
   if (unverifiedMs === null || differenceCount > 0 || isWritablePhase(phase)) return;
   // An unfinished copy can still miss a tombstone. The mirror was described before the comparison began.
   if ((progress?.syncedMs ?? -Infinity) < unverifiedMs) return;
-  if (settings.retention === 'local' && uncompared.some(({ reason }) => reason === 'not-on-source')) return;
   onCopyVerified?.({ topic, topicId, partition, unverifiedMs });
 }
 

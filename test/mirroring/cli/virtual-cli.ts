@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { executeCutover } from '../../../src/cli/mirror/cutover.ts';
 import { printStatus } from '../../../src/cli/mirror/status.ts';
+import { executeVerify } from '../../../src/cli/mirror/verify.ts';
 import type { Session } from '../../../src/cli/session.ts';
 import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import type { MirrorFixture } from '../mirror-fixture.ts';
@@ -44,4 +45,8 @@ export function cutOver(
 
 export function status(pair: MirrorFixture, wait = false): Promise<string> {
   return pair.source.wait(run(pair, (session) => printStatus(session, 'm', { timeout: '', wait })));
+}
+
+export function verify(pair: MirrorFixture): Promise<string> {
+  return pair.source.wait(run(pair, (session) => executeVerify(session, 'm', null, {})));
 }
