@@ -1,7 +1,7 @@
 /** `verify` must not clear the warning while it cannot judge a record that precedes a compaction gap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { status, verify } from './cli/virtual-cli.ts';
+import { cutOver, status, verify } from './cli/virtual-cli.ts';
 import { consume, leaderLog, type MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
 import { setConfig } from './sync/sync-helpers.ts';
 
@@ -80,3 +80,13 @@ test('the warning remains until the copy has deleted the records that verify can
   await verify(mirror);
   assert.doesNotMatch(await status(mirror), UNCHECKED);
 });
+
+for (const mode of ['promote', 'failover'] as const)
+  test(`${mode} warns when it is repeated after an interruption`, async () => {
+    const mirror = await start();
+    await produce(mirror.source, ['deleted']);
+    await miss(mirror, () => mirror.source.producer().send({ ...T0, key: 'd', value: null }));
+    await status(mirror, true);
+    await mirror.cutOver(mode);
+    assert.match(await mirror.source.wait(cutOver(mirror, mode)), UNCHECKED);
+  });

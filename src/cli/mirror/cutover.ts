@@ -8,6 +8,7 @@ import {
   passesByWaiting,
   someNames,
   summarize,
+  uncheckedTombstones,
 } from '../../mirroring/catalog/problems.ts';
 import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
@@ -65,15 +66,27 @@ export async function executeCutover(session: Session, request: CutoverRequest):
     : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
   const isSuccess = outcome.status === 'ready' || outcome.status === 'completed';
   const warnings = isSuccess ? syncWarnings(before, request) : [];
+  const problems = [...outcome.problems, ...warnings];
   printOutcome(session, request, before, {
     ...outcome,
-    problems: summarize([...outcome.problems, ...warnings]),
+    problems: summarize(result.isStarted ? withFinalGaps(problems, outcome.topics) : problems),
   });
   if (isSuccess) return;
   throw new BrokerError(
     'CUTOVER_FAILED',
     `the ${mode === 'promote' ? 'promotion' : mode} ${FAILURES[outcome.status]}`,
   );
+}
+
+/** A copy can cross a compaction gap after the broker's checks, and a repeated command skips them. */
+function withFinalGaps(
+  problems: readonly MirrorProblem[],
+  topics: readonly MirrorTopicDescription[],
+): MirrorProblem[] {
+  const names = topics
+    .filter(({ partitions }) => partitions.some(({ unverifiedMs }) => unverifiedMs !== null))
+    .map(({ name }) => name);
+  return [...problems.filter(({ code }) => code !== 'tombstones-unchecked'), ...uncheckedTombstones(names)];
 }
 
 async function confirmCutover(

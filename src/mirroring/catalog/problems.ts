@@ -74,3 +74,11 @@ export function someNames(names: readonly (string | number)[]): string {
   const more = names.length - MAX_LISTED_NAMES;
   return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
+
+export function uncheckedTombstones(names: readonly string[]): MirrorProblem[] {
+  if (names.length === 0) return [];
+  const message =
+    `The source compacted records of ${someNames(names.toSorted())} before they were copied. To rule out ` +
+    'missed tombstones and transaction markers, run "odradek mirror verify" once the mirror has caught up.';
+  return [warning('tombstones-unchecked', null, message)];
+}

@@ -1,6 +1,12 @@
 /** The blockers and warnings of a cutover that has not begun. */
 import { hasUnverifiedCopy } from '../../../metadata/mirrors/mirror-records.ts';
-import { blocker, type ProblemCode, someNames, warning } from '../../../mirroring/catalog/problems.ts';
+import {
+  blocker,
+  type ProblemCode,
+  someNames,
+  uncheckedTombstones,
+  warning,
+} from '../../../mirroring/catalog/problems.ts';
 import type { SourceGroup } from '../../../mirroring/source-catalog.ts';
 import type { MirrorProblem, MirrorProgress } from '../../../protocol/mirrors/mirror-status.ts';
 import { syncAcls } from './acl-sync.ts';
@@ -49,13 +55,8 @@ export function tombstoneWarnings(session: SyncSession, topics: readonly Mirrore
   const { metadataCache, definition } = session.context;
   const names = topics
     .map(({ topic }) => topic)
-    .filter((topic) => hasUnverifiedCopy(metadataCache.image.configs, definition.name, topic))
-    .sort();
-  if (names.length === 0) return [];
-  const message =
-    `The source compacted records of ${someNames(names)} before they were copied. To rule out missed ` +
-    'tombstones and transaction markers, run "odradek mirror verify" once the mirror has caught up.';
-  return [warning('tombstones-unchecked', null, message)];
+    .filter((topic) => hasUnverifiedCopy(metadataCache.image.configs, definition.name, topic));
+  return uncheckedTombstones(names);
 }
 
 /** @throws SourceError */
