@@ -22,6 +22,8 @@ import type { Admin } from './admin.ts';
 
 /** How long an unresponsive broker can delay a description. */
 const REPORT_TIMEOUT_MS = 3_000;
+/** Fits in a client's request even with the longest topic names. */
+const MAX_COPIES_PER_REQUEST = 2000;
 
 interface BrokerReport {
   /** By `partitionKey`. */
@@ -34,6 +36,11 @@ interface BrokerReport {
  * bucket, it is the ID of a backup, or `none`.
  */
 export async function changeMirror(admin: Admin, command: OperatorCommand): Promise<void> {
+  if (command.type === 'mark-verified' && command.copies.length > MAX_COPIES_PER_REQUEST) {
+    for (let i = 0; i < command.copies.length; i += MAX_COPIES_PER_REQUEST)
+      await changeMirror(admin, { ...command, copies: command.copies.slice(i, i + MAX_COPIES_PER_REQUEST) });
+    return;
+  }
   // Deletion is idempotent, so it would not report a misspelled name.
   if (command.type === 'delete') {
     const check = mirrorCall({

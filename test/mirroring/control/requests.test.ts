@@ -6,7 +6,7 @@ import { finishSteps } from '../../../src/base/steps.ts';
 import { METADATA_TOPIC_ID } from '../../../src/base/uuid.ts';
 import { createAcls } from '../../../src/client/admin/acls.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
-import { describeMirrors } from '../../../src/client/admin/mirror-admin.ts';
+import { changeMirror, describeMirrors } from '../../../src/client/admin/mirror-admin.ts';
 import { defineCall } from '../../../src/client/apis.ts';
 import { mirrorCall, responseItems } from '../../../src/client/mirror-calls.ts';
 import { registration } from '../../../src/controller/testing/controller-harness.ts';
@@ -24,6 +24,7 @@ import {
 import type { MirrorRequest } from '../../../src/protocol/mirrors/mirror-requests.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../src/security/authorizer.ts';
 import { clientSecurity } from '../../../src/security/client-security.ts';
+import type { VirtualBrokers } from '../../harness/cluster/virtual-brokers.ts';
 import { startPair } from '../mirror-fixture.ts';
 
 const READ = defineCall(MirrorReadRequest, MirrorReadResponse);
@@ -84,6 +85,33 @@ async function startSecuredPair() {
   return pair;
 }
 
+function adminOf(cluster: VirtualBrokers, user: string, address: string) {
+  const properties = {
+    'security.protocol': 'SASL_PLAINTEXT',
+    'sasl.mechanism': 'PLAIN',
+    'sasl.jaas.config': `${PLAIN} username=${user} password=pw;`,
+  };
+  const security = clientSecurity(
+    { ...virtualSecurityPorts(cluster.clock, user), clock: cluster.clock },
+    new Map(Object.entries(properties)),
+    () => undefined,
+  );
+  return new Admin(cluster.clientPorts, { bootstrap: [address], security });
+}
+
+test('Alter suffices to mark more copies as verified than fit in one request', async () => {
+  const pair = await startSecuredPair();
+  await pair.create();
+  const copy = {
+    topic: 't'.repeat(249),
+    topicId: METADATA_TOPIC_ID,
+    unverifiedMs: pair.source.clock.wallMs(),
+  };
+  const copies = Array.from({ length: 4000 }, (_, partition) => ({ ...copy, partition }));
+  const admin = adminOf(pair.destination, 'ALTER', 'n11:9094');
+  await pair.destination.wait(changeMirror(admin, { type: 'mark-verified', mirror: 'm', copies }));
+});
+
 test('each request needs its cluster operation, and brokers need only ClusterAction', async () => {
   const pair = await startSecuredPair();
   const { source, destination: cluster } = pair;
@@ -95,19 +123,7 @@ test('each request needs its cluster operation, and brokers need only ClusterAct
   const allowedUsers = async (address: string, send: (admin: Admin) => Promise<number | undefined>) => {
     const allowed: string[] = [];
     for (const user of USERS) {
-      const properties = {
-        'security.protocol': 'SASL_PLAINTEXT',
-        'sasl.mechanism': 'PLAIN',
-        'sasl.jaas.config': `${PLAIN} username=${user} password=pw;`,
-      };
-      const security = clientSecurity(
-        { ...virtualSecurityPorts(cluster.clock, user), clock: cluster.clock },
-        new Map(Object.entries(properties)),
-        () => undefined,
-      );
-      const code = await cluster.wait(
-        send(new Admin(cluster.clientPorts, { bootstrap: [address], security })),
-      );
+      const code = await cluster.wait(send(adminOf(cluster, user, address)));
       if (code === ErrorCode.NONE) allowed.push(user);
       else assert.equal(errorName(code ?? -1), 'CLUSTER_AUTHORIZATION_FAILED');
     }
@@ -125,6 +141,7 @@ test('each request needs its cluster operation, and brokers need only ClusterAct
     [{ type: 'cut-over', cutover }, 'ALTER'],
     [{ type: 'cut-over', cutover: { ...cutover, isPreview: true } }, 'ALTER'],
     [{ type: 'change', command: PAUSE }, 'ALTER'],
+    [{ type: 'change', command: { type: 'mark-verified', mirror: 'm', copies: [] } }, 'ALTER'],
   ];
   for (const [request, expected] of cases) {
     const send = async (admin: Admin) =>
