@@ -74,6 +74,12 @@ export function ResumeDialog(props: DialogProps): VNode {
           losses.length > 0 && (
             <>
               <CodeBlock label="Affected offsets">{lines.join('\n')}</CodeBlock>
+              {losses.some(({ cause }) => cause === 'records-expired') && (
+                <p>
+                  Unless retention is local, accepting also deletes copied records that the source has
+                  deleted.
+                </p>
+              )}
               <Checkbox
                 label="Accept that records in these ranges may be lost"
                 checked={acceptLoss}

@@ -85,6 +85,10 @@ export async function resumeMirror(
     const losses = pendingLosses(selectTopics(described, topics));
     const acceptsLoss = flags.acceptLoss === true && losses.length > 0;
     printLines(session.note, losses.map(formatLoss));
+    if (losses.some(({ cause }) => cause === 'records-expired'))
+      session.note(
+        'Unless retention is local, accepting also deletes copied records that the source has deleted.',
+      );
     if (acceptsLoss && !(await confirm(flags, `Accept the loss in ${pluralize(losses.length, 'partition')}`)))
       return;
     if (!acceptsLoss && losses.length > 0)

@@ -10,8 +10,8 @@ import type {
 const MAX_EARLIER_RANGES = 15;
 
 const RECOPY = 'delete the topic here to copy it afresh';
-const KEEP = 'run "odradek mirror failover" to keep this copy and make it writable';
-const ACCEPT = 'run "odradek mirror resume --accept-loss"';
+const KEEP = 'run "odradek mirror failover NAME --topic TOPIC" to keep this copy and make it writable';
+const ACCEPT = 'run "odradek mirror resume NAME --topic TOPIC --accept-loss"';
 
 const OPTIONS: Readonly<Record<StopCause, readonly string[]>> = {
   'source-truncated': [RECOPY, KEEP],
