@@ -197,7 +197,10 @@ async function startAcrossGaps() {
 
 test('verify clears the warning of an initial copy only after it has caught up', async () => {
   const mirror = await startAcrossGaps();
-  assert.match(await verify(mirror), /not copied yet\nNo differences/);
+  assert.match(
+    await verify(mirror),
+    /not copied yet\nNo differences.*\n.* remains for t-0: .* not caught up/,
+  );
   assert.match(await status(mirror, true), UNCHECKED);
   assert.doesNotMatch(await verify(mirror), /FAILED|warning/);
   assert.doesNotMatch(await status(mirror), UNCHECKED);
@@ -263,4 +266,7 @@ for (const mode of ['promote', 'failover'] as const)
       outputs.push(await mirror.source.wait(cutOver(mirror, mode, isPreview)));
     for (const output of outputs)
       assert.deepEqual(output.match(/tombstones-unchecked|FAILED/g), ['tombstones-unchecked'], output);
+    assert.match(await status(mirror), UNCHECKED);
+    assert.match(await verify(mirror), /Cleared tombstones-unchecked for t-0/);
+    assert.doesNotMatch(await status(mirror), UNCHECKED);
   });

@@ -67,7 +67,7 @@ export function mirrorCommand(): Command {
     .option('--wait', 'wait, up to --timeout, until everything that the source has now is copied')
     .action(showStatus);
   withSourceOptions(forTopics('verify <mirror>'))
-    .description('Compare both sides record by record, from this machine.')
+    .description('Compare both sides record by record, from this machine. Clears tombstones-unchecked.')
     .action(verify);
   forTopics('pause <mirror>').description('Suspend copying.').action(pauseMirror);
   withConfirmationOption(forTopics('resume <mirror>'))

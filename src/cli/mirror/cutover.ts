@@ -69,7 +69,7 @@ export async function executeCutover(session: Session, request: CutoverRequest):
   const problems = [...outcome.problems, ...warnings];
   printOutcome(session, request, before, {
     ...outcome,
-    problems: summarize(result.isStarted ? withFinalGaps(problems, outcome.topics) : problems),
+    problems: summarize(withFinalGaps(problems, outcome.topics)),
   });
   if (isSuccess) return;
   throw new BrokerError(

@@ -1,12 +1,14 @@
 /** Implements `odradek mirror verify`. */
+import { assert } from '../../base/assert.ts';
 import { BrokerError } from '../../base/broker-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
 import { pluralize } from '../../base/units.ts';
 import { changeMirror } from '../../client/admin/mirror-admin.ts';
+import { someNames } from '../../mirroring/catalog/problems.ts';
 import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import type { DifferenceKind, UncomparedRange } from '../../mirroring/verify/compare-logs.ts';
 import { bucketSide, clusterSide, type ReadableSide } from '../../mirroring/verify/readable-side.ts';
-import { type Verification, verifyMirror } from '../../mirroring/verify/verify-mirror.ts';
-import type { VerifiedCopy } from '../../protocol/mirrors/mirror-commands.ts';
+import { type GapVerdict, type Verification, verifyMirror } from '../../mirroring/verify/verify-mirror.ts';
 import type { MirrorDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
@@ -43,6 +45,15 @@ const REASONS: Readonly<Record<UncomparedRange['reason'], string>> = {
   'after-cutover': 'ONLY ON THE SOURCE, beyond the cutover offset',
 };
 
+const UNCLEARED: Readonly<Record<Exclude<GapVerdict, 'verified'>, string>> = {
+  failed: 'verification failed. To repair a read-only copy that differs, delete its topic on the destination',
+  'not-caught-up': 'the mirror had not caught up. Run "status --wait" and verify again',
+  'not-on-source': 'the copy has older records than the source, which cannot be compared',
+  'transaction-compacted':
+    'the latest values match, but the source has compacted away a transaction that may have been aborted. ' +
+    'Verify again after the copy has been compacted',
+};
+
 /** The stored credentials and paths are the brokers', so only the location applies on this machine. */
 const LOCATION_SETTING = /^(bootstrap\.servers|remote\.storage|rsm\.config\.(key\.prefix|storage\.s3\..*))$/;
 
@@ -61,7 +72,6 @@ export async function executeVerify(
   const settings = parseSelection(mirror.settings);
   const source = await openSource(session, mirror, flags);
   const destination = clusterSide(session.ports, session.clientOptions);
-  const copies: VerifiedCopy[] = [];
   const result = await verifyMirror({
     compute: session.ports.compute,
     mirror,
@@ -69,7 +79,6 @@ export async function executeVerify(
     topics,
     source,
     destination,
-    onCopyVerified: (copy) => copies.push(copy),
     onRead: (topic, partition, offset) => showProgress(`Comparing ${topic}-${partition} at offset ${offset}`),
   }).finally(() => {
     source.close();
@@ -77,15 +86,45 @@ export async function executeVerify(
   });
   if (session.json) session.out(JSON.stringify({ mirror: name, ...result }, null, 2));
   else printLines(session.out, resultLines(result));
-  if (copies.length > 0)
-    await changeMirror(session.admin, { type: 'mark-verified', mirror: name, copies }).catch(
-      (error: unknown) =>
-        session.note(`warning: cannot clear tombstones-unchecked: ${asClientError(error).message}`),
-    );
+  await clearWarnings(session, mirror, result);
   if (result.verdict === 'different')
     throw new BrokerError('MIRROR_DIFFERS', `mirror ${name} differs from its source`);
   if (result.verdict === 'incomplete')
     throw new BrokerError('MIRROR_UNVERIFIED', `mirror ${name} could not be verified completely`);
+}
+
+async function clearWarnings(
+  session: Session,
+  mirror: MirrorDescription,
+  result: Verification,
+): Promise<void> {
+  const states = new Map(mirror.topics.map((state) => [state.name, state]));
+  for (const [gaps, partitions] of Map.groupBy(result.partitions, (each) => each.gaps)) {
+    if (gaps === null) continue;
+    const names = someNames(partitions.map(({ topic, partition }) => `${topic}-${partition}`));
+    const warn = (why: string): void =>
+      session.note(`warning: tombstones-unchecked remains for ${names}: ${why}.`);
+    if (gaps !== 'verified') {
+      warn(UNCLEARED[gaps]);
+      continue;
+    }
+    const copies = partitions.map(({ topic, partition }) => {
+      const state = states.get(topic);
+      const unverifiedMs = state?.partitions[partition]?.unverifiedMs ?? null;
+      assert(state !== undefined && unverifiedMs !== null, 'a verified partition must have had a warning');
+      return { topic, topicId: state.topicId, partition, unverifiedMs };
+    });
+    try {
+      await changeMirror(session.admin, { type: 'mark-verified', mirror: mirror.name, copies });
+      session.note(
+        `Cleared tombstones-unchecked for ${names}, unless the mirror has crossed another gap since.`,
+      );
+    } catch (error) {
+      const { errorCode, message } = asClientError(error);
+      const isDenied = errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+      warn(isDenied ? 'clearing it requires Alter on the destination cluster' : message);
+    }
+  }
 }
 
 async function openSource(

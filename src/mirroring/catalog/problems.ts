@@ -79,6 +79,6 @@ export function uncheckedTombstones(names: readonly string[]): MirrorProblem[] {
   if (names.length === 0) return [];
   const message =
     `The source compacted records of ${someNames(names.toSorted())} before they were copied. To rule out ` +
-    'missed tombstones and transaction markers, run "odradek mirror verify" once the mirror has caught up.';
+    'missed tombstones and transaction markers, run "odradek mirror verify NAME" when there is no lag.';
   return [warning('tombstones-unchecked', null, message)];
 }

@@ -289,7 +289,7 @@ export class CopySession implements RecordSink {
    */
   *#recordGap(): Steps<boolean> {
     const replica = this.#replica;
-    const syncedMs = this.#owner.tracker.synced?.timeMs ?? 0;
+    const syncedMs = this.#owner.tracker.maxSyncedMs;
     // After a later sync point, a verification may be running that does not cover this gap.
     if (replica.state.unverifiedMs === replica.gapMs && syncedMs < replica.gapMs) return true;
     replica.gapMs = Math.max(replica.host.clock.wallMs(), syncedMs + 1);

@@ -17,6 +17,8 @@ export class SyncTracker {
   source: SourceOffsets | null = null;
   /** The latest point that is replicated here. */
   synced: SyncPoint | null;
+  /** The highest time that `synced` has had, which a clock that is set back does not lower. */
+  maxSyncedMs: number;
   #samples: SyncPoint[] = [];
   readonly #clock: Clock;
   /** The wall clock minus the monotonic clock, as of the last update. */
@@ -27,6 +29,7 @@ export class SyncTracker {
     this.#clockOffsetMs = clock.wallMs() - clock.monotonicMs();
     // The previous leader's clock may have been ahead.
     this.synced = synced && { ...synced, timeMs: Math.min(synced.timeMs, clock.wallMs()) };
+    this.maxSyncedMs = this.synced?.timeMs ?? 0;
   }
 
   /** @param timeMs when `source` was known to be current, or 0 */
@@ -41,6 +44,7 @@ export class SyncTracker {
       if (offset <= highWatermark || timeMs - lastMs >= spanMs * RESOLUTION) samples.push({ offset, timeMs });
     }
     while ((samples[0]?.offset ?? Infinity) <= highWatermark) this.synced = samples.shift() as SyncPoint;
+    this.maxSyncedMs = Math.max(this.maxSyncedMs, this.synced?.timeMs ?? 0);
   }
 
   /** Keeps the age of the points if the wall clock was set back. */

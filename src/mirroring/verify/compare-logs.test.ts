@@ -57,11 +57,11 @@ function changing(before: string, after: string): ComparedLog {
   return { ...log(before), read: (offset) => log(reads++ === 0 ? before : after).read(offset) };
 }
 
-async function compare(
+async function run(
   source: string | ComparedLog,
   destination: string | ComparedLog,
   options: Partial<Comparison> = {},
-): Promise<string> {
+) {
   const result = emptyResult();
   const comparison = {
     compute,
@@ -77,7 +77,11 @@ async function compare(
     maxKeys: 100,
     ...options,
   };
-  await compareLogs(comparison, result);
+  return { inconclusive: await compareLogs(comparison, result), result };
+}
+
+async function compare(...args: Parameters<typeof run>): Promise<string> {
+  const { result } = await run(...args);
   return [
     ...result.differences.map(({ kind, offset }) => `${kind} ${offset}`),
     ...result.uncompared.map(
@@ -206,5 +210,18 @@ test('only a transaction whose marker can still be copied may hold back the last
   for (const [source, destination, isStuck, options] of cases) {
     const found = await compare(side(source), side(destination), options);
     assert.equal(found.includes('last-stable-offset'), isStuck, `${source} and ${destination}`);
+  }
+});
+
+test('a commit is inconclusive if a gap before it may have had the abort marker of earlier records', async () => {
+  for (const [source, destination, expected] of [
+    ['. . 1:a=2 1:COMMIT', '1:a=1 . 1:a=2 1:COMMIT', 'transaction-compacted'],
+    ['. . . . a=2', '1:a=1 . . 1:COMMIT a=2', 'transaction-compacted'],
+    ['. . 1:a=2 1:ABORT', '1:a=1 . 1:a=2 1:ABORT', null],
+    ['. . 1:a=2 1:COMMIT', '. 1:a=1 1:a=2 1:COMMIT', null],
+    ['1:b=1 . . 1:a=2 1:COMMIT', '1:b=1 1:a=1 . 1:a=2 1:COMMIT', null],
+  ] as const) {
+    const { inconclusive, result } = await run(source, destination, COMPACTED);
+    assert.deepEqual([inconclusive, result.differenceCount], [expected, 0], destination);
   }
 });

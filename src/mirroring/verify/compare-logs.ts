@@ -70,12 +70,17 @@ export interface ComparisonResult {
   readonly uncompared: UncomparedRange[];
 }
 
+/** Why a comparison without differences cannot rule out a missed tombstone or marker. */
+export type Inconclusive = 'not-on-source' | 'transaction-compacted';
+
 type Side = 'source' | 'destination';
 
 /** For each side, the last offset that it has of a transaction, and the last that it lacks. */
 interface Transaction {
   readonly has: Partial<Record<Side, number>>;
   readonly lacks: Partial<Record<Side, number>>;
+  /** Whether its first records may belong to an earlier transaction, of which the source has nothing left. */
+  mayBeMerged?: boolean;
 }
 
 const SIDES = ['source', 'destination'] as const;
@@ -90,11 +95,8 @@ export function emptyResult(): ComparisonResult {
   return { identicalCount: 0, oneSidedCount: 0, differenceCount: 0, differences: [], uncompared: [] };
 }
 
-/**
- * Updates `result` as it proceeds, so that the findings survive a failed read.
- * @returns whether every record of the destination could be checked for a missed tombstone or marker
- */
-export function compareLogs(comparison: Comparison, result: ComparisonResult): Promise<boolean> {
+/** Updates `result` as it proceeds, so that the findings survive a failed read. */
+export function compareLogs(comparison: Comparison, result: ComparisonResult): Promise<Inconclusive | null> {
   return new LogComparer(comparison, result).run();
 }
 
@@ -107,6 +109,7 @@ class LogComparer {
   readonly #keys = new Set<KeyId>();
   /** The open transactions of a compacted topic, by the source's producer ID. */
   readonly #transactions = new Map<number, Transaction>();
+  #mayHaveMissedAbort = false;
 
   constructor(logs: Comparison, result: ComparisonResult) {
     this.#logs = logs;
@@ -115,7 +118,7 @@ class LogComparer {
     this.#endOffset = Math.min(this.#copiedEndOffset, ...SIDES.map((side) => logs[side].highWatermark));
   }
 
-  async run(): Promise<boolean> {
+  async run(): Promise<Inconclusive | null> {
     const { source, destination } = this.#logs;
     const startOffset = Math.min(
       this.#endOffset,
@@ -142,8 +145,9 @@ class LogComparer {
     const reason = this.#logs.sealOffset === null ? 'not-copied-yet' : 'after-cutover';
     this.#skip(reason, this.#copiedEndOffset, source.highWatermark);
     // The source's next marker may belong to a later transaction than the records that it has removed.
-    for (const { lacks } of this.#transactions.values()) if (lacks.source !== undefined) return false;
-    return !this.#result.uncompared.some((range) => range.reason === 'not-on-source');
+    const isOpen = [...this.#transactions.values()].some(({ lacks }) => lacks.source !== undefined);
+    if (this.#result.uncompared.some((range) => range.reason === 'not-on-source')) return 'not-on-source';
+    return isOpen || this.#mayHaveMissedAbort ? 'transaction-compacted' : null;
   }
 
   async #merge(originals: LogCursor, copies: LogCursor): Promise<void> {
@@ -151,6 +155,7 @@ class LogComparer {
     let copy = await copies.next();
     for (;;) {
       if (original !== null && original.offset === copy?.offset) {
+        this.#checkGap(copy, copies);
         this.#compare(original, copy);
         original = await originals.next();
         copy = await copies.next();
@@ -158,10 +163,20 @@ class LogComparer {
         await this.#checkAbsent(original, 'destination', copies);
         original = await originals.next();
       } else if (copy !== null) {
+        this.#checkGap(copy, copies);
         await this.#checkAbsent(copy, 'source', originals);
         copy = await copies.next();
       } else return;
     }
+  }
+
+  /** If the keys were overwritten later, a missed abort marker looks like any other compacted batch. */
+  #checkGap(copy: LogEntry, { gapOffset }: LogCursor): void {
+    const transaction = this.#transactions.get(this.#producerId('destination', copy) ?? -1);
+    if (transaction === undefined) return;
+    const { has, lacks } = transaction;
+    transaction.mayBeMerged ||= has.source === undefined && gapOffset > (lacks.source ?? Infinity);
+    this.#mayHaveMissedAbort ||= transaction.mayBeMerged && copy.type === 'COMMIT';
   }
 
   #compare(original: LogEntry, copy: LogEntry): void {

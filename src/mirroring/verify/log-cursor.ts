@@ -25,6 +25,8 @@ export interface LogEntry {
 
 /** Iterates over a range of a log, holding one chunk and one decompressed batch at a time. */
 export class LogCursor {
+  /** Where the last gap between batches began, which may have had a transaction marker. */
+  gapOffset = -1;
   /** The ranges that retention has deleted or that a bucket lacks, in order. */
   readonly missing: OffsetRange[] = [];
   /** As of the last read. */
@@ -90,6 +92,7 @@ export class LogCursor {
       throw malformed(offset, 'has an invalid CRC');
     this.#position += batch.sizeBytes;
     if (batch.endOffset <= offset) return;
+    if (batch.baseOffset > offset || (batch.isControl && batch.recordCount === 0)) this.gapOffset = offset;
     this.#nextOffset = batch.endOffset;
     if (batch.isTransactional && batch.baseOffset < this.#endOffset) this.#checkVisibility(batch);
     const block = await new Promise<RecordBlock>((resolve, reject) =>

@@ -2,7 +2,6 @@ import { isOperationalError } from '../../base/printable.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { MirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import type { Compute } from '../../io/compute.ts';
-import type { VerifiedCopy } from '../../protocol/mirrors/mirror-commands.ts';
 import {
   isWritablePhase,
   type OffsetRange,
@@ -12,7 +11,13 @@ import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/m
 import { isBlocker } from '../catalog/problems.ts';
 import { sourceProducerId } from '../copy/source-batches.ts';
 import { SourceError, type SourceTopic } from '../source-catalog.ts';
-import { type ComparedLog, compareLogs, type ComparisonResult, emptyResult } from './compare-logs.ts';
+import {
+  type ComparedLog,
+  compareLogs,
+  type ComparisonResult,
+  emptyResult,
+  type Inconclusive,
+} from './compare-logs.ts';
 import { forEachConcurrently } from './for-each-concurrently.ts';
 import { contains } from './log-cursor.ts';
 import type { LogReader } from './log-reader.ts';
@@ -27,12 +32,16 @@ export interface VerifyOptions {
   readonly source: ReadableSide;
   readonly destination: ReadableSide;
   readonly onRead?: (topic: string, partition: number, offset: number) => void;
-  readonly onCopyVerified?: (copy: VerifiedCopy) => void;
 }
+
+/** `verified`, or why a partition's `tombstones-unchecked` warning remains. */
+export type GapVerdict = 'verified' | 'failed' | 'not-caught-up' | Inconclusive;
 
 export interface PartitionVerification extends ComparisonResult {
   readonly topic: string;
   readonly partition: number;
+  /** Null if the partition has no such warning. */
+  gaps: GapVerdict | null;
 }
 
 export interface Verification {
@@ -117,6 +126,8 @@ async function verifyTopic(
         stop = null,
         skipped = null,
         adoptedOffset = null,
+        unverifiedMs = null,
+        progress,
       } = state.partitions[partition] ?? {};
       const isWritable = isWritablePhase(state.phase);
       if (source === undefined) throw new SourceError('the partition is unavailable on the source');
@@ -124,7 +135,8 @@ async function verifyTopic(
         throw new SourceError('the partition is unavailable on the destination');
       if (destination === undefined || (isWritable && seal === null))
         throw new SourceError('the partition is not mirrored');
-      const result = { topic: state.name, partition, ...emptyResult() };
+      const gaps = unverifiedMs === null ? null : 'failed';
+      const result: PartitionVerification = { topic: state.name, partition, ...emptyResult(), gaps };
       partitions.push(result);
       const comparison = {
         compute,
@@ -139,25 +151,16 @@ async function verifyTopic(
         adoptedOffset: adoptedOffset ?? 0,
         maxKeys: MAX_KEYS,
       };
-      const isConclusive = await compareLogs(comparison, result).finally(() => source.close());
+      const inconclusive = await compareLogs(comparison, result).finally(() => source.close());
       if (stop !== null && !isWritable) throw new SourceError(`the partition has stopped (${stop.cause})`);
       if (state.phase === 'promoted' && result.uncompared.some(({ reason }) => reason === 'after-cutover'))
         throw new SourceError('the source has received records since the promotion');
-      if (isConclusive) reportVerifiedCopy(options, state, result);
+      if (unverifiedMs === null || result.differenceCount > 0) return;
+      // Until a later sync point, the leader records no further gaps. This state predates the comparison.
+      const isCaughtUp = isWritable || (progress?.syncedMs ?? -Infinity) >= unverifiedMs;
+      result.gaps = isCaughtUp ? (inconclusive ?? 'verified') : 'not-caught-up';
     }),
   );
-}
-
-function reportVerifiedCopy(
-  { onCopyVerified }: VerifyOptions,
-  { topicId, phase, partitions }: MirrorTopicDescription,
-  { topic, partition, differenceCount }: PartitionVerification,
-): void {
-  const { unverifiedMs = null, progress } = partitions[partition] ?? {};
-  if (unverifiedMs === null || differenceCount > 0 || isWritablePhase(phase)) return;
-  // An unfinished copy can still miss a tombstone. The mirror was described before the comparison began.
-  if ((progress?.syncedMs ?? -Infinity) < unverifiedMs) return;
-  onCopyVerified?.({ topic, topicId, partition, unverifiedMs });
 }
 
 /** An operator may have skipped offsets because their object is corrupt. */

@@ -63,9 +63,14 @@ export class MirroredTopics {
     return this.imageOf(state) === undefined ? undefined : state;
   }
 
-  readOnly(): MirroredTopic[] {
+  /** Omits deleted topics. */
+  all(): MirroredTopic[] {
     const states = Array.from(this.#topics.values(), ({ state }) => state);
-    return states.filter((state) => !isWritablePhase(state.phase) && this.imageOf(state) !== undefined);
+    return states.filter((state) => this.imageOf(state) !== undefined);
+  }
+
+  readOnly(): MirroredTopic[] {
+    return this.all().filter(({ phase }) => !isWritablePhase(phase));
   }
 
   /** Whether the topic still exists, and has not changed its phase. */

@@ -38,7 +38,7 @@ export class SyncTasks {
       ...Array.from(this.#cutovers, (cutover) => cutover.problems),
       this.#problems.get(this.#topics) ?? [],
       this.#problems.get(this.#groups) ?? [],
-      tombstoneWarnings(this.#session, this.#session.topics.readOnly()),
+      tombstoneWarnings(this.#session, this.#session.topics.all()),
     ];
     const mirror = this.#session.context.definition.name;
     return { mirror, ...this.#topics.status, ...this.#groups.status, problems: summarize(problems.flat()) };
