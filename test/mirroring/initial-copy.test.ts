@@ -217,6 +217,21 @@ test('a gap that is crossed during a verification renews the warning', async () 
   assert.match(await status(mirror), UNCHECKED);
 });
 
+test('a gap renews the warning even if the clock was set back after a verification began', async (t) => {
+  const mirror = await startAcrossGaps();
+  await status(mirror, true);
+  await mirror.catchUp();
+  const unverifiedMs = (await mirror.partition()).unverifiedMs ?? assert.fail();
+  const { clock } = mirror.source;
+  const wallMs = clock.wallMs.bind(clock);
+  t.mock.method(clock, 'wallMs', () => wallMs() - 3_600_000);
+  await produce(mirror.source, large('ooppqqrrsstu'));
+  await mirror.catchUp();
+  const { topicId } = leaderLog(mirror.destination);
+  await mirror.change({ type: 'mark-verified', mirror: 'm', copies: [{ ...T0, topicId, unverifiedMs }] });
+  assert.match(await status(mirror), UNCHECKED);
+});
+
 test('the verification of another topic of that name does not clear the warning', async () => {
   const mirror = await startAcrossGaps();
   const unverifiedMs = (await mirror.partition()).unverifiedMs ?? assert.fail();
