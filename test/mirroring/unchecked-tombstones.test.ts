@@ -90,3 +90,19 @@ for (const mode of ['promote', 'failover'] as const)
     await mirror.cutOver(mode);
     assert.match(await mirror.source.wait(cutOver(mirror, mode)), UNCHECKED);
   });
+
+for (const isFailedOver of [true, false])
+  test(`an uncopied value keeps the warning after a ${isFailedOver ? 'failover' : 'pause'}`, async () => {
+    const mirror = await start();
+    const { source, destination } = mirror;
+    await produce(source, ['deleted']);
+    await miss(mirror, () => source.producer().send({ ...T0, key: 'd', value: null }));
+    await (isFailedOver ? mirror.cutOver('failover') : mirror.pause());
+    await produce(source, ['d2']);
+    assert.ok((await consume(destination)).includes('0:deleted'));
+    assert.match(await verify(mirror), /remains for t-0: the source has overwritten/);
+    assert.match(await status(mirror), UNCHECKED);
+    if (isFailedOver) await produce(destination, ['d3']);
+    else await mirror.resume().then(() => mirror.catchUp());
+    assert.match(await verify(mirror), /Cleared/);
+  });

@@ -49,6 +49,9 @@ const UNCLEARED: Readonly<Record<Exclude<GapVerdict, 'verified'>, string>> = {
   failed: 'verification failed. To repair a read-only copy that differs, delete its topic on the destination',
   'not-caught-up': 'the mirror had not caught up. Run "status --wait" and verify again',
   'not-on-source': 'the copy has older records than the source, which cannot be compared',
+  'overwritten-on-source':
+    'the source has overwritten keys in records that the copy lacks, and may have deleted them before. ' +
+    'Verify again once the copy has newer values for them',
   'transaction-compacted':
     'the latest values match, but the source has compacted away a transaction that may have been aborted. ' +
     'Verify again after the copy has been compacted',

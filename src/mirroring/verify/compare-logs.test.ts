@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BatchView } from '../../records/batch.ts';
-import { type BatchInput, buildBatch, type RecordInput } from '../../records/builder.ts';
+import { type BatchInput, buildBatch, buildEmptyBatch, type RecordInput } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { legacyMessage } from '../../records/testing/legacy-message.ts';
 import { PausableCompute } from '../../records/testing/pausable-compute.ts';
@@ -17,7 +17,7 @@ function batch(record: Partial<RecordInput>, input: Partial<BatchInput> = {}): B
 
 /**
  * One word per offset: `a=1` is a record, `a=` a tombstone, `.` compacted and `x` deleted by retention.
- * `7:a=1`, `7:COMMIT` and `7:ABORT` belong to a transaction of producer 7.
+ * `7:a=1`, `7:COMMIT` and `7:ABORT` belong to a transaction of producer 7. `_` is an empty batch in a gap.
  */
 function log(text: string): ComparedLog {
   const words = text.split(' ');
@@ -31,6 +31,7 @@ function log(text: string): ComparedLog {
           compute,
         ),
       ];
+    if (word === '_') return [buildEmptyBatch(baseOffset, baseOffset + 1, 0, compute)];
     if (value === undefined) return [];
     return [batch({ key: Buffer.from(key), value: value === '' ? null : Buffer.from(value) }, input)];
   });
@@ -224,4 +225,14 @@ test('a commit is inconclusive if a gap before it may have had the abort marker 
     const { inconclusive, result } = await run(source, destination, COMPACTED);
     assert.deepEqual([inconclusive, result.differenceCount], [expected, 0], destination);
   }
+});
+
+test('a gap may have had an abort marker even if the copy has compacted the next record', async () => {
+  const [source, copy] = ['. . 1:b=1 1:b=2 1:COMMIT a=2', '1:a=1 . . 1:b=2 1:COMMIT a=2'];
+  assert.equal((await run(source, copy, COMPACTED)).inconclusive, 'transaction-compacted');
+});
+
+test('a gap may have had an abort marker even if a restore has filled it', async () => {
+  const { inconclusive } = await run('. . 1:a=2 1:COMMIT', '1:a=1 _ 1:a=2 1:COMMIT', COMPACTED);
+  assert.equal(inconclusive, 'transaction-compacted');
 });

@@ -71,7 +71,7 @@ export interface ComparisonResult {
 }
 
 /** Why a comparison without differences cannot rule out a missed tombstone or marker. */
-export type Inconclusive = 'not-on-source' | 'transaction-compacted';
+export type Inconclusive = 'not-on-source' | 'overwritten-on-source' | 'transaction-compacted';
 
 type Side = 'source' | 'destination';
 
@@ -110,6 +110,7 @@ class LogComparer {
   /** The open transactions of a compacted topic, by the source's producer ID. */
   readonly #transactions = new Map<number, Transaction>();
   #mayHaveMissedAbort = false;
+  #mayHaveMissedTombstone = false;
 
   constructor(logs: Comparison, result: ComparisonResult) {
     this.#logs = logs;
@@ -147,6 +148,7 @@ class LogComparer {
     // The source's next marker may belong to a later transaction than the records that it has removed.
     const isOpen = [...this.#transactions.values()].some(({ lacks }) => lacks.source !== undefined);
     if (this.#result.uncompared.some((range) => range.reason === 'not-on-source')) return 'not-on-source';
+    if (this.#mayHaveMissedTombstone) return 'overwritten-on-source';
     return isOpen || this.#mayHaveMissedAbort ? 'transaction-compacted' : null;
   }
 
@@ -155,15 +157,16 @@ class LogComparer {
     let copy = await copies.next();
     for (;;) {
       if (original !== null && original.offset === copy?.offset) {
-        this.#checkGap(copy, copies);
+        this.#checkGap('destination', copy, copies);
         this.#compare(original, copy);
         original = await originals.next();
         copy = await copies.next();
       } else if (original !== null && original.offset < (copy?.offset ?? Infinity)) {
+        this.#checkGap('source', original, copies);
         await this.#checkAbsent(original, 'destination', copies);
         original = await originals.next();
       } else if (copy !== null) {
-        this.#checkGap(copy, copies);
+        this.#checkGap('destination', copy, copies);
         await this.#checkAbsent(copy, 'source', originals);
         copy = await copies.next();
       } else return;
@@ -171,12 +174,12 @@ class LogComparer {
   }
 
   /** If the keys were overwritten later, a missed abort marker looks like any other compacted batch. */
-  #checkGap(copy: LogEntry, { gapOffset }: LogCursor): void {
-    const transaction = this.#transactions.get(this.#producerId('destination', copy) ?? -1);
+  #checkGap(side: Side, entry: LogEntry, { gapOffset }: LogCursor): void {
+    const transaction = this.#transactions.get(this.#producerId(side, entry) ?? -1);
     if (transaction === undefined) return;
     const { has, lacks } = transaction;
     transaction.mayBeMerged ||= has.source === undefined && gapOffset > (lacks.source ?? Infinity);
-    this.#mayHaveMissedAbort ||= transaction.mayBeMerged && copy.type === 'COMMIT';
+    this.#mayHaveMissedAbort ||= transaction.mayBeMerged && entry.type === 'COMMIT';
   }
 
   #compare(original: LogEntry, copy: LogEntry): void {
@@ -235,6 +238,7 @@ class LogComparer {
         const difference = KeyStates.compare(key, source, destination);
         if (difference !== null && scan < MAX_KEY_SCANS) continue;
         this.#keys.delete(key);
+        this.#mayHaveMissedTombstone ||= KeyStates.mayBeDeleted(key, source, destination);
         if (difference !== null) this.#report(difference.kind, difference.offset);
       }
     }

@@ -62,8 +62,19 @@ export class KeyStates {
     return { kind: original.isTombstone ? 'resurrected' : 'extra', offset: copy.offset };
   }
 
+  /** Whether an uncopied record hides if the source had deleted the destination's current value before. */
+  static mayBeDeleted(key: KeyId, source: KeyStates, destination: KeyStates): boolean {
+    const { offset, isTombstone } = destination.#latest.get(key) ?? ABSENT;
+    if (isTombstone || offset <= (source.#latest.get(key) ?? ABSENT).offset) return false;
+    return source.#isOverwritten(key, offset) && !destination.#isOverwritten(key, offset);
+  }
+
+  #isOverwritten(key: KeyId, offset: number): boolean {
+    return (this.#later.get(key) ?? -1) > offset;
+  }
+
   #mayLack(key: KeyId, offset: number): boolean {
-    return (this.#later.get(key) ?? -1) > offset || contains(this.#missing, offset);
+    return this.#isOverwritten(key, offset) || contains(this.#missing, offset);
   }
 
   #apply({ offset, key, value, producerId, type }: LogEntry): void {

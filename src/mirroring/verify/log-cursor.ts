@@ -92,7 +92,9 @@ export class LogCursor {
       throw malformed(offset, 'has an invalid CRC');
     this.#position += batch.sizeBytes;
     if (batch.endOffset <= offset) return;
-    if (batch.baseOffset > offset || (batch.isControl && batch.recordCount === 0)) this.gapOffset = offset;
+    // The cleaner can leave a marker's batch empty, and a restore ends a gap with one that has no producer.
+    const mayReplaceMarker = batch.recordCount === 0 && (batch.isControl || !batch.hasProducerId);
+    if (batch.baseOffset > offset || mayReplaceMarker) this.gapOffset = offset;
     this.#nextOffset = batch.endOffset;
     if (batch.isTransactional && batch.baseOffset < this.#endOffset) this.#checkVisibility(batch);
     const block = await new Promise<RecordBlock>((resolve, reject) =>
