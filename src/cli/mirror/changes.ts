@@ -14,7 +14,13 @@ import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { isCutOver } from './health.ts';
-import { describeMirror, parseTopics, selectTopics, type TopicFlags } from './mirror-session.ts';
+import {
+  describeMirror,
+  parseTopics,
+  selectTopics,
+  type TopicFlags,
+  unverifiedTopics,
+} from './mirror-session.ts';
 import { formatRange, MAX_LINE_LENGTH, printLines } from './output.ts';
 import { hasSource, type SettingFlags, settingsFromFlags } from './settings.ts';
 
@@ -128,6 +134,11 @@ export function deleteMirror(
       throw new BrokerError(
         'MIRROR_IN_USE',
         `mirror ${mirror} has ${listed}; run promote or failover first, or use --delete-topics`,
+      );
+    const unverified = unverifiedTopics(topics.filter(({ phase }) => isWritablePhase(phase)));
+    if (unverified.length > 0)
+      session.note(
+        `warning: ${someNames(unverified)} may lack tombstones, and cannot be verified without the mirror.`,
       );
     const subject = `mirror ${mirror}${readOnly.length > 0 ? ` and ${listed}` : ''}`;
     if (await confirm(flags, `Delete ${subject}`))

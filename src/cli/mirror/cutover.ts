@@ -23,7 +23,14 @@ import type { ConfirmationFlags } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { cutoverReport, failoverLines } from './cutover-report.ts';
-import { describeMirror, parseTopics, Poller, selectTopics, type TopicFlags } from './mirror-session.ts';
+import {
+  describeMirror,
+  parseTopics,
+  Poller,
+  selectTopics,
+  type TopicFlags,
+  unverifiedTopics,
+} from './mirror-session.ts';
 import { printLines, problemLines } from './output.ts';
 import { REMOTE_STORAGE } from './settings.ts';
 
@@ -63,7 +70,14 @@ export async function executeCutover(session: Session, request: CutoverRequest):
   const result = await begin(session, request);
   const outcome = result.isStarted
     ? await awaitCompletion(session, request, before, result)
-    : { status: statusOf(result), topics: selectTopics(before, request.topics), problems: result.problems };
+    : {
+        status: statusOf(result),
+        topics: selectTopics(
+          request.isPreview ? await describeMirror(session, mirror) : before,
+          request.topics,
+        ),
+        problems: result.problems,
+      };
   const isSuccess = outcome.status === 'ready' || outcome.status === 'completed';
   const warnings = isSuccess ? syncWarnings(before, request) : [];
   const problems = [...outcome.problems, ...warnings];
@@ -83,10 +97,10 @@ function withFinalGaps(
   problems: readonly MirrorProblem[],
   topics: readonly MirrorTopicDescription[],
 ): MirrorProblem[] {
-  const names = topics
-    .filter(({ partitions }) => partitions.some(({ unverifiedMs }) => unverifiedMs !== null))
-    .map(({ name }) => name);
-  return [...problems.filter(({ code }) => code !== 'tombstones-unchecked'), ...uncheckedTombstones(names)];
+  return [
+    ...problems.filter(({ code }) => code !== 'tombstones-unchecked'),
+    ...uncheckedTombstones(unverifiedTopics(topics)),
+  ];
 }
 
 async function confirmCutover(

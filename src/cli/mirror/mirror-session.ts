@@ -34,6 +34,12 @@ export function selectTopics(
   return mirror.topics.filter(({ name }) => names === null || selected.has(name));
 }
 
+export function unverifiedTopics(topics: readonly MirrorTopicDescription[]): string[] {
+  return topics
+    .filter(({ partitions }) => partitions.some(({ unverifiedMs }) => unverifiedMs !== null))
+    .map(({ name }) => name);
+}
+
 /** Paces a loop that `--timeout` limits. */
 export class Poller {
   readonly #session: Session;
