@@ -25,7 +25,7 @@ import type { RecordSource, SourceThrottle } from '../record-source.ts';
 import { Sleeper } from '../sleeper.ts';
 import { sourceProducerId } from './source-batches.ts';
 
-const MAX_LISTED_TRANSACTIONS = 200;
+export const MAX_LISTED_TRANSACTIONS = 200;
 const INITIAL_POLL_MS = 10;
 const MAX_POLL_MS = 500;
 

@@ -6,7 +6,7 @@ import { SCHEMA_ID_GAP } from '../../protocol/mirrors/schema-id-gap.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { readLastBatch } from './last-batch.ts';
-import type { MirrorReplica } from './mirror-replica.ts';
+import { MAX_LISTED_TRANSACTIONS, type MirrorReplica } from './mirror-replica.ts';
 import type { SyncTracker } from './sync-tracker.ts';
 
 export function isSealed({ state: { seal }, topic, leaderEpoch }: MirrorReplica): boolean {
@@ -63,8 +63,12 @@ function currentSeal(replica: MirrorReplica, tracker: SyncTracker): MirrorSeal {
   const endOffset = epoch === origin.leaderEpoch ? Math.min(epochEnd, origin.endOffset) : epochEnd;
   // Once markers have been written, the log no longer shows which transactions were open.
   if (stored !== null && endOffset < logEndOffset)
-    return stored.endOffset === endOffset ? stored : { ...stored, leaderEpoch: -1, endOffset };
-  if (stored?.endOffset === endOffset && stored.openTransactionCount === openTransactionCount) return stored;
+    return withOpenTransactions(
+      replica,
+      stored.endOffset === endOffset ? stored : { ...stored, leaderEpoch: -1, endOffset },
+    );
+  if (stored?.endOffset === endOffset && stored.openTransactionCount === openTransactionCount)
+    return withOpenTransactions(replica, stored);
   return {
     generation: topic.generation,
     leaderEpoch: -1,
@@ -74,6 +78,17 @@ function currentSeal(replica: MirrorReplica, tracker: SyncTracker): MirrorSeal {
     openTransactions: replica.openTransactions(),
     openTransactionCount,
   };
+}
+
+/** The previous leader may not have known a transaction whose records are deleted. */
+function withOpenTransactions(replica: MirrorReplica, seal: MirrorSeal): MirrorSeal {
+  const listed = new Set(seal.openTransactions.map(({ sourceProducerId }) => sourceProducerId));
+  const added = replica.openTransactions().filter(({ sourceProducerId }) => !listed.has(sourceProducerId));
+  // A truncated list does not show which ones were counted.
+  if (added.length === 0 || seal.openTransactions.length < seal.openTransactionCount) return seal;
+  const all = [...seal.openTransactions, ...added].sort((a, b) => a.firstOffset - b.firstOffset);
+  const openTransactions = all.slice(0, MAX_LISTED_TRANSACTIONS);
+  return { ...seal, leaderEpoch: -1, openTransactions, openTransactionCount: all.length };
 }
 
 function appendIdGap(replica: MirrorReplica): Steps<string | null> {
