@@ -46,7 +46,9 @@ const REASONS: Readonly<Record<UncomparedRange['reason'], string>> = {
 };
 
 const UNCLEARED: Readonly<Record<Exclude<GapVerdict, 'verified'>, string>> = {
-  failed: 'verification failed. To repair a read-only copy that differs, delete its topic on the destination',
+  failed:
+    'verification failed. To repair a read-only copy that differs, save the records that only it has ' +
+    'and delete its topic on the destination',
   'not-caught-up': 'the mirror had not caught up. Run "status --wait" and verify again',
   'not-on-source': 'the copy has older records than the source, which cannot be compared',
   'overwritten-on-source':
