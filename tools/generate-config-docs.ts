@@ -31,6 +31,7 @@ import { serverConfigs } from '../src/config/tables/server.ts';
 import { shareGroupConfigs } from '../src/config/tables/share-groups.ts';
 import { topicConfigs } from '../src/config/tables/topic.ts';
 import { transactionConfigs } from '../src/config/tables/transactions.ts';
+import { balancerConfigs } from '../src/config/tables/balancer.ts';
 
 /** Path of the generated page. */
 export const PAGE = join(import.meta.dirname, '../docs/reference/configuration.md');
@@ -39,6 +40,7 @@ type Table = Readonly<Record<string, ConfigDefinition>>;
 
 const brokerSections: readonly (readonly [string, Table])[] = [
   ['Odradek-specific settings', odradekConfigs],
+  ['Balancer and maintenance', balancerConfigs],
   ['Listeners and connections', networkConfigs],
   ['General', serverConfigs],
   ['Logs, retention and compaction', logConfigs],

@@ -7,6 +7,8 @@ export type LogEvent =
   | 'acl.decisions_suppressed'
   | 'backup.failed'
   | 'backup.kept'
+  | 'balancer.goal_unmet'
+  | 'balancer.moves_proposed'
   | 'broker.controlled_shutdown_failed'
   | 'broker.controller_request_failed'
   | 'broker.fenced'

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { finishSteps, type Steps, stepsWhile } from '../base/steps.ts';
+import { finishSteps, runSteps, type Steps, stepsWhile } from '../base/steps.ts';
 import type { ControllerApiKey } from '../metadata/channel/controller-apis.ts';
 import type { ControllerRequest, ControllerResult } from '../controller/controller-request.ts';
 import type { Controller } from '../controller/controller.ts';
@@ -235,6 +235,13 @@ export class ActiveController {
     this.#timer = null;
   }
 
+  #runInBackground(steps: Steps<void>): void {
+    runSteps(this.#options.environment.clock, this.#whileLeader(steps), (error) => {
+      if (error !== null) throw error;
+      this.armTimer();
+    });
+  }
+
   *#tick(): Steps<void> {
     const { environment, controller, raftClient, onWork } = this.#options;
     const nowMs = environment.clock.monotonicMs();
@@ -242,8 +249,9 @@ export class ActiveController {
       const deadlineMs = controller.nextDeadlineMs();
       if (deadlineMs === null || deadlineMs > nowMs) break;
       const result = controller.tick(nowMs, environment.clock.wallMs());
+      if (result.background !== undefined) this.#runInBackground(result.background);
       const batches = yield* this.#whileLeader(this.#buildBatches(result));
-      assert(batches !== null, 'the records of a timed task must be splittable into batches');
+      assert(batches !== null, 'the records of a timed task must fit the batch limits');
       this.#appendAll(batches ?? [], internalCause(result));
       // More tasks may be due, but queued requests run first.
       if (result.records.length > 0) break;

@@ -10,6 +10,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/features/metadata-version.ts';
 import {
   ADVERTISED_FEATURES,
+  BALANCER_MARKER,
   MACHINES_MARKER,
   MIRRORS_MARKER,
   PRODUCT_MARKER,
@@ -65,13 +66,17 @@ export class ControllerRegistrar implements MetadataPublisher {
       incarnationId,
       zkMigrationReady: false,
       listeners: endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER, MACHINES_MARKER, MIRRORS_MARKER].map(
-        ({ name, minLevel, maxLevel }) => ({
-          name,
-          minSupportedVersion: minLevel,
-          maxSupportedVersion: maxLevel,
-        }),
-      ),
+      features: [
+        ...ADVERTISED_FEATURES,
+        PRODUCT_MARKER,
+        MACHINES_MARKER,
+        MIRRORS_MARKER,
+        BALANCER_MARKER,
+      ].map(({ name, minLevel, maxLevel }) => ({
+        name,
+        minSupportedVersion: minLevel,
+        maxSupportedVersion: maxLevel,
+      })),
     };
     channel.registerController(request, (errorCode, response) => {
       this.#isInFlight = false;

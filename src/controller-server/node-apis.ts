@@ -12,7 +12,6 @@ import {
 } from '../protocol/messages/allocate-producer-ids.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messages/alter-partition.ts';
 import { MirrorCommandRequest, MirrorCommandResponse } from '../protocol/extensions/mirror-messages.ts';
-import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
@@ -26,11 +25,12 @@ import { stableVersions } from '../protocol/versions.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
 import { type ApiHandler, api } from '../server/dispatch-table.ts';
 import { forward, type ForwardServices } from '../server/forward.ts';
+import { DiskHeartbeatRequest, DiskHeartbeatResponse } from '../protocol/extensions/balancer-messages.ts';
 
 const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] = [
   [ApiKey.ALTER_PARTITION, AlterPartitionRequest, AlterPartitionResponse],
   [ApiKey.BROKER_REGISTRATION, BrokerRegistrationRequest, BrokerRegistrationResponse],
-  [ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest, BrokerHeartbeatResponse],
+  [ApiKey.BROKER_HEARTBEAT, DiskHeartbeatRequest, DiskHeartbeatResponse],
   [ApiKey.ALLOCATE_PRODUCER_IDS, AllocateProducerIdsRequest, AllocateProducerIdsResponse],
   [ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationRequest, ControllerRegistrationResponse],
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS, MirrorCommandRequest, MirrorCommandResponse],

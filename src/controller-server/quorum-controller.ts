@@ -31,6 +31,7 @@ import { MetadataSnapshots, snapshotLimits } from '../quorum/snapshots/metadata-
 import { QuorumAccess } from '../quorum/quorum-access.ts';
 import type { BatchPosition, RaftClient, RaftClientListener } from '../quorum/raft-client.ts';
 import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../quorum/raft-startup.ts';
+import { logBalancerChecks } from './balancer-log.ts';
 
 /**
  * Lifecycle of a `QuorumController`.
@@ -118,6 +119,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       kraftVersion: this.quorum,
       voterIds: () => this.quorum.voters.map(({ voterId }) => voterId),
       wallMs: () => environment.clock.wallMs(),
+      onPlacementChecked: logBalancerChecks(this.#logger),
       onAmbiguousElection: (election) =>
         this.#logger.warn(
           'Cannot tell a new leader epoch from a corrupt one; an unclean election is needed',

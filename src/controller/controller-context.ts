@@ -11,6 +11,7 @@ import type { PartitionRules } from './partitions/partition-change.ts';
 import type { UncleanRecovery } from './partitions/unclean-recovery.ts';
 import { machineOf } from '../metadata/cluster/machines.ts';
 import type { TopicIdPartition } from './partitions/replica-index.ts';
+import { brokersInMaintenance } from './balancing/broker-lists.ts';
 
 /** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {
@@ -81,6 +82,7 @@ export function topicRules(
   return {
     recovery: context.recovery,
     isActive: (brokerId) => isActive(context, brokerId),
+    maintenance: brokersInMaintenance(context.state.image),
     machineOf: (brokerId) => machineOf(cluster, brokerId),
     metadataVersion: features.metadataVersion,
     elrEnabled: features.level(ELR_FEATURE) > 0,

@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
+import type { Steps } from '../base/steps.ts';
 
 export interface ControllerRequest<K extends ControllerApiKey = ControllerApiKey> {
   readonly apiKey: K;
@@ -32,6 +33,8 @@ export interface ControllerResult<R> {
   readonly reason?: string;
   /** Why a mirror keeps a node from registering. It is logged, since a broker receives only an error code. */
   readonly nodeRejection?: string;
+  /** Work that a timed task leaves to run beside the requests. The next deadline may change when it ends. */
+  readonly background?: Steps<void>;
   readonly response: R;
 }
 

@@ -43,6 +43,10 @@ import { createPartitions, createTopics, deleteTopics } from './topics/topic-req
 import { alterReassignments, listReassignments } from './partitions/reassignment-requests.ts';
 import { RemovedWorkerSweeper } from './cluster/removed-workers.ts';
 import { handleMirrorCommand } from './mirrors/handle-command.ts';
+import { Balancer, type CheckListener } from './balancing/balancer.ts';
+import { MaintenanceElections } from './balancing/maintenance-elections.ts';
+import { ThrottleSweeper } from './balancing/throttles.ts';
+import type { BalancerStatus } from '../placement/balancer-status.ts';
 
 export interface ControllerOptions {
   readonly clusterId: string;
@@ -57,6 +61,7 @@ export interface ControllerOptions {
   /** If omitted, the timestamps of mirrors are 0. */
   readonly wallMs?: () => number;
   readonly onAmbiguousElection?: AmbiguityListener;
+  readonly onPlacementChecked?: CheckListener;
 }
 
 const FIXED_KRAFT_VERSION: KraftVersionSource = {
@@ -90,6 +95,11 @@ export class Controller {
   readonly #elections: PeriodicElections;
   readonly #tokenSweeper: ExpiredTokenSweeper;
   readonly #workerSweeper: RemovedWorkerSweeper;
+  readonly #maintenance: MaintenanceElections;
+  readonly #throttleSweeper: ThrottleSweeper;
+  readonly #onPlacementChecked: CheckListener | undefined;
+  /** Null unless this controller is active. */
+  #balancer: Balancer | null = null;
 
   constructor(options: ControllerOptions) {
     this.#colocatedBrokerId = options.colocatedBrokerId;
@@ -112,6 +122,9 @@ export class Controller {
     this.#elections = new PeriodicElections(this.#context);
     this.#tokenSweeper = new ExpiredTokenSweeper(this.#context);
     this.#workerSweeper = new RemovedWorkerSweeper(this.#context);
+    this.#maintenance = new MaintenanceElections(this.#context);
+    this.#throttleSweeper = new ThrottleSweeper(this.#context);
+    this.#onPlacementChecked = options.onPlacementChecked;
   }
 
   get isActive(): boolean {
@@ -187,6 +200,9 @@ export class Controller {
     this.#context.recovery.reset(nowMs);
     this.#context.pendingElections.clear();
     this.#tokenSweeper.restart(nowMs);
+    this.#maintenance.restart();
+    this.#throttleSweeper.restart();
+    this.#balancer = new Balancer(this.#context, nowMs, this.#onPlacementChecked);
     const { image, transactionStartOffset } = this.#state;
     this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
     const abortRecords = transactionStartOffset === null ? [] : [abortRecord()];
@@ -217,6 +233,12 @@ export class Controller {
 
   deactivate(): void {
     this.#active = false;
+    this.#balancer = null;
+  }
+
+  /** Null unless this controller is active. */
+  balancerStatus(nowMs: number): BalancerStatus | null {
+    return this.#balancer?.status(nowMs) ?? null;
   }
 
   /** Handles a request. The state does not change until the returned records are replayed. */
@@ -253,8 +275,7 @@ export class Controller {
     const workerRecords = this.#workerSweeper.run();
     if (workerRecords !== null) return { records: workerRecords, reason: 'worker removed', response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
-    if (deadlineMs === null || deadlineMs > nowMs)
-      return { records: continueElections(this.#context), reason: 'broker unfenced', response: null };
+    if (deadlineMs === null || deadlineMs > nowMs) return this.#runDeferrableTask(nowMs);
     // A timer that is more than half a session timeout late means that the controller itself stalled and may
     // have unread heartbeats, so do not fence. A deadline of 0 or less is not a session expiry; it means that
     // a shutdown or fencing is due immediately.
@@ -267,6 +288,22 @@ export class Controller {
       return { records: shutdownRecords, reason: 'controlled shutdown', response: null };
     const fencingRecords = fenceStaleBrokers(this.#context, nowMs);
     return { records: fencingRecords, reason: 'broker session expired', response: null };
+  }
+
+  /** Runs a task that fencing and shutdowns take precedence over. */
+  #runDeferrableTask(nowMs: number): ControllerResult<null> {
+    if (this.#context.pendingElections.size > 0)
+      return { records: continueElections(this.#context), reason: 'broker unfenced', response: null };
+    const elections = this.#maintenance.run();
+    if (elections !== null) return { records: elections, reason: 'maintenance mode', response: null };
+    // The balancer goes first, so that a throttle is not reverted between two of its moves.
+    return (
+      this.#balancer?.run(nowMs) ?? {
+        records: this.#throttleSweeper.run(nowMs) ?? [],
+        isAtomic: true,
+        response: null,
+      }
+    );
   }
 
   /**
@@ -292,6 +329,9 @@ export class Controller {
       this.#elections.nextDeadlineMs(),
       this.#tokenSweeper.nextDeadlineMs(),
       this.#workerSweeper.nextDeadlineMs(),
+      this.#maintenance.nextDeadlineMs(),
+      this.#throttleSweeper.nextDeadlineMs(),
+      this.#balancer?.nextDeadlineMs() ?? Infinity,
     );
   }
 
@@ -301,6 +341,28 @@ export class Controller {
    */
   checkInvariants(): void {
     this.#state.checkInvariants();
+  }
+
+  #heartbeat(
+    request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
+    nowMs: number,
+  ): ControllerResult<unknown> {
+    const result = processBrokerHeartbeat(this.#context, request, nowMs);
+    const wantsDiskReport =
+      result.response.errorCode === ErrorCode.NONE &&
+      this.#balancer?.onHeartbeat(request.brokerId, request.diskReport ?? null);
+    return wantsDiskReport ? { ...result, response: { ...result.response, wantsDiskReport } } : result;
+  }
+
+  *#listReassignments(
+    request: ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['request'],
+    nowMs: number,
+  ): Steps<ControllerResult<unknown>> {
+    const result = yield* listReassignments(this.#context, request);
+    if (request.checkPlacement) this.#balancer?.requestCheck(nowMs);
+    if (!request.includeBalancer) return result;
+    const balancer = Buffer.from(JSON.stringify(this.balancerStatus(nowMs)));
+    return { ...result, response: { ...result.response, balancer } };
   }
 
   *#dispatch(request: AnyRequest, nowMs: number): Steps<ControllerResult<unknown>> {
@@ -331,7 +393,7 @@ export class Controller {
       case ApiKey.ALTER_PARTITION_REASSIGNMENTS:
         return yield* alterReassignments(context, request.body);
       case ApiKey.LIST_PARTITION_REASSIGNMENTS:
-        return yield* listReassignments(context, request.body);
+        return yield* this.#listReassignments(request.body, nowMs);
       case ApiKey.ALTER_CLIENT_QUOTAS:
         return alterClientQuotas(context, request.body);
       case ApiKey.ALTER_USER_SCRAM_CREDENTIALS:
@@ -343,7 +405,7 @@ export class Controller {
       case ApiKey.BROKER_REGISTRATION:
         return registerBroker(context, request.body, request.apiVersion, nowMs);
       case ApiKey.BROKER_HEARTBEAT:
-        return processBrokerHeartbeat(context, request.body, nowMs);
+        return this.#heartbeat(request.body, nowMs);
       case ApiKey.UNREGISTER_BROKER:
         return unregisterBroker(context, request.body);
       case ApiKey.ALLOCATE_PRODUCER_IDS:

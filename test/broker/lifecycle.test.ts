@@ -68,6 +68,7 @@ function createFixture() {
     monotonicMs: () => clock.monotonicMs(),
     metadataOffset: () => 42,
     offlineDirectoryIds: () => [],
+    measureDisks: () => undefined,
     cordonedDirectoryIds: () => [],
     logger: nullLogger,
   });

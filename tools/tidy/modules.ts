@@ -13,12 +13,13 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
   log: ['config', 'io', 'records'],
   raft: ['protocol'],
   metadata: ['protocol', 'config'],
-  controller: ['protocol', 'config', 'metadata'],
+  placement: [],
+  controller: ['protocol', 'config', 'metadata', 'placement'],
   replication: ['io', 'protocol', 'records', 'log', 'metadata', 'config'],
   tiering: ['config', 'io', 'protocol', 'records', 'log', 'replication'],
   coordinator: ['protocol', 'records', 'metadata', 'config'],
   security: ['io', 'protocol', 'metadata', 'config'],
-  client: ['io', 'protocol', 'records', 'security'],
+  client: ['io', 'protocol', 'records', 'security', 'placement'],
   mirroring: [
     'config',
     'io',
@@ -163,7 +164,7 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
   ],
   schema: [],
   'topic-data': ['io', 'protocol', 'records', 'client', 'schema'],
-  gateway: ['config', 'io', 'protocol', 'records', 'security', 'client', 'schema', 'topic-data'],
+  gateway: ['config', 'io', 'protocol', 'records', 'security', 'client', 'schema', 'topic-data', 'placement'],
   embedded: ['config', 'io', 'protocol', 'records', 'security', 'server', 'client', 'node', 'gateway'],
   cli: [
     'config',
@@ -180,11 +181,12 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'topic-data',
     'gateway',
     'embedded',
+    'placement',
   ],
 };
 
 /** Modules that must not use async, clocks or I/O. */
-export const PURE_MODULES: readonly string[] = ['raft', 'controller', 'coordinator'];
+export const PURE_MODULES: readonly string[] = ['raft', 'placement', 'controller', 'coordinator'];
 
 /** The only folders that may call operating system APIs: the port implementations and process support. */
 export const SYSTEM_FOLDERS: readonly string[] = ['src/io/node/', 'src/io/process/'];

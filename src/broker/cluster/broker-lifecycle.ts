@@ -23,12 +23,14 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
 import {
   ADVERTISED_FEATURES,
+  BALANCER_MARKER,
   LOG_REPORTS_MARKER,
   MIRRORS_MARKER,
 } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
+import type { DiskReport } from '../../protocol/extensions/balancer-messages.ts';
 
 /** Backoff after a retriable failure. */
 const RETRY_MS = 100;
@@ -67,6 +69,8 @@ export interface BrokerLifecycleOptions {
   readonly metadataOffset: () => number;
   readonly offlineDirectoryIds: () => readonly Uuid[];
   readonly cordonedDirectoryIds: () => readonly Uuid[];
+  /** `done` is called asynchronously, with null on failure or once `isWanted` is false. */
+  readonly measureDisks: (isWanted: () => boolean, done: (report: DiskReport | null) => void) => void;
   readonly logger: Logger;
 }
 
@@ -100,6 +104,9 @@ export class BrokerLifecycle implements MetadataPublisher {
   /** After heartbeats resume, the local metadata is considered stale until this time. */
   #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
   #isReregistering = false;
+  #isMeasuringDisks = false;
+  /** For the next heartbeat. */
+  #diskReport: DiskReport | null = null;
   /** Error from the last registration or heartbeat. */
   #lastError: ErrorCode = ErrorCode.NONE;
   #onStartupComplete: ((error: BrokerError | null) => void) | null = null;
@@ -267,7 +274,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       clusterId: options.clusterId,
       incarnationId: options.incarnationId,
       listeners: options.endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER]
+      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER, BALANCER_MARKER]
         .map(({ name, minLevel, maxLevel }) => ({
           name,
           minSupportedVersion: minLevel,
@@ -383,7 +390,9 @@ export class BrokerLifecycle implements MetadataPublisher {
       wantShutDown: this.#state === 'shutting-down',
       offlineLogDirs: [...this.#options.offlineDirectoryIds()],
       cordonedLogDirs: this.#cordonedDirs(),
+      diskReport: this.#diskReport,
     };
+    this.#diskReport = null;
     this.#sentCordonedDirs = request.cordonedLogDirs ?? this.#sentCordonedDirs;
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {
@@ -414,8 +423,22 @@ export class BrokerLifecycle implements MetadataPublisher {
         else this.#scheduleTick(RETRY_MS);
       } else {
         this.#updateFencedState(response.isFenced ?? true);
+        if (response.wantsDiskReport) this.#reportDisks();
       }
     });
+  }
+
+  #reportDisks(): void {
+    if (this.#isMeasuringDisks || this.#diskReport !== null) return;
+    this.#isMeasuringDisks = true;
+    this.#options.measureDisks(
+      () => this.#state === 'active',
+      (report) => {
+        this.#isMeasuringDisks = false;
+        this.#diskReport = report;
+        if (report !== null) this.heartbeatNow();
+      },
+    );
   }
 
   #updateFencedState(isFenced: boolean): void {

@@ -16,7 +16,6 @@ import {
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../../protocol/messages/alter-partition.ts';
 import { MirrorCommandRequest, MirrorCommandResponse } from '../../protocol/extensions/mirror-messages.ts';
-import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
@@ -29,14 +28,6 @@ import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
 } from '../../protocol/messages/create-partitions.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/list-partition-reassignments.ts';
 import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
 import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
 import {
@@ -79,6 +70,14 @@ import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/me
 import { wrapInEnvelope } from './envelope.ts';
 import type { ControllerLocation, ControllerRequestSender } from './controller-request-sender.ts';
 import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
+import {
+  BalancerStatusRequest,
+  BalancerStatusResponse,
+  DiskHeartbeatRequest,
+  DiskHeartbeatResponse,
+  ThrottledReassignmentsRequest,
+  ThrottledReassignmentsResponse,
+} from '../../protocol/extensions/balancer-messages.ts';
 
 /** Request and response codecs for each controller API. */
 const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
@@ -97,13 +96,10 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
     IncrementalAlterConfigsResponse,
   ),
   [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: defineCall(
-    AlterPartitionReassignmentsRequest,
-    AlterPartitionReassignmentsResponse,
+    ThrottledReassignmentsRequest,
+    ThrottledReassignmentsResponse,
   ),
-  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: defineCall(
-    ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse,
-  ),
+  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: defineCall(BalancerStatusRequest, BalancerStatusResponse),
   [ApiKey.ALTER_CLIENT_QUOTAS]: defineCall(AlterClientQuotasRequest, AlterClientQuotasResponse),
   [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: defineCall(
     AlterUserScramCredentialsRequest,
@@ -112,7 +108,7 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.ALTER_PARTITION]: defineCall(AlterPartitionRequest, AlterPartitionResponse),
   [ApiKey.UPDATE_FEATURES]: defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse),
   [ApiKey.BROKER_REGISTRATION]: defineCall(BrokerRegistrationRequest, BrokerRegistrationResponse),
-  [ApiKey.BROKER_HEARTBEAT]: defineCall(BrokerHeartbeatRequest, BrokerHeartbeatResponse),
+  [ApiKey.BROKER_HEARTBEAT]: defineCall(DiskHeartbeatRequest, DiskHeartbeatResponse),
   [ApiKey.UNREGISTER_BROKER]: defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse),
   [ApiKey.ALLOCATE_PRODUCER_IDS]: defineCall(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
   [ApiKey.CONTROLLER_REGISTRATION]: defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse),

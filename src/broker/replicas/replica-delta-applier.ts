@@ -143,7 +143,10 @@ export class ReplicaDeltaApplier {
       if (resource.type === ConfigResourceType.TOPIC) {
         const topic = this.#registry.topicByName(resource.name);
         if (topic !== undefined) yield* this.#applyTopicConfig(topic, image);
-      } else if (resource.type === ConfigResourceType.BROKER) {
+      } else if (
+        resource.type === ConfigResourceType.BROKER &&
+        ['', String(this.#options.localId)].includes(resource.name)
+      ) {
         // Broker configs provide the defaults of every topic.
         for (const topic of this.#registry.topics()) {
           yield* this.#applyTopicConfig(topic, image);

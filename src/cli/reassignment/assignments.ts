@@ -2,7 +2,7 @@
 import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import { listOngoingReassignments, type OngoingReassignment } from '../../client/admin/reassignments.ts';
 import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
-import type { PartitionState } from '../../client/placement/placement.ts';
+import type { PartitionState } from '../../placement/placement.ts';
 import type { Session } from '../session.ts';
 
 /** Some partitions, or null for all. */

@@ -8,7 +8,7 @@ import {
   type PartitionReassignment,
 } from '../../client/admin/reassignments.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import type { PartitionPlacement } from '../../placement/placement.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { showProgress } from '../output/progress.ts';
 import { pluralize } from '../../base/units.ts';

@@ -1,7 +1,7 @@
 import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
-import { DiskUsage } from '../../client/placement/disk-usage.ts';
-import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
+import { DiskUsage } from '../../client/admin/disk-usage.ts';
+import type { PartitionPlacement, PartitionState } from '../../placement/placement.ts';
 import { formatTable } from '../output/table.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';

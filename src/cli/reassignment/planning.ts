@@ -1,8 +1,8 @@
 /** Feeds the placement planner with the state of a cluster. */
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
-import { DiskUsage } from '../../client/placement/disk-usage.ts';
-import { planPlacement } from '../../client/placement/placement-plan.ts';
-import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
+import { DiskUsage } from '../../client/admin/disk-usage.ts';
+import { planReassignments } from '../../client/admin/reassignment-plan.ts';
+import type { PartitionPlacement, PartitionState } from '../../placement/placement.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
@@ -60,5 +60,5 @@ export function planForBrokers(
     );
   const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
   const partitions = current.map((entry) => ({ ...entry, sizeBytes: usage.sizeBytes(entry) }));
-  return planPlacement(partitions, { brokers, machines: machinesById(registered), replicationFactor });
+  return planReassignments(partitions, { brokers, machines: machinesById(registered), replicationFactor });
 }

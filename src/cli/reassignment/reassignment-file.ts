@@ -1,7 +1,7 @@
 /** Reads and writes the JSON files of kafka-reassign-partitions.sh. */
 import { partitionKey } from '../../base/partition-key.ts';
 import type { ReplicaLogDir } from '../../client/admin/replica-log-dirs.ts';
-import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import type { PartitionPlacement } from '../../placement/placement.ts';
 import { UsageError } from '../command-options.ts';
 import { readTextFile } from '../text-file.ts';
 

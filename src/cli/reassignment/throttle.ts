@@ -1,5 +1,5 @@
 /** Sets and removes the replication throttle of a reassignment. */
-import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import type { PartitionPlacement } from '../../placement/placement.ts';
 import { listOngoingReassignments } from '../../client/admin/reassignments.ts';
 import {
   applyThrottle,

@@ -1,6 +1,6 @@
 import { describeBrokers } from '../../client/admin/cluster-description.ts';
 import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
-import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import type { PartitionPlacement } from '../../placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
 import { type ConnectionFlags, UsageError, parseBytes, parseInteger } from '../command-options.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';

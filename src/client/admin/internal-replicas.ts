@@ -1,7 +1,7 @@
 import type { Admin } from './admin.ts';
 import { describeConfigs, ResourceType } from './configs.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
-import type { PartitionPlacement } from '../placement/placement.ts';
+import type { PartitionPlacement } from '../../placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
 
 /** An internal topic whose replication factor is lower than the brokers' config requires. */

@@ -1,25 +1,18 @@
 import { ErrorCode } from '../../base/errors.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/list-partition-reassignments.ts';
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
+import {
+  BalancerStatusRequest,
+  BalancerStatusResponse,
+  ThrottledReassignmentsRequest,
+  ThrottledReassignmentsResponse,
+} from '../../protocol/extensions/balancer-messages.ts';
+import type { ListPartitionReassignmentsResponse } from '../../protocol/messages/list-partition-reassignments.ts';
 
-export const ALTER_REASSIGNMENTS = defineCall(
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-);
-export const LIST_REASSIGNMENTS = defineCall(
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-);
+export const ALTER_REASSIGNMENTS = defineCall(ThrottledReassignmentsRequest, ThrottledReassignmentsResponse);
+export const LIST_REASSIGNMENTS = defineCall(BalancerStatusRequest, BalancerStatusResponse);
 
 const TIMEOUT_MS = 30_000;
 /**

@@ -10,25 +10,12 @@ import {
 } from './configs.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
 import { listOngoingReassignments } from './reassignments.ts';
-
-const THROTTLED_RATE_CONFIGS = [
-  'leader.replication.throttled.rate',
-  'follower.replication.throttled.rate',
-] as const;
-const THROTTLED_REPLICAS_CONFIGS = [
-  'leader.replication.throttled.replicas',
-  'follower.replication.throttled.replicas',
-] as const;
-/** Maximum length of a config value. A longer replica list is replaced with `*`. */
-const MAX_VALUE_LENGTH = 32_767;
-
-/** A partition that a reassignment replicates to new brokers. */
-export interface ReplicaMove extends TopicPartition {
-  /** The source brokers. */
-  readonly from: readonly number[];
-  /** The destination brokers. */
-  readonly to: readonly number[];
-}
+import {
+  formatThrottledReplicas,
+  type ReplicaMove,
+  THROTTLED_RATE_CONFIGS,
+  THROTTLED_REPLICAS_CONFIGS,
+} from '../../placement/throttle-configs.ts';
 
 /**
  * Returns the sources and destinations of both ongoing and planned reassignments.
@@ -122,15 +109,6 @@ export async function planThrottle(
  */
 export async function applyThrottle(admin: Admin, configs: readonly ThrottleConfig[]): Promise<void> {
   await setConfigs(admin, configs, ({ values }) => values[0] ?? null);
-}
-
-/**
- * Formats a topic's `*.replication.throttled.replicas` value. Falls back to `*` if the list is too long,
- * which is safe because in-sync replicas are never throttled.
- */
-export function formatThrottledReplicas(moves: readonly ReplicaMove[], side: 'from' | 'to'): string {
-  const text = moves.flatMap((move) => move[side].map((id) => `${move.partition}:${id}`)).join();
-  return text.length <= MAX_VALUE_LENGTH ? text : '*';
 }
 
 /**

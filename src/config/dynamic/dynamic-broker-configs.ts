@@ -12,6 +12,7 @@ import { RESTART_REQUIRED_CONFIGS } from '../validation/ignored-configs.ts';
 import type { Setting, Settings } from '../settings.ts';
 import { isStoreLocationConfig, storePathProblem } from './keystore-paths.ts';
 import { defaultRetentionProblem } from '../remote/retention-rules.ts';
+import { balancerConfigs } from '../tables/balancer.ts';
 
 /** The unparsed configs of one resource. */
 export interface RawConfigs extends Iterable<readonly [string, string]> {
@@ -172,6 +173,8 @@ export function dynamicConfigProblem(scope: ConfigScope, name: string, text: str
   if (baseName === undefined) {
     if (definition?.updateMode === 'read-only') return `Cannot update these configs dynamically: ${name}`;
     if (RESTART_REQUIRED_CONFIGS.has(name)) return restartRequiredMessage(name);
+    if (scope === 'one-broker' && Object.hasOwn(balancerConfigs, name))
+      return `${name} can be set only as a cluster default`;
     if (KEYSTORE_CONFIGS.has(name)) {
       return `These security configs can be dynamically updated only per-listener using the listener prefix: ${name}`;
     }

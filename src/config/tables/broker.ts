@@ -10,6 +10,7 @@ import { securityConfigs } from './security.ts';
 import { serverConfigs } from './server.ts';
 import { shareGroupConfigs } from './share-groups.ts';
 import { transactionConfigs } from './transactions.ts';
+import { balancerConfigs } from './balancer.ts';
 
 /** All broker configs of Kafka 4.4, and those that it has removed since 4.2, by name. */
 export const kafkaBrokerConfigs = {
@@ -26,7 +27,7 @@ export const kafkaBrokerConfigs = {
 };
 
 /** All broker configs: Kafka's plus the Odradek-specific ones. */
-export const brokerConfigs = { ...kafkaBrokerConfigs, ...odradekConfigs };
+export const brokerConfigs = { ...kafkaBrokerConfigs, ...odradekConfigs, ...balancerConfigs };
 
 export type BrokerConfigName = keyof typeof brokerConfigs;
 

@@ -115,3 +115,10 @@ export const pathPrefix: Rule = {
     'a path such as /kafka, made of letters, digits and the characters _ - . ~, with no trailing slash',
   accepts: (value) => typeof value === 'string' && /^(\/[\w~-][\w.~-]*)*$/.test(value),
 };
+
+/** Accepts only the canonical form of an ID, because SUBTRACT compares list elements as strings. */
+export const brokerIds: Rule = {
+  notation: '[brokerId],...',
+  allowed: 'a list of broker IDs',
+  accepts: (value) => Array.isArray(value) && value.every((id) => /^(0|[1-9]\d{0,9})$/.test(id)),
+};

@@ -25,6 +25,8 @@ import {
 import { changePartition, bumpLeaderEpoch } from '../partitions/partition-change.ts';
 import type { TopicIdPartition } from '../partitions/replica-index.ts';
 import { machineCount } from '../../metadata/cluster/machines.ts';
+import { unlistBrokers } from '../balancing/broker-lists.ts';
+import { DRAIN_CONFIG, MAINTENANCE_CONFIG } from '../../placement/balancer-status.ts';
 
 /** A broker state change that affects partitions. A broker id is null if it does not apply. */
 interface BrokerChange {
@@ -221,19 +223,20 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
   const partitions = distinct([...index.withIsrMember(broker.id), ...index.iterateWithElrMember(broker.id)]);
   return [
     ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
-    ...uncordonWorker(context, broker),
+    ...clearRestrictions(context, broker.id),
     metadataRecord('UnregisterBrokerRecord', { brokerId: broker.id, brokerEpoch: broker.epoch }),
   ];
 }
 
-/** The cordon that drained a worker would otherwise apply again when the node grows and reuses its ID. */
-function uncordonWorker(
-  { state }: ControllerContext,
-  { id, machineId }: BrokerRegistration,
-): MetadataRecord[] {
+/** A cordon, a drain or maintenance would otherwise apply to the next broker that uses the ID. */
+function clearRestrictions({ state: { image } }: ControllerContext, id: number): MetadataRecord[] {
+  const records = [DRAIN_CONFIG, MAINTENANCE_CONFIG].flatMap((list) =>
+    unlistBrokers(image, list, new Set([id])),
+  );
   const [resourceType, resourceName, name] = [ConfigResourceType.BROKER, String(id), 'cordoned.log.dirs'];
-  if (id === machineId || !state.image.configs.of(resourceType, resourceName).has(name)) return [];
-  return [metadataRecord('ConfigRecord', { resourceType, resourceName, name, value: null })];
+  if (image.configs.of(resourceType, resourceName).has(name))
+    records.push(metadataRecord('ConfigRecord', { resourceType, resourceName, name, value: null }));
+  return records;
 }
 
 /**

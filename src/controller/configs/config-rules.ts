@@ -19,6 +19,8 @@ import {
   validateTopicConfigs,
 } from '../../config/topic-config.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
+import type { BalancerMode } from '../../placement/balancer-status.ts';
+import type { BalanceLimits } from '../../placement/placement.ts';
 
 /** Protocol codes for the source of a config value. */
 const ConfigSource = {
@@ -37,6 +39,18 @@ export interface DescribedConfig {
   readonly configSource: number;
   readonly readOnly: boolean;
   readonly isSensitive: boolean;
+}
+
+/** The `odradek.balancer.*` settings. */
+export interface BalancerSettings {
+  readonly mode: BalancerMode;
+  readonly intervalMs: number;
+  readonly healDelayMs: number;
+  readonly settleDelayMs: number;
+  readonly maxMovesPerBroker: number;
+  /** Null for no throttle. */
+  readonly bytesPerSecond: number | null;
+  readonly limits: BalanceLimits;
 }
 
 export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
@@ -95,6 +109,24 @@ export class ConfigRules {
   get leaderImbalanceIntervalMs(): number | null {
     if (!this.#brokerConfig.get('auto.leader.rebalance.enable')) return null;
     return this.#brokerConfig.get('leader.imbalance.check.interval.seconds') * 1000;
+  }
+
+  balancer(configs: ConfigurationsImage): BalancerSettings {
+    const config = effectiveBrokerConfig(this.#dynamic, configs);
+    const bytesPerSecond = config.get('odradek.balancer.throttle.bytes.per.second');
+    return {
+      mode: config.get('odradek.balancer.mode') as BalancerMode,
+      intervalMs: config.get('odradek.balancer.interval.ms'),
+      healDelayMs: config.get('odradek.balancer.heal.delay.ms'),
+      settleDelayMs: config.get('odradek.balancer.settle.delay.ms'),
+      maxMovesPerBroker: config.get('odradek.balancer.max.moves.per.broker'),
+      bytesPerSecond: bytesPerSecond < 0 ? null : Math.min(bytesPerSecond, Number.MAX_SAFE_INTEGER),
+      limits: {
+        toleranceShare: config.get('odradek.balancer.tolerance.percent') / 100,
+        toleranceBytes: config.get('odradek.balancer.tolerance.bytes'),
+        maxDiskShare: config.get('odradek.balancer.disk.max.percent') / 100,
+      },
+    };
   }
 
   get isRemoteStorageEnabled(): boolean {

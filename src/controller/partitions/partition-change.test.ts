@@ -55,6 +55,7 @@ function changedFields(change: Change): Record<string, unknown> | null {
     minIsr,
     election,
     recovery: new UncleanRecovery(state),
+    maintenance: [],
     machineOf: (id: number) => id,
     isActive: (id: number) => active.includes(id),
     isAcceptableLeader: (id: number) => active.includes(id),

@@ -49,6 +49,8 @@ export interface PartitionRules {
   readonly minIsr: number;
   readonly election: Election;
   readonly recovery: UncleanRecovery;
+  /** The brokers in maintenance. */
+  readonly maintenance: readonly number[];
   readonly machineOf: (brokerId: number) => number;
   /** Whether the broker is unfenced and is not shutting down. */
   readonly isActive: (brokerId: number) => boolean;
@@ -74,6 +76,8 @@ type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord[
  * 4. If both the ISR and the ELR are empty, the most complete replica (see `UncleanRecovery`), or the last
  *    known leader if the logs cannot be compared.
  * 5. The most complete available replica, in an unclean election.
+ *
+ * Among candidates 1 to 3, brokers in maintenance come last.
  */
 export function changePartition(
   topicId: Uuid,
@@ -201,11 +205,13 @@ function electLeader(
   const isValidLeader = (replica: number) =>
     (isr.length > 0 ? isr.includes(replica) : elr.includes(replica)) && rules.isAcceptableLeader(replica);
   const [preferred] = partition.replicas;
-  if (rules.election === 'preferred' && preferred !== undefined && isValidLeader(preferred)) {
-    return { leader: preferred, unclean: false };
-  }
-  if (isValidLeader(partition.leader)) return { leader: partition.leader, unclean: false };
-  const cleanLeader = partition.replicas.find(isValidLeader);
+  const firstOf = (isCandidate: (replica: number) => boolean): number | undefined => {
+    if (rules.election === 'preferred' && preferred !== undefined && isCandidate(preferred)) return preferred;
+    return isCandidate(partition.leader) ? partition.leader : partition.replicas.find(isCandidate);
+  };
+  const cleanLeader =
+    firstOf((replica) => isValidLeader(replica) && !rules.maintenance.includes(replica)) ??
+    firstOf(isValidLeader);
   if (cleanLeader !== undefined) return { leader: cleanLeader, unclean: false };
   let chosen = isr.length === 0 && elr.length === 0 ? recoverLeader(candidates, rules) : null;
   if (rules.election === 'unclean') chosen ??= rules.recovery.chooseAvailable(candidates);

@@ -3,7 +3,6 @@ import { partitionKey } from '../../base/partition-key.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
@@ -17,6 +16,7 @@ import { type ApiError, apiError, type ControllerResult } from '../controller-re
 import { changePartition, type PartitionTarget } from './partition-change.ts';
 import { defaultDirectory, validateReplicas } from '../topics/partition-records.ts';
 import { isReassigning, revertReassignment, startReassignment, targetReplicas } from './reassignment.ts';
+import { OperatorChanges } from '../balancing/operator-changes.ts';
 
 type AlterRequest = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['request'];
 type AlterResponse = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['response'];
@@ -36,7 +36,7 @@ export function* alterReassignments(
   context: ControllerContext,
   request: AlterRequest,
 ): Steps<ControllerResult<AlterResponse>> {
-  const records: MetadataRecord[] = [];
+  const changes = new OperatorChanges(context.state.image);
   const responses: AlterResponse['responses'][number][] = [];
   const seen = new Set<string>();
   for (const { name, partitions } of request.topics) {
@@ -51,7 +51,7 @@ export function* alterReassignments(
             partitionIndex,
             replicas,
             request.allowReplicationFactorChange,
-            records,
+            changes,
           );
       seen.add(key);
       partitionResponses.push({ partitionIndex, ...outcome });
@@ -59,27 +59,27 @@ export function* alterReassignments(
     }
     responses.push({ name, partitions: partitionResponses });
   }
+  const { throttleBytesPerSecond = 0 } = request;
+  const records = yield* changes.finish(throttleBytesPerSecond);
   const response = {
     throttleTimeMs: 0,
     allowReplicationFactorChange: request.allowReplicationFactorChange,
     errorCode: ErrorCode.NONE,
     errorMessage: null,
     responses,
+    acceptedThrottle: throttleBytesPerSecond > 0,
   };
   return { records, isAtomic: true, response };
 }
 
-/**
- * Starts a reassignment, or cancels it if `replicas` is null, and appends the change record, if any, to
- * `records`.
- */
+/** Starts a reassignment, or cancels it if `replicas` is null, and adds the result to `changes`. */
 function alterReassignment(
   context: ControllerContext,
   name: string,
   partitionId: number,
   replicas: readonly number[] | null,
   allowReplicationFactorChange: boolean,
-  records: MetadataRecord[],
+  changes: OperatorChanges,
 ): ApiError {
   const topic = context.state.image.topics.byName(name);
   if (topic === undefined)
@@ -101,7 +101,7 @@ function alterReassignment(
     election: replicas === null ? rules.election : 'online',
     isAcceptableLeader: acceptableLeaderPredicate(context, partition),
   });
-  if (record !== null) records.push(record);
+  changes.add(topic, partitionId, record);
   return apiError(ErrorCode.NONE);
 }
 
@@ -119,6 +119,15 @@ function reassignmentTarget(
     const message = `The replication factor is changed from ${replicationFactor} to ${replicas.length}`;
     return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);
   }
+  return targetFor(context, partition, replicas);
+}
+
+/** Returns the change that starts moving a partition to `replicas`, which are not validated. */
+export function targetFor(
+  context: ControllerContext,
+  partition: PartitionRegistration,
+  replicas: readonly number[],
+): PartitionTarget {
   const assignment = startReassignment(partition, replicas);
   const added = replicas.filter((replica) => !partition.replicas.includes(replica));
   const directories = new Map<number, Uuid>(

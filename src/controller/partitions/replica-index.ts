@@ -6,6 +6,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/topics/topics-image.ts';
 import { type MemberSet, MemberSetBuilder, membersOf } from './member-set.ts';
+import { isReassigning } from './reassignment.ts';
 
 export interface TopicIdPartition {
   readonly topicId: Uuid;
@@ -17,6 +18,8 @@ const PARTITIONS_PER_STEP = 64;
 
 /** Pseudo broker id for partitions whose leader is not the preferred replica. */
 const IMBALANCED = -2;
+/** Pseudo broker id for partitions that are being reassigned. */
+const REASSIGNING = -3;
 
 type PartitionsByTopic = PersistentMap<Uuid, MemberSet>;
 
@@ -28,8 +31,8 @@ const NO_PARTITIONS: PartitionsByTopic = PersistentMap.empty();
  */
 export class ReplicaIndex {
   /**
-   * Partitions by ISR member. Leaderless partitions are also listed under `NO_LEADER`, and partitions with a
-   * non-preferred leader under `IMBALANCED`.
+   * Partitions by ISR member. Leaderless partitions are also listed under `NO_LEADER`, and others under the
+   * pseudo broker ids.
    */
   readonly #isr: TimelineMap<number, PartitionsByTopic>;
   /** Partitions by ELR member. */
@@ -70,6 +73,31 @@ export class ReplicaIndex {
   /** Iterates over a snapshot of the partitions whose leader is not the preferred replica. */
   iterateImbalanced(): IterableIterator<TopicIdPartition> {
     return iteratePartitions(this.#isr.get(IMBALANCED));
+  }
+
+  iterateReassigning(): IterableIterator<TopicIdPartition> {
+    return iteratePartitions(this.#isr.get(REASSIGNING));
+  }
+
+  get hasReassignments(): boolean {
+    return this.#isr.has(REASSIGNING);
+  }
+
+  hasReassignmentIn(topicId: Uuid): boolean {
+    return this.#isr.get(REASSIGNING)?.has(topicId) === true;
+  }
+
+  /** The ids of the brokers that have a replica, registered or not. */
+  hosts(): Iterable<number> {
+    return this.#replicaCounts.view().keys();
+  }
+
+  get totalReplicaCount(): number {
+    return [...this.#replicaCounts.view().values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  replicaCount(brokerId: number): number {
+    return this.#replicaCounts.get(brokerId) ?? 0;
   }
 
   hostsAny(brokerId: number): boolean {
@@ -169,8 +197,9 @@ export function expectedIndex(topics: TopicsImage): ReadonlySet<string> {
 /** Returns the keys under which a partition is listed in the ISR index. */
 function isrKeys(partition: PartitionRegistration | null): readonly number[] {
   if (partition === null) return [];
-  if (partition.leader === NO_LEADER) return [...partition.isr, NO_LEADER];
-  return partition.leader === partition.replicas[0] ? partition.isr : [...partition.isr, IMBALANCED];
+  const keys = isReassigning(partition) ? [...partition.isr, REASSIGNING] : partition.isr;
+  if (partition.leader === NO_LEADER) return [...keys, NO_LEADER];
+  return partition.leader === partition.replicas[0] ? keys : [...keys, IMBALANCED];
 }
 
 interface IndexEdit {

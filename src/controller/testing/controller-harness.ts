@@ -15,6 +15,7 @@ import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/co
 import type { ControllerResult } from '../controller-request.ts';
 import { Controller } from '../controller.ts';
 import { type WorkerIdentity, workerFeatures } from '../../metadata/cluster/worker-identity.ts';
+import { finishSteps } from '../../base/steps.ts';
 
 export const HARNESS_CLUSTER_ID = 'odradek-harness-cluster';
 
@@ -164,6 +165,7 @@ export class ControllerHarness {
 
   #commit(result: ControllerResult<unknown>): string[] {
     const { controller } = this;
+    if (result.background !== undefined) finishSteps(result.background);
     if (result.records.length === 0) return [];
     for (const record of result.records) {
       this.log.push(record);

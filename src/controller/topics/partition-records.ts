@@ -9,6 +9,8 @@ import { ErrorCode } from '../../base/errors.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 import { PARTITIONS_PER_STEP, placeReplicas } from './placement.ts';
 import { isRemovedWorker, machineOf } from '../../metadata/cluster/machines.ts';
+import { brokersInMaintenance, drainingBrokers } from '../balancing/broker-lists.ts';
+import type { UsableBroker } from './usable-broker.ts';
 
 /**
  * Returns the log directory for a new replica: the broker's only directory, or otherwise
@@ -20,7 +22,7 @@ export function defaultDirectory(context: ControllerContext, brokerId: number): 
 }
 
 /**
- * Returns the record for a new partition. The active replicas form the ISR and the first of them becomes the
+ * Returns the record for a new partition. The active replicas form the ISR and one of them becomes the
  * leader, so at least one replica must be active.
  */
 export function newPartitionRecord(
@@ -30,6 +32,7 @@ export function newPartitionRecord(
   replicas: readonly number[],
 ): MetadataRecord {
   const { features } = context.state.image;
+  const maintenance = brokersInMaintenance(context.state.image);
   const isr = replicas.filter((replica) => isActive(context, replica));
   const directories = replicas.map((replica) => defaultDirectory(context, replica));
   return partitionToRecord(
@@ -43,7 +46,7 @@ export function newPartitionRecord(
       addingReplicas: [],
       elr: [],
       lastKnownElr: [],
-      leader: isr[0] as number,
+      leader: isr.find((replica) => !maintenance.includes(replica)) ?? (isr[0] as number),
       leaderRecoveryState: RECOVERED,
       leaderEpoch: 0,
       partitionEpoch: 0,
@@ -81,7 +84,11 @@ export function* placePartitions(
   const candidates = [...cluster.brokers.values()].filter((broker) =>
     broker.fenced ? !isRemovedWorker(cluster, broker) : !broker.inControlledShutdown,
   );
-  const brokers = candidates.filter((broker) => !isCordoned(broker));
+  const brokers = withoutListedBrokers(
+    context,
+    candidates.filter((broker) => !isCordoned(broker)),
+    replicationFactor,
+  );
   const placements = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
   if (!('errorCode' in placements)) return placements;
   const cordonedIds = candidates
@@ -96,6 +103,31 @@ export function* placePartitions(
     placements.errorCode,
     `Unable to replicate the partition ${replicationFactor} time(s): ${placements.errorMessage}${cordonedNote}`,
   );
+}
+
+/**
+ * Omits the draining brokers and those in maintenance, unless the replication factor needs them. Maintenance
+ * is temporary, so it does not cost a partition a rack either.
+ */
+function withoutListedBrokers(
+  { state }: ControllerContext,
+  brokers: readonly UsableBroker[],
+  replicationFactor: number,
+): readonly UsableBroker[] {
+  const spread = (some: readonly UsableBroker[], domain: 'machineId' | 'rack'): number =>
+    Math.min(
+      replicationFactor,
+      new Set(some.filter(({ fenced }) => !fenced).map((each) => each[domain])).size,
+    );
+  const without = (all: readonly UsableBroker[], ids: number[], domains: ('machineId' | 'rack')[]) => {
+    const rest = all.filter(({ id }) => !ids.includes(id));
+    const isEnough =
+      new Set(rest.map(({ machineId }) => machineId)).size >= replicationFactor &&
+      domains.every((domain) => spread(rest, domain) === spread(all, domain));
+    return isEnough ? rest : all;
+  };
+  const staying = without(brokers, drainingBrokers(state.image), ['machineId']);
+  return without(staying, brokersInMaintenance(state.image), ['machineId', 'rack']);
 }
 
 /** Like `validateReplicas`, but also requires an active replica, since the partition is new. */

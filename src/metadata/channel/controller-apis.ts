@@ -11,10 +11,7 @@ import type {
   AlterPartitionResponse,
 } from '../../protocol/messages/alter-partition.ts';
 import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign-replicas-to-dirs.ts';
-import type {
-  BrokerHeartbeatRequest,
-  BrokerHeartbeatResponse,
-} from '../../protocol/messages/broker-heartbeat.ts';
+import type { BrokerHeartbeatRequest } from '../../protocol/messages/broker-heartbeat.ts';
 import type {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
@@ -42,14 +39,8 @@ import type {
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
 } from '../../protocol/messages/update-features.ts';
-import type {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/alter-partition-reassignments.ts';
-import type {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/list-partition-reassignments.ts';
+import type { AlterPartitionReassignmentsRequest } from '../../protocol/messages/alter-partition-reassignments.ts';
+import type { ListPartitionReassignmentsRequest } from '../../protocol/messages/list-partition-reassignments.ts';
 import type { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
 import type { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
 import type {
@@ -77,6 +68,12 @@ import type {
   UnregisterControllerRequest,
   UnregisterControllerResponse,
 } from '../../protocol/messages/unregister-controller.ts';
+import type {
+  BalancerStatusResponse,
+  DiskHeartbeatResponse,
+  DiskReport,
+  ThrottledReassignmentsResponse,
+} from '../../protocol/extensions/balancer-messages.ts';
 
 /**
  * Request and response types of the controller APIs, by API key. A request has the type that the decoder
@@ -110,12 +107,12 @@ export interface ControllerApis {
     response: InputOf<typeof IncrementalAlterConfigsResponse>;
   };
   [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: {
-    request: AlterPartitionReassignmentsRequest;
-    response: InputOf<typeof AlterPartitionReassignmentsResponse>;
+    request: AlterPartitionReassignmentsRequest & { throttleBytesPerSecond?: number };
+    response: InputOf<typeof ThrottledReassignmentsResponse>;
   };
   [ApiKey.LIST_PARTITION_REASSIGNMENTS]: {
-    request: ListPartitionReassignmentsRequest;
-    response: InputOf<typeof ListPartitionReassignmentsResponse>;
+    request: ListPartitionReassignmentsRequest & { includeBalancer?: boolean; checkPlacement?: boolean };
+    response: InputOf<typeof BalancerStatusResponse>;
   };
   [ApiKey.ALTER_CLIENT_QUOTAS]: {
     request: AlterClientQuotasRequest;
@@ -138,8 +135,8 @@ export interface ControllerApis {
     response: InputOf<typeof BrokerRegistrationResponse>;
   };
   [ApiKey.BROKER_HEARTBEAT]: {
-    request: BrokerHeartbeatRequest;
-    response: InputOf<typeof BrokerHeartbeatResponse>;
+    request: BrokerHeartbeatRequest & { diskReport?: DiskReport | null };
+    response: InputOf<typeof DiskHeartbeatResponse>;
   };
   [ApiKey.UNREGISTER_BROKER]: {
     request: UnregisterBrokerRequest;

@@ -74,6 +74,9 @@ export const MACHINES_MARKER = { name: 'odradek.machines', minLevel: 0, maxLevel
 /** Marks the registration of a broker or controller that supports mirrors (ADR 70). */
 export const MIRRORS_MARKER = { name: 'odradek.mirrors', minLevel: 0, maxLevel: 0 } as const;
 
+/** Marks the registration of a broker that reports its disks, or a controller with a balancer (ADR 71). */
+export const BALANCER_MARKER = { name: 'odradek.balancer', minLevel: 0, maxLevel: 0 } as const;
+
 /** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);

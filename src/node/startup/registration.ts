@@ -9,6 +9,7 @@ import type { NodeEndpoint } from '../../metadata/cluster/broker-registration.ts
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { BoundListener } from '../../server/request-server.ts';
 import type { NodeContext } from '../node-context.ts';
+import { DiskReporter } from '../../broker/replicas/disk-reporter.ts';
 
 export interface RegistrationOptions {
   readonly clusterId: string;
@@ -25,6 +26,12 @@ export function createBrokerLifecycle(context: NodeContext, options: Registratio
   const { config, logger, metadataCache, timerWheel } = context;
   const { clock, random } = context.ports;
   const { directories } = options;
+  const diskReporter = new DiskReporter({
+    clock,
+    logs: options.logs,
+    image: () => metadataCache.image,
+    isStalled: ({ path }) => context.storage.watchdog.stalledMs(path) > 0,
+  });
   return new BrokerLifecycle({
     brokerId: config.nodeId,
     clusterId: options.clusterId,
@@ -44,6 +51,7 @@ export function createBrokerLifecycle(context: NodeContext, options: Registratio
     metadataOffset: () => metadataCache.image.provenance.offset,
     offlineDirectoryIds: () => sortedIds(directories.filter(({ offline }) => offline)),
     cordonedDirectoryIds: () => sortedIds(directories.filter(({ cordoned }) => cordoned)),
+    measureDisks: (isWanted, done) => diskReporter.measure(isWanted, done),
     logger,
   });
 }

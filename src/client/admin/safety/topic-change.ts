@@ -1,6 +1,6 @@
 /** The changes that the safety checks understand, and the configs that would result from them. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { PartitionPlacement } from '../../placement/placement.ts';
+import type { PartitionPlacement } from '../../../placement/placement.ts';
 import type { Admin, NewTopic } from '../admin.ts';
 import {
   type ConfigChange,

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../base/steps.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Partitions } from './partitions.ts';
-import type { WorkBudget } from './work-budget.ts';
+import type { WorkBudget } from '../../../base/work-budget.ts';
 
 /** An assignor's view of a member. */
 export interface MemberSpec {

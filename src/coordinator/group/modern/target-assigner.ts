@@ -8,7 +8,7 @@ import { type GroupState, settingsOf } from '../group-state.ts';
 import type { Group } from '../group.ts';
 import type { Draft } from './draft.ts';
 import type { ModernGroup } from './modern-group.ts';
-import { WorkBudget } from './work-budget.ts';
+import { WorkBudget } from '../../../base/work-budget.ts';
 
 /** A member whose target assignment changes. */
 export interface TargetChange<A> {

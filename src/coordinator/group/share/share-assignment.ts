@@ -5,7 +5,7 @@ import type { GroupState } from '../group-state.ts';
 import type { MemberSpec } from '../modern/assignor.ts';
 import { NO_PARTITIONS, type Partitions, recordCost, samePartitions } from '../modern/partitions.ts';
 import type { AssignmentPolicy, TargetChange } from '../modern/target-assigner.ts';
-import type { WorkBudget } from '../modern/work-budget.ts';
+import type { WorkBudget } from '../../../base/work-budget.ts';
 import type { ShareGroup } from './share-group.ts';
 import { targetAssignmentRecord, targetEpochRecord } from './share-records.ts';
 import { assignSimple } from './simple-assignor.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { finishSteps } from '../../../base/steps.ts';
 import { NO_PARTITIONS, partitionCountOf, type Partitions } from '../modern/partitions.ts';
-import { WorkBudget } from '../modern/work-budget.ts';
+import { WorkBudget } from '../../../base/work-budget.ts';
 import { assignSimple } from './simple-assignor.ts';
 
 const TOPICS = ['a', 'b', 'c'];

@@ -2,7 +2,7 @@ import type { Steps } from '../../../base/steps.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { MemberSpec } from '../modern/assignor.ts';
 import type { Partitions } from '../modern/partitions.ts';
-import type { WorkBudget } from '../modern/work-budget.ts';
+import type { WorkBudget } from '../../../base/work-budget.ts';
 
 /** A member's share of one pool of partitions. */
 interface Seat {

@@ -4,8 +4,8 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { electLeaders } from '../../../client/admin/elections.ts';
 import { alterReassignments, listOngoingReassignments } from '../../../client/admin/reassignments.ts';
 import type { ClientError } from '../../../client/client-error.ts';
-import { DiskUsage } from '../../../client/placement/disk-usage.ts';
-import { planPlacement } from '../../../client/placement/placement-plan.ts';
+import { DiskUsage } from '../../../client/admin/disk-usage.ts';
+import { planReassignments } from '../../../client/admin/reassignment-plan.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
@@ -195,7 +195,7 @@ async function planReassignment(
   }));
   const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
   try {
-    const plan = planPlacement(current, {
+    const plan = planReassignments(current, {
       brokers,
       machines: machinesById(registered),
       replicationFactor: goal.replicationFactor ?? null,

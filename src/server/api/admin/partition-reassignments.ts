@@ -3,18 +3,16 @@
  * forwarded to the active controller.
  */
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../protocol/messages/alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../../protocol/messages/list-partition-reassignments.ts';
 import { AclOperation } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
+import {
+  BalancerStatusRequest,
+  BalancerStatusResponse,
+  ThrottledReassignmentsRequest,
+  ThrottledReassignmentsResponse,
+} from '../../../protocol/extensions/balancer-messages.ts';
 
 export function reassignmentApis(services: AdminServices): ApiHandler[] {
   return [alterApi(services), listApi(services)];
@@ -25,8 +23,8 @@ function alterApi(services: AdminServices): ApiHandler {
     apiKey: ApiKey.ALTER_PARTITION_REASSIGNMENTS,
     minVersion: 0,
     maxVersion: 1,
-    request: AlterPartitionReassignmentsRequest,
-    response: AlterPartitionReassignmentsResponse,
+    request: ThrottledReassignmentsRequest,
+    response: ThrottledReassignmentsResponse,
     handle(context, request) {
       forwardClusterRequest(services, ApiKey.ALTER_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.ALTER,
@@ -53,8 +51,8 @@ function listApi(services: AdminServices): ApiHandler {
     apiKey: ApiKey.LIST_PARTITION_REASSIGNMENTS,
     minVersion: 0,
     maxVersion: 0,
-    request: ListPartitionReassignmentsRequest,
-    response: ListPartitionReassignmentsResponse,
+    request: BalancerStatusRequest,
+    response: BalancerStatusResponse,
     handle(context, request) {
       forwardClusterRequest(services, ApiKey.LIST_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.DESCRIBE,

@@ -4,7 +4,7 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import type { MetadataImage } from '../../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../../metadata/topics/topics-image.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../../modern/assignor.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 import { assignRange } from '../assignors/range.ts';
 import { assignUniform } from '../assignors/uniform.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';

@@ -5,7 +5,7 @@ import { rounds } from '../../../../../test/harness/rounds.ts';
 import { finishSteps } from '../../../../base/steps.ts';
 import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../../modern/assignor.ts';
-import { WorkBudget } from '../../modern/work-budget.ts';
+import { WorkBudget } from '../../../../base/work-budget.ts';
 import * as range from './range.ts';
 import * as uniform from './uniform.ts';
 

@@ -2,7 +2,7 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../../modern/partitions.ts';
 import type { GroupSpec, MemberSpec } from '../../modern/assignor.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 
 /** Assignment progress for one topic. */
 interface Range {

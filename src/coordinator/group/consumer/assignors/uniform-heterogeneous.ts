@@ -4,7 +4,7 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../../modern/partitions.ts';
 import type { GroupSpec } from '../../modern/assignor.ts';
 import { Balancer } from './balancer.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 
 /** Maximum number of balancing passes over all topics. */
 const MAX_ROUNDS = 16;

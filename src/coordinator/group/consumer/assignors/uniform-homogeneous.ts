@@ -3,7 +3,7 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { Partitions } from '../../modern/partitions.ts';
 import type { GroupSpec, MemberSpec } from '../../modern/assignor.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 
 /** Partitions without an owner, in the order in which they are assigned. */
 interface UnassignedPartitions {

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../../base/steps.ts';
 import type { Partitions } from '../../modern/partitions.ts';
 import type { GroupSpec } from '../../modern/assignor.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 import { assignUniformHeterogeneous } from './uniform-heterogeneous.ts';
 import { assignUniformHomogeneous } from './uniform-homogeneous.ts';
 

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../../base/steps.ts';
 import { type GroupState, settingsOf } from '../../group-state.ts';
 import type { AssignmentPolicy, TargetChange } from '../../modern/target-assigner.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 import type { StreamsGroup } from '../streams-group.ts';
 import { targetAssignmentRecord, targetEpochRecord } from '../streams-records.ts';
 import { NO_TASKS, sameTasks, taskCountOf, type Tasks } from '../tasks.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../../base/random.ts';
 import { finishSteps } from '../../../../base/steps.ts';
-import { WorkBudget } from '../../modern/work-budget.ts';
+import { WorkBudget } from '../../../../base/work-budget.ts';
 import { taskId, TaskSet } from '../task-set.ts';
 import { NO_TASKS, type Tasks } from '../tasks.ts';
 import { assignSticky, type GroupSpec, type MemberSpec } from './sticky-assignor.ts';

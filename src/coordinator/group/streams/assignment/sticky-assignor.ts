@@ -1,6 +1,6 @@
 import { PriorityQueue } from '../../../../base/priority-queue.ts';
 import type { Steps } from '../../../../base/steps.ts';
-import type { WorkBudget } from '../../modern/work-budget.ts';
+import type { WorkBudget } from '../../../../base/work-budget.ts';
 import { type TaskId, taskId, TaskSet } from '../task-set.ts';
 import { NO_TASKS, type TaskOffset, type Tasks } from '../tasks.ts';
 

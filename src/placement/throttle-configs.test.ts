@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatThrottledReplicas } from './replication-throttles.ts';
+import { formatThrottledReplicas } from './throttle-configs.ts';
 
 test('lists the throttled replicas, or uses * if the list would exceed the config length limit', () => {
   const move = (partition: number, to: readonly number[]) => ({

@@ -1,10 +1,11 @@
 import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Admin } from '../admin/admin.ts';
-import { describeLogDirs, type LogDirDescription } from '../admin/cluster-description.ts';
+import type { Admin } from './admin.ts';
+import { describeLogDirs, type LogDirDescription } from './cluster-description.ts';
 import { ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
-import type { EligibleBroker } from './placement.ts';
+import { diskCapacity } from '../../placement/disk-space.ts';
+import type { DiskCapacity, PlacementBroker } from '../../placement/placement.ts';
 
 /** A broker that has just failed is still listed as live, and must not delay a reassignment for long. */
 const MAX_WAIT_MS = 5_000;
@@ -15,7 +16,7 @@ export class DiskUsage {
   readonly failures = new Map<number, string>();
   /** The topics that have a replica on a broker that responded. */
   readonly topics = new Set<string>();
-  readonly #freeBytes = new Map<number, number>();
+  readonly #disks = new Map<number, DiskCapacity | undefined>();
   /** By partition key and broker. */
   readonly #sizes = new Map<string, Map<number, number>>();
 
@@ -39,13 +40,12 @@ export class DiskUsage {
   }
 
   freeBytes(broker: number): number | null {
-    return this.#freeBytes.get(broker) ?? null;
+    return this.#disks.get(broker)?.freeBytes ?? null;
   }
 
   /** Describes a broker to the placement planner. */
-  eligibleBroker(id: number, rack: string | null): EligibleBroker {
-    const freeBytes = this.freeBytes(id);
-    return freeBytes === null ? { id, rack } : { id, rack, freeBytes };
+  eligibleBroker(id: number, rack: string | null): PlacementBroker {
+    return { id, rack, disk: this.#disks.get(id) };
   }
 
   /** Returns the size of the partition's largest replica. */
@@ -58,10 +58,7 @@ export class DiskUsage {
   }
 
   #add(broker: number, directories: readonly LogDirDescription[]): void {
-    // Directories that report the same figures share a volume, whose space must be counted once.
-    const volumes = new Map<string, number>();
-    for (const { totalBytes, usableBytes, replicas } of directories) {
-      if (usableBytes !== null) volumes.set(`${totalBytes}/${usableBytes}`, usableBytes);
+    for (const { replicas } of directories) {
       for (const replica of replicas.filter(({ isFuture }) => !isFuture)) {
         const key = partitionKeyOf(replica);
         this.topics.add(replica.topic);
@@ -71,7 +68,9 @@ export class DiskUsage {
         );
       }
     }
-    // A broker spreads new replicas over its directories by count, so the fullest volume sets the limit.
-    if (volumes.size > 0) this.#freeBytes.set(broker, Math.min(...volumes.values()) * volumes.size);
+    const volumes = directories.flatMap(({ totalBytes, usableBytes, isCordoned }) =>
+      totalBytes === null || usableBytes === null || isCordoned ? [] : { totalBytes, usableBytes },
+    );
+    this.#disks.set(broker, diskCapacity(volumes));
   }
 }

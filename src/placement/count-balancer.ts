@@ -3,6 +3,8 @@
  * underloaded broker is allowed, a chain of moves through other brokers has the same effect (an augmenting
  * path).
  */
+import type { Steps } from '../base/steps.ts';
+import type { WorkBudget } from '../base/work-budget.ts';
 import type { Distribution, Scope } from './distribution.ts';
 
 export interface Move<Partition> {
@@ -40,10 +42,11 @@ interface Cursor<Partition> {
   current: Partition | undefined;
 }
 
-export class Balancer<Partition extends { readonly topic: string }> {
+export class CountBalancer<Partition extends { readonly topic: string }> {
   readonly #distribution: Distribution<Partition>;
   readonly #brokers: readonly number[];
   readonly #rules: MoveRules<Partition>;
+  readonly #budget: WorkBudget;
   /** Where the last search stopped, by source and target broker. Rescanning would take quadratic time. */
   readonly #cursors = new Map<string, Cursor<Partition>>();
 
@@ -52,39 +55,43 @@ export class Balancer<Partition extends { readonly topic: string }> {
     distribution: Distribution<Partition>,
     brokers: readonly number[],
     rules: MoveRules<Partition>,
+    budget: WorkBudget,
   ) {
+    this.#budget = budget;
     this.#distribution = distribution;
     this.#brokers = brokers;
     this.#rules = rules;
   }
 
   /** Balances each topic, and then the totals as far as that is possible without unbalancing a topic. */
-  run(): void {
-    for (const topic of this.#distribution.topics) this.#balance(topic);
+  *run(): Steps<void> {
+    for (const topic of this.#distribution.topics()) yield* this.#balance(topic);
     // A move changes which other moves keep the topics balanced. Each one lowers the sum of the squared
     // totals, so this terminates.
-    while (this.#balance(null));
+    while (yield* this.#balance(null));
   }
 
   /** Returns whether anything moved. */
-  #balance(scope: Scope): boolean {
+  *#balance(scope: Scope): Steps<boolean> {
     const distribution = this.#distribution;
     const countOf = (broker: number): number => distribution.count(scope, broker);
     let hasMoved = false;
     this.#cursors.clear();
     for (let brokers = this.#brokers; brokers.length > 1; ) {
+      if (this.#budget.shouldYield(brokers.length)) yield;
+      const counts = brokers.map(countOf);
+      const maxCount = Math.max(...counts);
+      if (maxCount - Math.min(...counts) <= 1) break;
       const byLoad = brokers.toSorted(
         (a, b) => countOf(a) - countOf(b) || distribution.count(null, a) - distribution.count(null, b),
       );
-      const maxCount = countOf(byLoad.at(-1) as number);
-      if (maxCount - countOf(byLoad[0] as number) <= 1) break;
       const search = {
         scope,
         sources: byLoad.filter((broker) => countOf(broker) === maxCount).reverse(),
         candidates: byLoad.filter((broker) => countOf(broker) < maxCount),
         maxTargetCount: maxCount - 2,
       };
-      const { chain, reached } = this.#findCheapestChain(search);
+      const { chain, reached } = yield* this.#findCheapestChain(search);
       for (const move of chain ?? []) this.#rules.apply(move);
       hasMoved ||= chain !== null;
       // No partition can leave the brokers that a failed search reached, so balance the others without them.
@@ -93,18 +100,18 @@ export class Balancer<Partition extends { readonly topic: string }> {
     return hasMoved;
   }
 
-  #findCheapestChain(search: Search): SearchResult<Partition> {
-    const free = this.#findChain(search, true);
+  *#findCheapestChain(search: Search): Steps<SearchResult<Partition>> {
+    const free = yield* this.#findChain(search, true);
     if (free.chain !== null) return free;
-    const resumed = this.#findChain(search, false);
+    const resumed = yield* this.#findChain(search, false);
     if (resumed.chain !== null) return resumed;
     // A partition that the cursors have passed may have become movable since.
     this.#cursors.clear();
-    return this.#findChain(search, false);
+    return yield* this.#findChain(search, false);
   }
 
   /** Searches breadth-first for the shortest chain. */
-  #findChain(search: Search, onlyFree: boolean): SearchResult<Partition> {
+  *#findChain(search: Search, onlyFree: boolean): Steps<SearchResult<Partition>> {
     const { scope, sources, candidates, maxTargetCount } = search;
     const chains = new Map<number, readonly Move<Partition>[]>(sources.map((broker) => [broker, []]));
     for (let frontier = sources; frontier.length > 0; ) {
@@ -113,7 +120,7 @@ export class Balancer<Partition extends { readonly topic: string }> {
         for (const from of frontier) {
           if (chains.has(to)) break;
           const previous = chains.get(from) ?? [];
-          const partition = this.#findMovable(scope, { from, to, previous }, onlyFree);
+          const partition = yield* this.#findMovable(scope, { from, to, previous }, onlyFree);
           if (partition === null) continue;
           const chain = [...previous, { partition, from, to }];
           if (this.#distribution.count(scope, to) <= maxTargetCount) return { chain };
@@ -125,28 +132,32 @@ export class Balancer<Partition extends { readonly topic: string }> {
     return { chain: null, reached: chains };
   }
 
-  #findMovable(
+  *#findMovable(
     scope: Scope,
     { from, to, previous }: { from: number; to: number; previous: readonly Move<Partition>[] },
     onlyFree: boolean,
-  ): Partition | null {
+  ): Steps<Partition | null> {
+    if (this.#budget.shouldYield(1)) yield;
     const distribution = this.#distribution;
     const rules = this.#rules;
     const isMovable = (partition: Partition): boolean =>
       rules.isAllowed(partition, from, to) &&
-      (scope !== null ||
-        distribution.count(partition.topic, from) > distribution.count(partition.topic, to)) &&
+      (scope !== null || distribution.hasSurplus(partition.topic, from, to)) &&
       // Each move is checked against the current placement, so a chain must not move a partition twice.
       previous.every((move) => move.partition !== partition);
     if (onlyFree) {
-      for (const partition of distribution.changedPartitions(scope, from))
+      for (const partition of distribution.changedPartitions(scope, from)) {
         if (rules.isFree(partition, from, to) && isMovable(partition)) return partition;
+        if (this.#budget.shouldYield(1)) yield;
+      }
       return null;
     }
     const held = distribution.partitions(scope, from);
     const cursor = this.#cursorOf(`${from}>${to}`, held);
-    while (cursor.current !== undefined && !(held.has(cursor.current) && isMovable(cursor.current)))
+    while (cursor.current !== undefined && !(held.has(cursor.current) && isMovable(cursor.current))) {
       cursor.current = cursor.iterator.next().value;
+      if (this.#budget.shouldYield(1)) yield;
+    }
     return cursor.current ?? null;
   }
 

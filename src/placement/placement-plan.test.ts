@@ -2,13 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { planPlacement } from './placement-plan.ts';
-import type { EligibleBroker, PartitionPlacement, PartitionState } from './placement.ts';
+import type { PlacementBroker, PartitionPlacement, PartitionState, PlacementGoal } from './placement.ts';
+import { finishSteps } from '../base/steps.ts';
+
+function planMoves(partitions: readonly PartitionState[], goal: PlacementGoal): PartitionPlacement[] {
+  const { moves, unplaced } = finishSteps(planPlacement(partitions, goal));
+  assert.deepEqual(unplaced, []);
+  return [...moves];
+}
 
 function topic(...replicas: readonly (readonly number[])[]): PartitionPlacement[] {
   return replicas.map((ids, partition) => ({ topic: 't', partition, replicas: ids }));
 }
 
-function brokers(...ids: readonly number[]): EligibleBroker[] {
+function brokers(...ids: readonly number[]): PlacementBroker[] {
   return ids.map((id) => ({ id, rack: null }));
 }
 
@@ -25,9 +32,9 @@ function applyPlan(
 
 function rebalance(
   before: readonly PartitionState[],
-  targets: readonly EligibleBroker[],
+  targets: readonly PlacementBroker[],
 ): PartitionPlacement[] {
-  return planPlacement(before, { brokers: targets, replicationFactor: null });
+  return planMoves(before, { brokers: targets, replicationFactor: null });
 }
 
 /** Returns the difference between the highest and the lowest number of times that a broker occurs. */
@@ -58,12 +65,12 @@ const targetIds = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3,
 
 test('leaves a balanced placement unchanged', () => {
   const before = topic([1, 2], [2, 3], [3, 1]);
-  assert.deepEqual(planPlacement(before, { brokers: brokers(1, 2, 3), replicationFactor: null }), []);
+  assert.deepEqual(planMoves(before, { brokers: brokers(1, 2, 3), replicationFactor: null }), []);
 });
 
 test('gives a new broker its share and drains an excluded broker', () => {
   const before = topic([1, 2], [2, 1], [1, 2], [2, 1]);
-  const expanded = planPlacement(before, { brokers: brokers(1, 2, 3, 4), replicationFactor: null });
+  const expanded = planMoves(before, { brokers: brokers(1, 2, 3, 4), replicationFactor: null });
   const counts = [1, 2, 3, 4].map(
     (id) =>
       applyPlan(before, expanded)
@@ -71,7 +78,7 @@ test('gives a new broker its share and drains an excluded broker', () => {
         .filter((entry) => entry === id).length,
   );
   assert.deepEqual(counts, [2, 2, 2, 2]);
-  const drained = planPlacement(before, { brokers: brokers(1, 3), replicationFactor: null });
+  const drained = planMoves(before, { brokers: brokers(1, 3), replicationFactor: null });
   assert.ok(
     applyPlan(before, drained).every((replicas) => replicas.toSorted((a, b) => a - b).join() === '1,3'),
   );
@@ -79,7 +86,7 @@ test('gives a new broker its share and drains an excluded broker', () => {
 
 test('places additional replicas in other racks', () => {
   const brokersWithRacks = [1, 2, 3, 4].map((id) => ({ id, rack: id < 3 ? 'a' : 'b' }));
-  const [plan] = planPlacement(topic([1]), { brokers: brokersWithRacks, replicationFactor: 2 });
+  const [plan] = planMoves(topic([1]), { brokers: brokersWithRacks, replicationFactor: 2 });
   assert.equal(plan?.replicas[0], 1);
   assert.ok((plan?.replicas[1] ?? 0) > 2);
 });
@@ -94,7 +101,7 @@ test('every plan has the requested replication factor, uses distinct brokers and
     fc.property(layout, target, fc.option(fc.integer({ min: 1, max: 3 })), (replicas, ids, factor) => {
       const before = topic(...replicas);
       const goal = { brokers: brokers(...ids), replicationFactor: factor };
-      const placed = applyPlan(before, planPlacement(before, goal));
+      const placed = applyPlan(before, planMoves(before, goal));
       for (const [i, brokerIds] of placed.entries()) {
         assert.equal(brokerIds.length, factor ?? replicas[i]?.length);
         assert.equal(new Set(brokerIds).size, brokerIds.length);
@@ -104,7 +111,7 @@ test('every plan has the requested replication factor, uses distinct brokers and
       assert.ok(Math.max(...loads) - Math.min(...loads) <= 1, `loads ${loads.join()}`);
       const replanned = before.map((entry, i) => ({ ...entry, replicas: placed[i] ?? [] }));
       assert.deepEqual(
-        planPlacement(replanned, { ...goal, replicationFactor: null }),
+        planMoves(replanned, { ...goal, replicationFactor: null }),
         [],
         'planning again changes nothing',
       );
@@ -116,7 +123,7 @@ test('a small topic gets leaders on all brokers, even if a large topic could eve
   const onBroker1 = (name: string, length: number) =>
     Array.from({ length }, (_, partition) => ({ topic: name, partition, replicas: [1] }));
   const before = [...onBroker1('__consumer_offsets', 50), ...onBroker1('orders', 12)];
-  const plan = planPlacement(before, { brokers: brokers(1, 2, 3, 4), replicationFactor: 3 });
+  const plan = planMoves(before, { brokers: brokers(1, 2, 3, 4), replicationFactor: 3 });
   const leaders = applyPlan(before, plan)
     .slice(50)
     .map(([leader]) => String(leader));
@@ -185,10 +192,7 @@ test('growing and shrinking a balanced cluster copies only the replicas of the b
 
 test('lowering the replication factor copies nothing if the remaining replicas can be balanced', () => {
   const before = topic([1, 2], [1, 2], [1, 3], [1, 3], [2, 3], [1, 2]);
-  const placed = applyPlan(
-    before,
-    planPlacement(before, { brokers: brokers(1, 2, 3), replicationFactor: 1 }),
-  );
+  const placed = applyPlan(before, planMoves(before, { brokers: brokers(1, 2, 3), replicationFactor: 1 }));
   assert.deepEqual([countCopies(before, placed), spread(placed.flat(), [1, 2, 3])], [0, 0]);
 });
 
@@ -196,7 +200,11 @@ const sized = (...sizes: readonly number[]): PartitionState[] =>
   sizes.map((sizeBytes, partition) => ({ topic: 't', partition, replicas: [1], sizeBytes }));
 const movedPartitions = (plan: readonly PartitionPlacement[]): number[] =>
   plan.map(({ partition }) => partition);
-const withFreeBytes = (id: number, freeBytes: number): EligibleBroker => ({ id, rack: null, freeBytes });
+const withFreeBytes = (id: number, freeBytes: number): PlacementBroker => ({
+  id,
+  rack: null,
+  disk: { totalBytes: freeBytes, usedBytes: 0, freeBytes },
+});
 
 test('moves the smallest partitions', () => {
   assert.deepEqual(movedPartitions(rebalance(sized(900, 10, 500, 20), brokers(1, 2))), [1, 3]);
@@ -209,13 +217,14 @@ test('leaves a topic unbalanced instead of filling more than 90 % of the free sp
   assert.deepEqual(movedPartitions(plan(99)), [0]);
 });
 
-test('drains a broker to those that have space, and fails if none has', () => {
+test('drains a broker to those that have space, and keeps the replica if none has', () => {
   const plan = rebalance(sized(100, 100), [withFreeBytes(2, 10), withFreeBytes(3, 1000)]);
   assert.deepEqual(applyPlan(sized(100, 100), plan), [[3], [3]]);
-  assert.throws(
-    () => rebalance(sized(100), [withFreeBytes(2, 10)]),
-    /no broker has enough free disk space .* t:0/,
-  );
+  const goal = { brokers: [withFreeBytes(2, 10)], replicationFactor: null };
+  assert.deepEqual(finishSteps(planPlacement(sized(100), goal)), {
+    moves: [],
+    unplaced: [{ partition: sized(100)[0], cause: 'disk-space' }],
+  });
 });
 
 test('a reassignment in progress counts toward the balance and the disk space of its target', () => {
@@ -230,10 +239,10 @@ const machines = new Map([1, 2, 3, 4, 5, 6, 7, 8, 9].map((id) => [id, ((id - 1) 
 
 function planWorkers(
   before: readonly PartitionState[],
-  targets: readonly EligibleBroker[],
+  targets: readonly PlacementBroker[],
   replicationFactor: number | null = null,
 ): PartitionPlacement[] {
-  const placed = applyPlan(before, planPlacement(before, { brokers: targets, machines, replicationFactor }));
+  const placed = applyPlan(before, planMoves(before, { brokers: targets, machines, replicationFactor }));
   return before.map((entry, i) => ({ ...entry, replicas: placed[i] ?? [] }));
 }
 
@@ -281,7 +290,7 @@ test('the workers of a machine share its free space', () => {
   const before = topic([1], [1], [1]).map((entry) => ({ ...entry, sizeBytes: 60 }));
   const after = planWorkers(
     before,
-    brokers(1, 4, 7).map((broker) => ({ ...broker, freeBytes: 100 })),
+    [1, 4, 7].map((id) => withFreeBytes(id, 100)),
   );
   assert.equal(after.filter(({ replicas }) => replicas[0] !== 1).length, 1);
 });
