@@ -123,7 +123,10 @@ replica selector or tiered storage plugin.
 
 Odradek does not load Java classes. \`--check\` fails if a custom principal builder, topic or config policy, quota callback or SASL server
 callback handler is configured. Startup fails only for a custom principal builder combined with an authorizer. To run without such a
-class, list its setting in \`odradek.ignored.plugins\`.`;
+class, list its setting in \`odradek.ignored.plugins\`.
+
+[Topic policies](../guides/topic-policies.md) replace the policy classes. They are dynamic configs named
+\`odradek.topic.policy.*\`.`;
 
 const DEVELOPMENT = `Without \`--config\`, Odradek runs a single combined broker and controller that listens on loopback only. It stores its
 data in \`./odradek-data\` and formats that directory if it is empty. Topics are created on first use, with one partition. A node that is

@@ -277,6 +277,7 @@ export type LogEvent =
   | 'tls.principal_mapping_failed'
   | 'tls.reload_failed'
   | 'tls.reloaded'
+  | 'topic.auto_creation_rejected'
   | 'topic.internal_creation_failed'
   | 'topic.internal_single_node_default'
   | 'topic.internal_under_replicated'

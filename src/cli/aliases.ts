@@ -7,6 +7,7 @@ const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
   ['acl', 'acls'],
   ['user', 'users'],
   ['quota', 'quotas'],
+  ['policy', 'policies'],
   ['schema', 'schemas'],
   ['mirrors', 'mirror'],
   ['config', 'configs'],

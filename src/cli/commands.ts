@@ -63,6 +63,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {
+    name: 'policies',
+    summary: 'Bound topic settings and protect topics from deletion',
+    load: async () => (await import('./policies/command.ts')).policiesCommand(),
+  },
+  {
     name: 'top',
     summary: 'Show live traffic by principal, client ID and topic',
     load: async () => (await import('./top/command.ts')).topCommand(),

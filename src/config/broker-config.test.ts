@@ -247,7 +247,7 @@ test('unsupported or incomplete configurations fail startup, and a policy class 
   for (const [overrides, expected] of cases)
     assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
   assert.deepEqual(createConfig({ 'create.topic.policy.class.name': 'X' }).warnings, [
-    'create.topic.policy.class.name (given) has no effect: Odradek does not load Java classes',
+    'create.topic.policy.class.name (given) has no effect: Odradek does not load Java classes; use "odradek policies" instead',
   ]);
 });
 

@@ -81,6 +81,10 @@ const LINES = `--help
   quotas set user=a producer_byte_rate=1
   quotas list
   quotas remove user=a
+  policies set p topics=t
+  policies list
+  policies check
+  policies delete p
   log-dirs
   cluster
   cluster health

@@ -1,6 +1,7 @@
 // Dead-letter topics (KIP-1191).
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { readRecords } from '../../src/records/reader.ts';
 import { Fetch } from '../broker/helpers/apis.ts';
@@ -154,4 +155,22 @@ test('below share.version 2, the dead-letter config has no effect', async () => 
   await a.acknowledge('reject 0');
   assert.deepEqual(await old.offsets('old'), [[1, 0]]);
   assert.equal(old.brokers.image.topics.byName('dlq.old'), undefined);
+});
+
+test('dead letters wait while a policy rejects the creation of their topic', async () => {
+  const setPolicy = async (setting: string, value: string): Promise<void> => {
+    const change = { name: `odradek.topic.policy.p.${setting}`, operation: ConfigOperation.SET, value };
+    await brokers.wait(alterConfigs(brokers.admin, [{ type: ResourceType.BROKER, name: '' }], [change]));
+  };
+  await setPolicy('topics', 'dlq.bounded');
+  await setPolicy('partitions.min', '2');
+  await cluster.createQueue('bounded', { group: deadLetterConfig('bounded') });
+  await cluster.produce('bounded', 1);
+  const a = await cluster.member('bounded');
+  await a.fetch();
+  await a.acknowledge('reject 0');
+  await brokers.runFor(1000);
+  assert.equal(brokers.image.topics.byName('dlq.bounded'), undefined);
+  await setPolicy('partitions.min', '1');
+  assert.equal((await deadLetters('bounded')).length, 1);
 });

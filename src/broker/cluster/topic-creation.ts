@@ -73,6 +73,13 @@ export function createMissingTopics(
       for (const { name } of topics) errors.set(name, topicError);
     }
     for (const topic of response?.topics ?? []) {
+      // A Metadata response has no error message that could name the rule.
+      if (topic.errorCode === ErrorCode.POLICY_VIOLATION)
+        services.logger.warn('A policy rejected the automatic creation of a topic', {
+          event: 'topic.auto_creation_rejected',
+          topic: topic.name,
+          why: topic.errorMessage,
+        });
       if (topic.errorCode === ErrorCode.NONE) services.counters.topicsAutoCreated++;
       // Another client may have created the topic concurrently, which is not an error.
       else if (topic.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {

@@ -239,7 +239,14 @@ function endOffsetOf(batch: readonly DeadLetter[]): number {
   return (batch.at(-1) as DeadLetter).offset + 1;
 }
 
-/** Brokers that are being restarted do not count toward the replication factor. */
+/**
+ * Brokers that are being restarted do not count toward the replication factor, and setting a topic policy
+ * must not cause records to be dropped.
+ */
 function isTemporary(rejection: ErrorCode): boolean {
-  return rejection === ErrorCode.INVALID_REPLICATION_FACTOR || isRetriable(rejection);
+  return (
+    rejection === ErrorCode.INVALID_REPLICATION_FACTOR ||
+    rejection === ErrorCode.POLICY_VIOLATION ||
+    isRetriable(rejection)
+  );
 }

@@ -1,4 +1,5 @@
 import type { ConfigDefinition, ValueOf } from '../definition.ts';
+import { policyConfigDefinition } from '../policy/policy-configs.ts';
 import { groupCoordinatorConfigs } from './group-coordinator.ts';
 import { kraftConfigs } from './kraft.ts';
 import { logConfigs } from './log.ts';
@@ -37,7 +38,7 @@ const byName: ReadonlyMap<string, ConfigDefinition> = new Map(Object.entries(bro
 
 /** Returns the definition of a broker config, or undefined for an unknown name. */
 export function brokerConfigByName(name: string): ConfigDefinition | undefined {
-  return byName.get(name);
+  return byName.get(name) ?? policyConfigDefinition(name);
 }
 
 /** Returns the names of all broker configs, in alphabetical order within each table. */

@@ -24,9 +24,7 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   {
     reason: 'Odradek does not load Java classes',
     names: [
-      'alter.config.policy.class.name',
       'client.quota.callback.class',
-      'create.topic.policy.class.name',
       'group.share.dlq.manager.class.name',
       'group.share.persister.class.name',
       'group.streams.topology.description.plugin.class',
@@ -34,6 +32,10 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
       'metric.reporters',
       'principal.builder.class',
     ],
+  },
+  {
+    reason: 'Odradek does not load Java classes; use "odradek policies" instead',
+    names: ['alter.config.policy.class.name', 'create.topic.policy.class.name'],
   },
   {
     reason: SINGLE_THREAD,

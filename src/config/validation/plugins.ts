@@ -9,6 +9,7 @@ import { formatProblem, type Settings } from '../settings.ts';
 const IGNORED_PLUGINS_CONFIG = 'odradek.ignored.plugins';
 const PRINCIPAL_BUILDER = 'principal.builder.class';
 const CALLBACK_HANDLER = 'sasl.server.callback.handler.class';
+const POLICY_HINT = '(declare its rules with "odradek policies set" instead)';
 
 /** The consequence of ignoring each plugin, by config name. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
@@ -16,8 +17,14 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
     PRINCIPAL_BUILDER,
     'clients would get different principals, so ACLs (including DENY) and quotas may stop matching',
   ],
-  ['create.topic.policy.class.name', 'the policy would not be enforced when topics are created'],
-  ['alter.config.policy.class.name', 'the policy would not be enforced when configs are altered'],
+  [
+    'create.topic.policy.class.name',
+    `the policy would not be enforced when topics are created ${POLICY_HINT}`,
+  ],
+  [
+    'alter.config.policy.class.name',
+    `the policy would not be enforced when configs are altered ${POLICY_HINT}`,
+  ],
   ['client.quota.callback.class', 'its quotas would not be enforced'],
   [CALLBACK_HANDLER, 'only the JAAS configuration and SCRAM credentials would be checked'],
 ]);

@@ -20,6 +20,18 @@ import { type ApiError, type ControllerResult, apiError } from '../controller-re
 import { validateTopicName } from '../../metadata/topics/topic-names.ts';
 import { validateTiering } from './tiering-rules.ts';
 import { MIRROR_CONFIG } from '../../config/topic-config.ts';
+import { POLICY_PREFIX } from '../../config/policy/policy-configs.ts';
+import { checkConfigPolicy } from './policy-checks.ts';
+
+/** Prefixes of the cluster-default configs that the controller enforces. */
+const CONTROLLER_PREFIXES = [POLICY_PREFIX, 'odradek.maintenance.', 'odradek.balancer.'] as const;
+
+/** A valid alteration of one resource. */
+interface ConfigChange {
+  readonly records: MetadataRecord[];
+  /** The resource's configs after the change. */
+  readonly result: ReadonlyMap<string, string>;
+}
 
 /**
  * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
@@ -36,7 +48,7 @@ export function incrementalAlterConfigs(
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Handles AlterConfigs, which replaces all dynamic configs of each resource except `odradek.mirror`. */
+/** Handles AlterConfigs, which replaces the dynamic configs of each resource. */
 export function alterConfigs(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
@@ -47,15 +59,24 @@ export function alterConfigs(
     resourceName,
     operations: replacementOperations(configs.of(resourceType, resourceName), requested).filter(
       ({ name, configOperation }) =>
-        resourceType !== ConfigResourceType.TOPIC ||
-        name !== MIRROR_CONFIG ||
-        configOperation !== ConfigOperationType.DELETE,
+        configOperation !== ConfigOperationType.DELETE ||
+        !survivesReplacement(resourceType, resourceName, name),
     ),
   }));
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Returns the records that set configs of a new or existing topic, or an error if they are invalid. */
+/** Tools that know only Kafka's configs must not erase the ones that the controller enforces. */
+function survivesReplacement(resourceType: number, resourceName: string, name: string): boolean {
+  if (resourceType === ConfigResourceType.TOPIC) return name === MIRROR_CONFIG;
+  const isClusterDefault = resourceType === ConfigResourceType.BROKER && resourceName === '';
+  return isClusterDefault && CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix));
+}
+
+/**
+ * Returns the records that set configs of a new or existing topic, or an error if they are invalid. Topic
+ * policies are not checked.
+ */
 export function setTopicConfigs(
   context: ControllerContext,
   topic: string,
@@ -70,7 +91,12 @@ export function setTopicConfigs(
     configOperation: ConfigOperationType.SET,
     value,
   }));
-  return changeRecords(context, { resourceType: ConfigResourceType.TOPIC, resourceName: topic, operations });
+  const change = planChange(context, {
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName: topic,
+    operations,
+  });
+  return 'errorCode' in change ? change : change.records;
 }
 
 function alterResources(
@@ -82,10 +108,12 @@ function alterResources(
   const errors = validateAlterations(alterations);
   const responses = alterations.map((alteration, i) => {
     const { resourceType, resourceName } = alteration;
-    const changes = errors[i] ?? validateResourceName(alteration) ?? changeRecords(context, alteration);
-    const error = 'errorCode' in changes ? changes : validateResourceExists(context, alteration);
+    const change = errors[i] ?? validateResourceName(alteration) ?? planChange(context, alteration);
+    if ('errorCode' in change) return { ...change, resourceType, resourceName };
+    const error =
+      validateResourceExists(context, alteration) ?? checkConfigPolicy(context, alteration, change.result);
     if (error !== null) return { ...error, resourceType, resourceName };
-    for (const record of changes as MetadataRecord[]) records.push(record);
+    for (const record of change.records) records.push(record);
     return { ...apiError(ErrorCode.NONE), resourceType, resourceName };
   });
   return {
@@ -95,11 +123,7 @@ function alterResources(
   };
 }
 
-/** Returns the records that apply an alteration, or an error if it is invalid. */
-function changeRecords(
-  context: ControllerContext,
-  alteration: ConfigAlteration,
-): MetadataRecord[] | ApiError {
+function planChange(context: ControllerContext, alteration: ConfigAlteration): ConfigChange | ApiError {
   const { resourceType, resourceName, operations } = alteration;
   const { configs, features } = context.state.image;
   const current = configs.of(resourceType, resourceName);
@@ -134,7 +158,7 @@ function changeRecords(
     if (name !== MIN_INSYNC_REPLICAS || !hasElr) continue;
     for (const record of clearElrRecords(context, alteration)) records.push(record);
   }
-  return records;
+  return { records, result };
 }
 
 /**

@@ -7,7 +7,13 @@ import {
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { clientMetricsProblem } from '../../config/validation/client-metrics-config.ts';
-import { DynamicBrokerConfigs, dynamicConfigProblem } from '../../config/dynamic/dynamic-broker-configs.ts';
+import {
+  DynamicBrokerConfigs,
+  dynamicConfigProblem,
+  type RawConfigs,
+} from '../../config/dynamic/dynamic-broker-configs.ts';
+import { parsePolicies, type TopicPolicy } from '../../config/policy/topic-policies.ts';
+import { odradekConfigs } from '../../config/tables/odradek.ts';
 import { validateGroupConfigs } from '../../config/validation/group-config.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../../config/tables/topic.ts';
 import {
@@ -62,6 +68,8 @@ export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
 export class ConfigRules {
   readonly #brokerConfig: BrokerConfig;
   readonly #dynamic: DynamicBrokerConfigs;
+  readonly #dynamicByOverrides = new WeakMap<RawConfigs, DynamicBrokerConfigs>();
+  readonly #policies = new WeakMap<RawConfigs, readonly TopicPolicy[]>();
 
   constructor(broker: BrokerConfig) {
     this.#brokerConfig = broker;
@@ -139,6 +147,26 @@ export class ConfigRules {
 
   get deleteTopicEnable(): boolean {
     return this.#brokerConfig.get('delete.topic.enable');
+  }
+
+  /** The default name always counts, because other registries use it too. */
+  isSchemasTopic(topic: string): boolean {
+    const setting = 'odradek.schema.registry.topic';
+    return topic === this.#brokerConfig.get(setting) || topic === odradekConfigs[setting].defaultValue;
+  }
+
+  /** The result is cached by the identity of `clusterConfigs`. */
+  policies(clusterConfigs: RawConfigs): readonly TopicPolicy[] {
+    const policies = this.#policies.get(clusterConfigs) ?? parsePolicies(clusterConfigs);
+    this.#policies.set(clusterConfigs, policies);
+    return policies;
+  }
+
+  /** Returns the config of a broker that has these dynamic configs and this node's static ones. */
+  brokerConfigWith(clusterConfigs: RawConfigs, overrides: RawConfigs): BrokerConfig {
+    const dynamic = this.#dynamicByOverrides.get(overrides) ?? new DynamicBrokerConfigs(this.#brokerConfig);
+    this.#dynamicByOverrides.set(overrides, dynamic);
+    return dynamic.effectiveConfig(clusterConfigs, overrides);
   }
 
   /**

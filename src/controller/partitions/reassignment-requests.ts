@@ -6,6 +6,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
+import { checkReassignmentPolicy } from '../configs/policy-checks.ts';
 import {
   allPartitions,
   type ControllerContext,
@@ -94,6 +95,8 @@ function alterReassignment(
       ? cancellationTarget(context, topic, partitionId, partition)
       : reassignmentTarget(context, partition, replicas, allowReplicationFactorChange);
   if ('errorCode' in target) return target;
+  const violation = checkReassignmentPolicy(context, name, partition, replicas);
+  if (violation !== null) return violation;
   const rules = topicRules(context, name);
   const record = changePartition(topic.id, partitionId, partition, target, {
     ...rules,

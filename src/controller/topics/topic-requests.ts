@@ -14,6 +14,11 @@ import { MAX_NEW_PARTITIONS } from '../../metadata/topics/topic-limits.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import { setTopicConfigs } from '../configs/alter-configs.ts';
+import {
+  checkCreationPolicy,
+  checkDeletionPolicy,
+  checkPartitionCountPolicy,
+} from '../configs/policy-checks.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
@@ -62,8 +67,8 @@ export function* createTopics(
     } else {
       for (const record of outcome.records) records.push(record);
       results.push(outcome.result);
-      yield;
     }
+    yield;
   }
   return {
     records: request.validateOnly ? [] : records,
@@ -126,6 +131,7 @@ export function* createPartitions(
     const outcome =
       counts.get(topic.name) === 1
         ? (readOnlyError(context, topic.name) ??
+          checkPartitionCountPolicy(context, topic.name, topic.count) ??
           (yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)))
         : apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.');
     if ('errorCode' in outcome) {
@@ -203,9 +209,11 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
       ? manualPlacements(context, topic)
       : yield* automaticPlacements(context, topic);
   if ('errorCode' in placements) return placements;
-  const topicId = newTopicId(context);
   let entries = PersistentMap.empty<string, string>();
   for (const { name, value } of topic.configs) if (value !== null) entries = entries.set(name, value);
+  const violation = checkCreationPolicy(context, topic.name, placements, entries);
+  if (violation !== null) return violation;
+  const topicId = newTopicId(context);
   return {
     records: [
       metadataRecord('TopicRecord', { name: topic.name, topicId }),
@@ -397,7 +405,7 @@ function validateDeletion(
     const message = `Cannot delete ${topic.name} while a topic is tiered: all remote segments would be lost.`;
     return apiError(ErrorCode.INVALID_REQUEST, message);
   }
-  if (topic !== undefined) return null;
+  if (topic !== undefined) return checkDeletionPolicy(context, topic.name);
   return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
     : apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.');

@@ -1,7 +1,7 @@
 /** Validates and applies the operations of AlterConfigs and IncrementalAlterConfigs requests. */
 import { ErrorCode } from '../../base/errors.ts';
 import { printable } from '../../base/printable.ts';
-import { brokerConfigs } from '../../config/tables/broker.ts';
+import { brokerConfigByName } from '../../config/tables/broker.ts';
 import { type ConfigDefinition, defaultOf } from '../../config/definition.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs } from '../../config/tables/group.ts';
@@ -141,13 +141,13 @@ function applyListOperation(
 
 /** Returns undefined if the resource type has no config with this name. */
 export function configDefinition(resourceType: number, name: string): ConfigDefinition | undefined {
+  if (resourceType === ConfigResourceType.BROKER) return brokerConfigByName(name);
   const table = CONFIG_TABLES[resourceType];
   return table !== undefined && Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
 const CONFIG_TABLES: Readonly<Record<number, Readonly<Record<string, ConfigDefinition>>>> = {
   [ConfigResourceType.TOPIC]: topicConfigs,
-  [ConfigResourceType.BROKER]: brokerConfigs,
   [ConfigResourceType.GROUP]: dynamicGroupConfigs,
   [ConfigResourceType.CLIENT_METRICS]: clientMetricsConfigs,
 };

@@ -7,6 +7,7 @@ import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 import { memoryFindings } from './memory-findings.ts';
 import { backupFindings, mirrorFindings } from './mirror-findings.ts';
+import { policyFindings } from './policy-findings.ts';
 import { missingStoreFindings, tieringFindings } from './tiering-findings.ts';
 import { unenforcedMachineFindings } from './unenforced-machines.ts';
 
@@ -21,6 +22,7 @@ const CHECKS: readonly Check[] = [
   ({ mirrors }, { config, ports }) =>
     mirrors ? mirrorFindings(mirrors, config.nodeId, ports.clock.wallMs()) : [],
   missingStoreFindings,
+  policyFindings,
   quarantinedTaskFindings,
   ({ tiering }, { config, ports }) =>
     tieringFindings([...(tiering?.replicas() ?? [])], config.nodeId, ports.clock.wallMs()),

@@ -7,6 +7,7 @@
  * leaders to be ready. Very large responses are built in steps.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { limitRepeats } from '../../../base/repeat-limiter.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { PartitionRegistration } from '../../../metadata/topics/partition-registration.ts';
@@ -32,6 +33,8 @@ import { controllerIdFor, Reachability } from './topic-description.ts';
  * client retries.
  */
 const MAX_CREATION_WAIT_MS = 3000;
+/** Producers retry a rejected auto-creation several times per second. */
+const LOG_LIMIT = { maxPerInterval: 10, intervalMs: 60_000 };
 const FIRST_VERSION_WITH_TOPIC_IDS = 12;
 const FIRST_VERSION_WITH_LISTENER_ERROR = 6;
 /** The protocol's value for authorized operations that were not requested. */
@@ -49,6 +52,9 @@ export function metadataApi(services: Services, offsetsTopic: NewTopicSettings):
   // Large responses share one runner, so together they block the event loop no longer than a single one
   // would.
   const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
+  const monotonicMs = (): number => services.clock.monotonicMs();
+  const { logger } = limitRepeats(services.logger, { ...LOG_LIMIT, monotonicMs });
+  const deps = { services: { ...services, logger }, runner, offsetsTopic };
   return api({
     apiKey: ApiKey.METADATA,
     minVersion: 0,
@@ -56,7 +62,7 @@ export function metadataApi(services: Services, offsetsTopic: NewTopicSettings):
     request: MetadataRequest,
     response: MetadataResponse,
     handle(context, request) {
-      new MetadataCall({ services, runner, offsetsTopic }, context, request).start();
+      new MetadataCall(deps, context, request).start();
     },
   });
 }

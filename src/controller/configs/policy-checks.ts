@@ -1,0 +1,226 @@
+/** Enforces topic policies (ADR 72). Each check returns the error for the client, or null. */
+import { ErrorCode } from '../../base/errors.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { RawConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { isPolicyConfig } from '../../config/policy/policy-configs.ts';
+import {
+  findViolations,
+  formatRule,
+  inputsOf,
+  type PolicyRule,
+  type TopicProperty,
+  type TopicValues,
+  type Violation,
+} from '../../config/policy/policy-rules.ts';
+import {
+  DELETION_PROTECTION,
+  policyUpdateProblem,
+  type TopicPolicy,
+} from '../../config/policy/topic-policies.ts';
+import { topicConfigs } from '../../config/tables/topic.ts';
+import { isTopicConfig, topicConfigValue, type TopicOverrides } from '../../config/topic-config.ts';
+import type { ConfigAlteration } from '../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
+import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
+import type { ControllerContext } from '../controller-context.ts';
+import { type ApiError, apiError } from '../controller-request.ts';
+import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
+
+const { BROKER, TOPIC } = ConfigResourceType;
+const MAX_REPORTED_VIOLATIONS = 5;
+const NO_CONFIGS: RawConfigs = new Map<string, string>();
+/** The broker configs that topics inherit. */
+const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
+  Object.values(topicConfigs).flatMap(({ serverDefaults }): readonly string[] => serverDefaults),
+);
+
+export function checkCreationPolicy(
+  context: ControllerContext,
+  topic: string,
+  placements: readonly (readonly number[])[],
+  overrides: TopicOverrides,
+): ApiError | null {
+  const layout: Partial<Record<TopicProperty, string>> = {
+    name: topic,
+    partitions: String(placements.length),
+    'replication.factor': String(placements[0]?.length ?? 0),
+  };
+  return checkOnBrokers(context, topic, (rules, broker) =>
+    findViolations(rules, (property) => layout[property] ?? configValues(broker, overrides)(property)),
+  );
+}
+
+export function checkPartitionCountPolicy(
+  context: ControllerContext,
+  topic: string,
+  count: number,
+): ApiError | null {
+  const current = context.state.image.topics.byName(topic)?.partitionCount ?? count;
+  // A decrease is invalid regardless of policies.
+  return count > current ? checkCount(context, topic, 'partitions', [current, count]) : null;
+}
+
+/** @param replicas null for a cancellation, which is always allowed */
+export function checkReassignmentPolicy(
+  context: ControllerContext,
+  topic: string,
+  partition: Assignment,
+  replicas: readonly number[] | null,
+): ApiError | null {
+  if (replicas === null) return null;
+  return checkCount(context, topic, 'replication.factor', [
+    targetReplicas(partition).length,
+    replicas.length,
+  ]);
+}
+
+export function checkDeletionPolicy(context: ControllerContext, topic: string): ApiError | null {
+  if (isBrokerOwnedTopic(topic)) return null;
+  const policy = policiesOf(context).find(
+    ({ protectsFromDeletion, matches }) => protectsFromDeletion && matches(topic),
+  );
+  if (policy === undefined) return null;
+  return apiError(
+    ErrorCode.POLICY_VIOLATION,
+    `Policy ${policy.name} has ${DELETION_PROTECTION}=true. To delete the topic, exclude it from the policy.`,
+  );
+}
+
+/**
+ * Checks a change of a topic's configs, of the defaults that topics inherit, or of the policies themselves.
+ * @param next the resource's configs after the alteration
+ */
+export function checkConfigPolicy(
+  context: ControllerContext,
+  { resourceType, resourceName, operations }: ConfigAlteration,
+  next: RawConfigs,
+): ApiError | null {
+  const current = context.state.image.configs.of(resourceType, resourceName);
+  if (resourceType === TOPIC)
+    return checkOnBrokers(context, resourceName, (rules, broker) =>
+      findViolations(rules, configValues(broker, next), configValues(broker, current)),
+    );
+  if (resourceType !== BROKER) return null;
+  const changed = operations.map(({ name }) => name).filter((name) => next.get(name) !== current.get(name));
+  if (resourceName !== '' && changed.some((name) => isPolicyConfig(name) && next.get(name) !== undefined))
+    return apiError(ErrorCode.INVALID_CONFIG, 'Topic policies can be set only as cluster-wide defaults.');
+  const problem =
+    resourceName === '' && changed.some(isPolicyConfig) ? policyUpdateProblem(current, next) : null;
+  if (problem !== null) return apiError(ErrorCode.INVALID_CONFIG, problem);
+  return changed.some((name) => TOPIC_DEFAULTS.has(name)) ? checkDefaults(context, resourceName, next) : null;
+}
+
+function checkDefaults(context: ControllerContext, brokerName: string, next: RawConfigs): ApiError | null {
+  const { configRules, state } = context;
+  const cluster = state.image.configs.of(BROKER, '');
+  if (brokerName !== '') {
+    const before = configRules.brokerConfigWith(cluster, state.image.configs.of(BROKER, brokerName));
+    return checkInheritors(context, policiesOf(context), before, configRules.brokerConfigWith(cluster, next));
+  }
+  for (const overrides of distinctBrokerOverrides(context)) {
+    const before = configRules.brokerConfigWith(cluster, overrides);
+    const after = configRules.brokerConfigWith(next, overrides);
+    const error = checkInheritors(context, configRules.policies(next), before, after);
+    if (error !== null) return error;
+  }
+  return null;
+}
+
+/** Finds a topic that would inherit a violation. Topics are scanned only if a rule could be affected. */
+function checkInheritors(
+  context: ControllerContext,
+  policies: readonly TopicPolicy[],
+  before: BrokerConfig,
+  after: BrokerConfig,
+): ApiError | null {
+  const [oldDefaults, newDefaults] = [configValues(before, NO_CONFIGS), configValues(after, NO_CONFIGS)];
+  const isAffected = (rule: PolicyRule): boolean => {
+    const inputs = inputsOf(rule.property);
+    // With several inputs, the outcome depends on which of them a topic overrides.
+    return inputs.length > 1
+      ? inputs.some((input) => oldDefaults(input) !== newDefaults(input))
+      : findViolations([rule], newDefaults, oldDefaults).length > 0;
+  };
+  const affected = policies
+    .map((policy) => ({ ...policy, rules: policy.rules.filter(isAffected) }))
+    .filter(({ rules }) => rules.length > 0);
+  if (affected.length === 0) return null;
+  const { configs, topics } = context.state.image;
+  for (const { name } of topics.all()) {
+    const rules = rulesFor(context, name, affected);
+    if (rules.length === 0) continue;
+    const overrides = configs.of(TOPIC, name);
+    const violations = findViolations(rules, configValues(after, overrides), configValues(before, overrides));
+    if (violations.length > 0) return violationError(`${name}, which inherits this default,`, violations);
+  }
+  return null;
+}
+
+function checkCount(
+  context: ControllerContext,
+  topic: string,
+  property: TopicProperty,
+  [current, next]: readonly [number, number],
+): ApiError | null {
+  if (current === next) return null;
+  const rules = rulesFor(context, topic).filter((rule) => rule.property === property);
+  const violations = findViolations(
+    rules,
+    () => String(next),
+    () => String(current),
+  );
+  return violations.length === 0 ? null : violationError(topic, violations);
+}
+
+/** Replicas can move to any broker, so a topic must comply under the defaults of each. */
+function checkOnBrokers(
+  context: ControllerContext,
+  topic: string,
+  check: (rules: readonly PolicyRule[], broker: BrokerConfig) => Violation[],
+): ApiError | null {
+  const rules = rulesFor(context, topic);
+  if (rules.length === 0) return null;
+  const cluster = context.state.image.configs.of(BROKER, '');
+  for (const overrides of distinctBrokerOverrides(context)) {
+    const violations = check(rules, context.configRules.brokerConfigWith(cluster, overrides));
+    if (violations.length > 0) return violationError(topic, violations);
+  }
+  return null;
+}
+
+/** Returns the per-broker configs of one broker for each distinct set of topic defaults. */
+function distinctBrokerOverrides({ state }: ControllerContext): RawConfigs[] {
+  const distinct = new Map<string, RawConfigs>();
+  for (const id of state.image.cluster.brokers.keys()) {
+    const overrides = state.image.configs.of(BROKER, String(id));
+    const defaults = overrides.size === 0 ? [] : [...overrides].filter(([name]) => TOPIC_DEFAULTS.has(name));
+    distinct.set(defaults.join(), overrides);
+  }
+  return distinct.size === 0 ? [NO_CONFIGS] : [...distinct.values()];
+}
+
+function policiesOf({ configRules, state }: ControllerContext): readonly TopicPolicy[] {
+  return configRules.policies(state.image.configs.of(BROKER, ''));
+}
+
+/** Brokers and the schema registry depend on the settings of their topics, so those have no bounds. */
+function rulesFor(
+  context: ControllerContext,
+  topic: string,
+  policies: readonly TopicPolicy[] = policiesOf(context),
+): PolicyRule[] {
+  if (isBrokerOwnedTopic(topic) || context.configRules.isSchemasTopic(topic)) return [];
+  return policies.filter(({ matches }) => matches(topic)).flatMap(({ rules }) => rules);
+}
+
+function configValues(broker: BrokerConfig, overrides: TopicOverrides): TopicValues {
+  return (property) => (isTopicConfig(property) ? topicConfigValue(broker, overrides, property).text : null);
+}
+
+function violationError(subject: string, violations: readonly Violation[]): ApiError {
+  const reasons = violations
+    .slice(0, MAX_REPORTED_VIOLATIONS)
+    .map(({ rule, value }) => `${formatRule(rule)} of policy ${rule.policy} (value: ${value || 'empty'})`);
+  if (violations.length > reasons.length) reasons.push(`and ${violations.length - reasons.length} more`);
+  return apiError(ErrorCode.POLICY_VIOLATION, `Topic ${subject} would violate ${reasons.join('; ')}.`);
+}

@@ -1,0 +1,38 @@
+import { parsePolicies } from '../../config/policy/topic-policies.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
+import { supportsMirrors } from '../../metadata/mirrors/mirror-support.ts';
+import type { Finding } from '../../protocol/extensions/node-findings.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { QuorumMember } from '../quorum-member.ts';
+
+/** Reports voters that would not enforce the topic policies, and invalid policies that such a voter stored. */
+export function policyFindings({ quorumMember }: NodeParts, context: NodeContext): Finding[] {
+  const policies = parsePolicies(context.metadataCache.image.configs.of(ConfigResourceType.BROKER, ''));
+  if (policies.length === 0 || quorumMember === null) return [];
+  const findings = unawareVoters(context, quorumMember).map(
+    (id): Finding => ({
+      severity: 'warning',
+      code: 'policies_not_enforced',
+      message: `Controller ${id} has not registered support for topic policies, and may ignore them while it is active.`,
+      action: 'Run Odradek 0.4.0 or later on it, with metadata.version 3.7 or later.',
+    }),
+  );
+  const [problem] = policies.flatMap(({ problems }) => problems);
+  if (problem !== undefined)
+    findings.push({
+      severity: 'warning',
+      code: 'policy_invalid',
+      message: `${problem}.`,
+      action: 'Correct it with "odradek policies". Until then, only its valid settings are enforced.',
+    });
+  return findings;
+}
+
+function unawareVoters({ config, metadataCache }: NodeContext, { voterIds, quorum }: QuorumMember): number[] {
+  const { controllers } = metadataCache.image.cluster;
+  // A broker that finds a static quorum through bootstrap servers does not learn its voters.
+  const ids = new Set(voterIds.length > 0 ? voterIds : [quorum.leaderId, ...controllers.keys()]);
+  // Every controller that supports mirrors also enforces policies.
+  return [...ids].filter((id) => id >= 0 && id !== config.machineId && !supportsMirrors(controllers.get(id)));
+}
