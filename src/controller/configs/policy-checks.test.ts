@@ -137,6 +137,16 @@ test('a default cannot change if a topic would inherit a violation', () => {
   rejected(create(harness, 'u'), /value: unlimited/);
 });
 
+test('a default that defers to another config is checked with the overrides of each topic', () => {
+  const harness = start();
+  accepted(alter(harness, BROKER, '', { 'log.local.retention.ms': '5' }));
+  setPolicy(harness, { 'local.retention.ms.max': '10' });
+  for (const ms of ['8', '9', '11', '10']) accepted(create(harness, `t${ms}`, { 'retention.ms': ms }));
+  rejected(alter(harness, BROKER, '', { 'log.local.retention.ms': null }), /Topic t11, .*value: 11/);
+  setPolicy(harness, { exclude: 't11' });
+  accepted(alter(harness, BROKER, '', { 'log.local.retention.ms': null }));
+});
+
 test('new partitions and reassignments are bounded, but moves and cancellations are not', () => {
   const harness = start();
   harness.createTopic('t', [[1]]);

@@ -45,9 +45,10 @@ export function checkCreationPolicy(
     partitions: String(placements.length),
     'replication.factor': String(placements[0]?.length ?? 0),
   };
-  return checkOnBrokers(context, topic, (rules, broker) =>
-    findViolations(rules, (property) => layout[property] ?? configValues(broker, overrides)(property)),
-  );
+  return checkOnBrokers(context, topic, (rules, broker) => {
+    const configs = configValues(broker, overrides);
+    return findViolations(rules, (property) => layout[property] ?? configs(property));
+  });
 }
 
 export function checkPartitionCountPolicy(
@@ -126,7 +127,7 @@ function checkDefaults(context: ControllerContext, brokerName: string, next: Raw
   return null;
 }
 
-/** Finds a topic that would inherit a violation. Topics are scanned only if a rule could be affected. */
+/** Finds a topic that would inherit a violation. Topics are scanned only if a bounded default changes. */
 function checkInheritors(
   context: ControllerContext,
   policies: readonly TopicPolicy[],
@@ -134,23 +135,27 @@ function checkInheritors(
   after: BrokerConfig,
 ): ApiError | null {
   const [oldDefaults, newDefaults] = [configValues(before, NO_CONFIGS), configValues(after, NO_CONFIGS)];
-  const isAffected = (rule: PolicyRule): boolean => {
-    const inputs = inputsOf(rule.property);
-    // With several inputs, the outcome depends on which of them a topic overrides.
-    return inputs.length > 1
-      ? inputs.some((input) => oldDefaults(input) !== newDefaults(input))
-      : findViolations([rule], newDefaults, oldDefaults).length > 0;
-  };
-  const affected = policies
-    .map((policy) => ({ ...policy, rules: policy.rules.filter(isAffected) }))
-    .filter(({ rules }) => rules.length > 0);
-  if (affected.length === 0) return null;
+  const isChanged = (input: TopicProperty): boolean => oldDefaults(input) !== newDefaults(input);
+  const properties = new Set(policies.flatMap(({ rules }) => rules).map(({ property }) => property));
+  const inputs = [...properties]
+    .map(inputsOf)
+    .filter((names) => names.some(isChanged))
+    .flat();
+  const changed = inputs.filter(isChanged);
+  if (changed.length === 0) return null;
   const { configs, topics } = context.state.image;
+  // Topics that override the inputs alike violate the same policies.
+  const violatedByOverrides = new Map<string, TopicPolicy[]>();
   for (const { name } of topics.all()) {
-    const rules = rulesFor(context, name, affected);
-    if (rules.length === 0) continue;
     const overrides = configs.of(TOPIC, name);
-    const violations = findViolations(rules, configValues(after, overrides), configValues(before, overrides));
+    if (changed.every((input) => overrides.has(input))) continue;
+    const [next, previous] = [configValues(after, overrides), configValues(before, overrides)];
+    const key = JSON.stringify(inputs.map((input) => overrides.get(input)));
+    const violated =
+      violatedByOverrides.get(key) ??
+      policies.filter(({ rules }) => findViolations(rules, next, previous).length > 0);
+    violatedByOverrides.set(key, violated);
+    const violations = findViolations(rulesFor(context, name, violated), next, previous);
     if (violations.length > 0) return violationError(`${name}, which inherits this default,`, violations);
   }
   return null;
@@ -213,8 +218,13 @@ function rulesFor(
   return policies.filter(({ matches }) => matches(topic)).flatMap(({ rules }) => rules);
 }
 
+/** Parses each config once, however many rules bound it. */
 function configValues(broker: BrokerConfig, overrides: TopicOverrides): TopicValues {
-  return (property) => (isTopicConfig(property) ? topicConfigValue(broker, overrides, property).text : null);
+  const values: Partial<Record<TopicProperty, string | null>> = {};
+  return (property) =>
+    (values[property] ??= isTopicConfig(property)
+      ? topicConfigValue(broker, overrides, property).text
+      : null);
 }
 
 function violationError(subject: string, violations: readonly Violation[]): ApiError {

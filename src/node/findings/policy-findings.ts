@@ -6,7 +6,7 @@ import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
 
-/** Reports voters that would not enforce the topic policies, and invalid policies that such a voter stored. */
+/** Reports voters that would not enforce topic policies, and invalid policies that they have stored. */
 export function policyFindings({ quorumMember }: NodeParts, context: NodeContext): Finding[] {
   const policies = parsePolicies(context.metadataCache.image.configs.of(ConfigResourceType.BROKER, ''));
   if (policies.length === 0 || quorumMember === null) return [];
