@@ -16,6 +16,7 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
     [1, 2, 3],
     [2, 3, 1],
   ]);
+  harness.advance(0);
   return harness;
 }
 
@@ -147,7 +148,7 @@ test('a disconnected broker is fenced after 1.5 heartbeat intervals unless it se
 
 test('broker sessions restart after a controller stall', () => {
   const harness = cluster();
-  harness.nowMs += 60_000;
+  harness.nowMs += 30_000;
   assert.deepEqual(harness.controller.tick(harness.nowMs, harness.nowMs).records, []);
   assert.equal(harness.controller.nextDeadlineMs(), harness.nowMs + 9000);
 });
@@ -299,7 +300,7 @@ suite('a broker with more partitions than fit in one batch', () => {
 
   test('is fenced completely even if heartbeats resume midway, and then regains its single-replica partitions', () => {
     const harness = largeCluster();
-    harness.nowMs += 5000;
+    harness.advance(5000);
     harness.heartbeat(2);
     const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail('expected a session deadline');
     harness.nowMs = Math.max(harness.nowMs, deadlineMs);
