@@ -27,7 +27,7 @@ export class DiskReporter {
     this.#options = options;
   }
 
-  /** `done` is called asynchronously. It receives null if a disk fails or stalls, or `isWanted` turns false. */
+  /** `done` is called asynchronously, with null if a disk fails or stalls, or `isWanted` turns false. */
   measure(isWanted: () => boolean, done: (report: DiskReport | null) => void): void {
     const { clock, logs, isStalled } = this.#options;
     const mayContinue = (): boolean =>

@@ -12,7 +12,7 @@ import { throttleRecords } from './throttles.ts';
 
 /**
  * Collects the records of an AlterPartitionReassignments request. The operator prevails over the balancer:
- * the request takes over the balancer's moves, and ends the drain of a broker that gains or regains a replica.
+ * the request takes over the balancer's moves, and ends the drain of a broker that gains a replica.
  */
 export class OperatorChanges {
   readonly #image: MetadataImage;

@@ -1,5 +1,5 @@
 /**
- * Records which reassignments the balancer started, as the configs of a broker ID that cannot exist. Kafka and
+ * Records the balancer's reassignments as the configs of a broker ID that cannot exist. Kafka and
  * earlier releases keep such configs, and no config API can read or erase them.
  */
 import { sameList } from '../../base/same-list.ts';

@@ -1,5 +1,5 @@
 /**
- * Surveys one metadata image, and plans the moves for the first stage that has any. It reads no mutable state,
+ * Surveys one image, and plans the moves for the first stage that has any. It reads no mutable state,
  * so it runs beside the controller's requests.
  */
 import type { Steps } from '../../base/steps.ts';
