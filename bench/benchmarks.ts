@@ -41,6 +41,7 @@ import { MIRRORING_OPTIONS, mirroringRows } from './mirroring/mirroring.ts';
 import { TIERING_OPTIONS } from './tiering/plan.ts';
 import { tieringRows } from './tiering/tiering.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
+import { balancerReport } from './balancer/balancer.ts';
 
 /** A benchmark, run with `npm run bench -- <name>`. */
 export interface Bench {
@@ -254,6 +255,7 @@ export const BENCHES: readonly Bench[] = [
     run: schemaLookupRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
+  { name: 'balancer', title: 'Planning moves for 100,000 partitions', run: balancerReport },
   {
     name: 'partitions',
     title: 'Many partitions and log recovery',

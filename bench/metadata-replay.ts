@@ -1,7 +1,6 @@
 // Loads the metadata of a large cluster from a snapshot, as a controller does at startup, then starts a node
 // from the same snapshot and prints the measurements as JSON. bench/rows/metadata.ts runs this in a separate
 // process to isolate its memory usage.
-import { monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks';
 import {
   closeSync,
   copyFileSync,
@@ -25,6 +24,7 @@ import { createPorts } from '../src/io/node/ports.ts';
 import { formatMetaProperties } from '../src/log/directory/meta-properties.ts';
 import { runSteps, type Steps } from '../src/base/steps.ts';
 import { type MetadataRecord, metadataRecord } from '../src/metadata/metadata-record.ts';
+import { measureCost, type WorkCost } from './work-cost.ts';
 
 const [path = '', topicCountArgument = '', partitionCountArgument = ''] = process.argv.slice(2);
 const TOPICS = Number(topicCountArgument);
@@ -91,43 +91,6 @@ function writeSnapshot(source: Iterable<MetadataRecord>): number {
   for (const batch of encodeSnapshotBatches(preamble, source, batchHeader, compute)) writeSync(file, batch);
   closeSync(file);
   return performance.now() - started;
-}
-
-/** Duration, event loop impact and heap growth of a piece of work. */
-interface WorkCost {
-  readonly ms: number;
-  /** Longest event loop delay, including GC pauses. */
-  readonly longestStallMs: number;
-  readonly longestPauseMs: number;
-  /** Total GC pause time. */
-  readonly pausesMs: number;
-  readonly heapBytes: number;
-}
-
-async function measureCost(work: () => Promise<void>): Promise<WorkCost> {
-  globalThis.gc?.();
-  const heapBefore = process.memoryUsage().heapUsed;
-  let longestPauseMs = 0;
-  let pausesMs = 0;
-  const pauses = new PerformanceObserver((list) => {
-    for (const { duration } of list.getEntries()) {
-      longestPauseMs = Math.max(longestPauseMs, duration);
-      pausesMs += duration;
-    }
-  });
-  pauses.observe({ entryTypes: ['gc'] });
-  const delays = monitorEventLoopDelay({ resolution: 1 });
-  delays.enable();
-  const started = performance.now();
-  await work();
-  const ms = performance.now() - started;
-  // GC entries reach the observer asynchronously.
-  await new Promise(setImmediate);
-  delays.disable();
-  pauses.disconnect();
-  globalThis.gc?.();
-  const heapBytes = process.memoryUsage().heapUsed - heapBefore;
-  return { ms, longestStallMs: delays.max / 1e6, longestPauseMs, pausesMs, heapBytes };
 }
 
 const config = developmentConfig(

@@ -18,6 +18,7 @@ type AreaOf<Event> = Event extends `${infer Area}.${string}` ? Area : never;
 const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   acl: true,
   backup: true,
+  balancer: true,
   broker: true,
   cleaner: true,
   cluster: true,

@@ -221,6 +221,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     return this.#controller.timedOutHeartbeats;
   }
 
+  /** Null unless this controller is active. */
+  get balancerStatus(): ReturnType<Controller['balancerStatus']> {
+    return this.#controller.balancerStatus(this.#environment.clock.monotonicMs());
+  }
+
   /**
    * The latest state, including uncommitted changes, for tests and metrics. Subscribers see only committed
    * state.

@@ -200,6 +200,7 @@ export class QuorumMember {
       uncleanLeaderElections: counts.uncleanLeaderElections,
       metadataErrors: replica.metadataErrors,
       timedOutHeartbeats: controller?.timedOutHeartbeats ?? 0,
+      balancer: controller?.balancerStatus ?? null,
       lastRecordLagMs: Math.max(0, this.#options.ports.clock.wallMs() - counts.lastRecordMs),
       leaderId: replica.quorum.leaderId,
       commitLatencyAverageMs: controller?.commitLatency.averageMs ?? 0,

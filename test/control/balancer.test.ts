@@ -5,6 +5,7 @@ import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 test('brokers report the sizes of their logs after a restart, and the balancer evens them out', async () => {
   const cluster = await VirtualBrokers.start({
+    'odradek.admin.port': '9644',
     'odradek.balancer.mode': 'auto',
     'odradek.balancer.interval.ms': '5000',
     'odradek.balancer.settle.delay.ms': '20000',
@@ -22,6 +23,7 @@ test('brokers report the sizes of their logs after a restart, and the balancer e
     );
   await cluster.runFor(10_000);
   assert.deepEqual(await kilobytes(), [300, 0, 0]);
+  assert.match(await cluster.metrics(9), /^odradek_balancer_proposed_moves 4$/m);
   await cluster.runFor(40_000);
   assert.deepEqual(await kilobytes(), [100, 100, 100]);
   const started = cluster.node(9).log.filter(({ event }) => event === 'controller.reassignment_started');

@@ -161,6 +161,7 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'mirroring',
     'broker/mirroring',
     'broker/api',
+    'placement',
   ],
   schema: [],
   'topic-data': ['io', 'protocol', 'records', 'client', 'schema'],

@@ -4,6 +4,7 @@ import type { TransactionCounts } from '../../broker/coordinators/transaction-co
 import type { ConnectionTraffic } from '../../client/connection/connection.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { ReplicaGauges } from './replica-gauges.ts';
+import type { BalancerStatus } from '../../placement/balancer-status.ts';
 
 /** This node's view of the quorum and the cluster. */
 export interface QuorumGauges {
@@ -19,6 +20,8 @@ export interface QuorumGauges {
   readonly uncleanLeaderElections: number;
   readonly metadataErrors: number;
   readonly timedOutHeartbeats: number;
+  /** Null unless this node is the active controller. */
+  readonly balancer: BalancerStatus | null;
   readonly lastRecordLagMs: number;
   /** For example `leader`, `follower` or `observer`. */
   readonly role: string;

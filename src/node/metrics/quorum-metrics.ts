@@ -1,6 +1,7 @@
 import type { Metric, QuorumGauges } from './metric.ts';
+import { GOALS } from '../../placement/placement.ts';
 
-/** Named after Apache Kafka's KafkaController and Raft metrics. */
+/** Mostly named after Apache Kafka's KafkaController and Raft metrics. */
 export const QUORUM_METRICS: readonly Metric[] = [
   gauge('active_controller_count', '1 on the active controller, otherwise 0.', (quorum) =>
     Number(quorum.isActiveController),
@@ -71,6 +72,31 @@ export const QUORUM_METRICS: readonly Metric[] = [
     'Maximum time for this leader to commit a record, over the last minute.',
     (quorum) => quorum.commitLatencyMaxMs,
   ),
+  gauge(
+    'maintenance_broker_count',
+    'Brokers in maintenance; 0 except on the active controller.',
+    ({ balancer }) => balancer?.maintenance.length ?? 0,
+  ),
+  gauge(
+    'balancer_running_moves',
+    'Reassignments that the balancer is running.',
+    ({ balancer }) => balancer?.running.length ?? 0,
+  ),
+  gauge(
+    'balancer_proposed_moves',
+    'Moves that the balancer has planned but not started.',
+    ({ balancer }) => balancer?.proposedCount ?? 0,
+  ),
+  {
+    kind: 'gauge',
+    name: 'balancer_goal_unmet',
+    help: '1 on the active controller if the balancer cannot meet the goal, otherwise 0.',
+    label: 'goal',
+    value: (_, { quorum }) =>
+      new Map(
+        GOALS.map((goal) => [goal, quorum?.balancer?.unmet.some((each) => each.goal === goal) ? 1 : 0]),
+      ),
+  },
 ];
 
 function gauge(name: string, help: string, read: (quorum: QuorumGauges) => number): Metric {
