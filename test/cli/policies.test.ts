@@ -20,10 +20,12 @@ test('topic policies', async (t) => {
     settings: { 'num.io.threads': '1', 'num.network.threads': '1' },
     nodes: [
       { id: 1, roles: 'broker', program: ODRADEK_NODE },
+      { id: 2, roles: 'broker', program: ODRADEK_NODE },
       { id: 9, roles: 'controller', program: ODRADEK_NODE },
     ],
   });
-  const cli = new Cli(cluster.bootstrap);
+  const [first = '', second = ''] = cluster.bootstrap.split(',');
+  const cli = new Cli(first);
   /** Matches the exit code, followed by stdout and stderr. */
   const expect = async (line: string, expected: RegExp): Promise<void> => {
     const { code, stdout, stderr } = await cli.call(line.split(' '));
@@ -31,7 +33,8 @@ test('topic policies', async (t) => {
   };
 
   await t.test('the CLI sets, checks and deletes rules', async () => {
-    await expect('topics create old -c retention.ms=-1', /^0/);
+    await new Cli(second).json(['topics', 'create', 'old', '-c', 'retention.ms=-1']);
+    await retryUntilPasses(() => expect('topics list', /old/));
     await expect('policies set p retention.ms=1d', /^2 .*did you mean retention.ms.min or retention.ms.max/);
     await expect(
       'policies set p topics=* retention.ms.max=1d partitions.min=2 deletion.protection=true',
@@ -46,6 +49,16 @@ test('topic policies', async (t) => {
     assert.deepEqual(await cli.json(['policies', 'list']), [{ name: 'p', settings }]);
   });
 
+  await t.test('check covers the defaults of every broker, and lists a violation once', async () => {
+    for (const id of [1, 2]) await expect(`configs alter broker ${id} -c log.roll.ms=${id}000`, /^0/);
+    await expect('policies set q topics=* retention.ms.max=1 segment.ms.max=1500 segment.ms.min=1500', /^0/);
+    await expect(
+      'policies check q',
+      /^1 .*max=1 +unlimited\n.*max=1500 +2000\n.*min=1500 +1000\n.*found 3 violations/s,
+    );
+    await expect('policies delete q', /^0/);
+  });
+
   await t.test('the HTTP API reports the rule', async (step) => {
     const gateway = await startTestGateway({ bootstrap: cluster.bootstrap });
     step.after(() => gateway.close());
@@ -55,7 +68,7 @@ test('topic policies', async (t) => {
   });
 
   await t.test('KafkaJS cannot create a topic automatically, and the broker logs the rule', async (step) => {
-    const kafka = new kafkajs.Kafka({ brokers: [cluster.bootstrap], logLevel: kafkajs.logLevel.NOTHING });
+    const kafka = new kafkajs.Kafka({ brokers: [first], logLevel: kafkajs.logLevel.NOTHING });
     const producer = kafka.producer();
     step.after(() => producer.disconnect());
     await producer.connect();
@@ -64,7 +77,9 @@ test('topic policies', async (t) => {
     });
     await retryUntilPasses(async () =>
       assert.match(
-        cluster.node(1).process.lines.find(isEvent('topic.auto_creation_rejected')) ?? '',
+        [1, 2]
+          .flatMap((id) => cluster.node(id).process.lines)
+          .find(isEvent('topic.auto_creation_rejected')) ?? '',
         /retention.ms.max/,
       ),
     );

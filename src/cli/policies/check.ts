@@ -14,7 +14,8 @@ import {
   type Violation,
 } from '../../config/policy/policy-rules.ts';
 import type { TopicPolicy } from '../../config/policy/topic-policies.ts';
-import { isTopicConfig } from '../../config/topic-config.ts';
+import { topicConfigs } from '../../config/tables/topic.ts';
+import { isTopicConfig, type TopicConfigName } from '../../config/topic-config.ts';
 import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
@@ -35,7 +36,9 @@ export async function checkPolicies(names: readonly string[], flags: ConnectionF
     for (const problem of policies.flatMap(({ problems }) => problems))
       session.fail(new BrokerError('POLICY_INVALID', problem));
     const exempt = await registryTopics(session.admin, null, undefined);
-    const topics = (await matchingTopics(session, policies)).filter(({ name }) => !exempt.includes(name));
+    const topics = (await matchingTopics(session, policies)).filter(
+      ({ name }) => !isBrokerOwnedTopic(name) && !exempt.includes(name),
+    );
     const properties = new Set(
       policies.flatMap(({ rules }) => rules).flatMap(({ property }) => inputsOf(property)),
     );
@@ -44,7 +47,7 @@ export async function checkPolicies(names: readonly string[], flags: ConnectionF
     const configs = await fetchConfigs(session, topics, [...properties].filter(isTopicConfig));
     const rows = topics.flatMap((topic) => {
       const rules = policies.flatMap((policy) => (policy.matches(topic.name) ? policy.rules : []));
-      return violationsOf(topic, rules, configs.get(topic.name), targets).map(({ rule, value }) => ({
+      return violationsOf(topic, rules, configs.get(topic.name) ?? [], targets).map(({ rule, value }) => ({
         topic: topic.name,
         policy: rule.policy,
         rule: formatRule(rule),
@@ -67,8 +70,11 @@ export async function matchingTopics(
   { admin }: Session,
   policies: readonly TopicPolicy[],
 ): Promise<TopicInfo[]> {
-  return visibleTopics(await admin.describeTopics(null), false).filter(
-    ({ name }) => !isBrokerOwnedTopic(name) && policies.some(({ matches }) => matches(name)),
+  return visibleTopics(await admin.describeTopics(null), true).filter(({ name }) =>
+    policies.some(
+      ({ matches, protectsFromDeletion }) =>
+        matches(name) && (protectsFromDeletion || !isBrokerOwnedTopic(name)),
+    ),
   );
 }
 
@@ -76,37 +82,63 @@ export async function matchingTopics(
 function violationsOf(
   { name, partitions }: TopicInfo,
   rules: readonly PolicyRule[],
-  configs: Configs | undefined,
+  configs: readonly Configs[],
   targets: ReadonlyMap<string, readonly number[]>,
 ): Violation[] {
-  const values = new Map(configs).set('name', name).set('partitions', String(partitions.length));
   const factors = new Set(
     partitions.map(
       ({ partition, replicas }) => (targets.get(partitionKey(name, partition)) ?? replicas).length,
     ),
   );
-  return [
-    ...findViolations(rules, (property) => values.get(property) ?? null),
-    ...[...factors].flatMap((factor) =>
-      findViolations(rules, (property) => (property === 'replication.factor' ? String(factor) : null)),
-    ),
+  const variants: Configs[] = [
+    new Map([['name', name]]).set('partitions', String(partitions.length)),
+    ...configs,
+    ...[...factors].map((factor) => new Map([['replication.factor', String(factor)]])),
   ];
+  return rules.flatMap((rule) => {
+    const violations = variants.flatMap((values) =>
+      findViolations([rule], (property) => values.get(property) ?? null),
+    );
+    return [...new Set(violations.map(({ value }) => value))].map((value) => ({ rule, value }));
+  });
 }
 
+/** Returns the effective configs of each topic under each distinct set of broker defaults. */
 async function fetchConfigs(
   session: Session,
   topics: readonly TopicInfo[],
-  names: readonly string[],
-): Promise<Map<string, Configs>> {
-  const byTopic = new Map<string, Configs>();
+  names: readonly TopicConfigName[],
+): Promise<Map<string, Configs[]>> {
+  const byTopic = new Map<string, Configs[]>(topics.map(({ name }) => [name, []]));
   if (names.length === 0) return byTopic;
   const resources = topics.map(({ name }) => ({ type: ResourceType.TOPIC, name }));
-  for (let start = 0; start < resources.length; start += MAX_TOPICS_PER_REQUEST) {
-    const batch = resources.slice(start, start + MAX_TOPICS_PER_REQUEST);
-    for (const { name, configs, error } of await describeConfigs(session.admin, batch, names)) {
-      if (error !== null && error.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) session.fail(error);
-      byTopic.set(name, new Map(configs.map((config) => [config.name, config.value])));
+  for (const brokerId of await brokersWithDistinctDefaults(session, names))
+    for (let start = 0; start < resources.length; start += MAX_TOPICS_PER_REQUEST) {
+      const batch = resources.slice(start, start + MAX_TOPICS_PER_REQUEST);
+      for (const { name, configs, error } of await describeConfigs(session.admin, batch, names, brokerId)) {
+        if (error?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+          session.note(`Warning: Skipped the configs of ${name}, which is unknown to broker ${brokerId}.`);
+        else if (error !== null) session.fail(error);
+        byTopic.get(name)?.push(new Map(configs.map((config) => [config.name, config.value])));
+      }
     }
-  }
   return byTopic;
+}
+
+async function brokersWithDistinctDefaults(
+  { admin }: Session,
+  names: readonly TopicConfigName[],
+): Promise<number[]> {
+  const defaults = names.flatMap((name): readonly string[] => topicConfigs[name].serverDefaults);
+  const brokers = admin.knownBrokers.map(({ nodeId }) => ({
+    type: ResourceType.BROKER,
+    name: String(nodeId),
+  }));
+  const distinct = new Map<string, number>();
+  for (const { name: id, configs, error } of await describeConfigs(admin, brokers, defaults)) {
+    if (error !== null) throw error;
+    const values = new Map(configs.map(({ name, value }) => [name, value]));
+    distinct.set(JSON.stringify(defaults.map((name) => values.get(name))), Number(id));
+  }
+  return [...distinct.values()];
 }

@@ -74,12 +74,14 @@ export interface AlterConfigsResult extends ConfigResource {
 /**
  * Returns the configs of each resource, in input order.
  * @param names the configs to describe, or null for all.
+ * @param brokerId the broker to query, whose defaults the topics inherit.
  * @throws ClientError if a broker does not respond.
  */
 export async function describeConfigs(
   admin: Admin,
   resources: readonly ConfigResource[],
   names: readonly string[] | null = null,
+  brokerId?: number,
 ): Promise<ResourceConfigs[]> {
   return await sendByTarget(resources, async (target, group) => {
     const request = {
@@ -90,7 +92,7 @@ export async function describeConfigs(
       })),
       includeSynonyms: true,
     };
-    const { results } = await admin.request(DESCRIBE_CONFIGS, () => request, target);
+    const { results } = await admin.request(DESCRIBE_CONFIGS, () => request, brokerId ?? target);
     return group.map((resource) => {
       const operation = `describe configs of ${formatResource(resource)}`;
       const { errorCode, errorMessage, configs } = findResult(operation, resource, results);
