@@ -377,7 +377,7 @@ export class Controller {
       case ApiKey.DELETE_ACLS:
         return deleteAcls(context, request.body);
       case ApiKey.ALTER_CONFIGS:
-        return alterConfigs(context, request.body);
+        return yield* alterConfigs(context, request.body);
       case ApiKey.CREATE_PARTITIONS:
         return yield* createPartitions(context, request.body);
       case ApiKey.CREATE_DELEGATION_TOKEN:
@@ -389,7 +389,7 @@ export class Controller {
       case ApiKey.ELECT_LEADERS:
         return yield* electLeaders(context, request.body);
       case ApiKey.INCREMENTAL_ALTER_CONFIGS:
-        return incrementalAlterConfigs(context, request.body);
+        return yield* incrementalAlterConfigs(context, request.body);
       case ApiKey.ALTER_PARTITION_REASSIGNMENTS:
         return yield* alterReassignments(context, request.body);
       case ApiKey.LIST_PARTITION_REASSIGNMENTS:

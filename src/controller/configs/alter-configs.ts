@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import type { Steps } from '../../base/steps.ts';
 import {
   validateAlterations,
   applyOperations,
@@ -14,7 +15,7 @@ import { NO_PARTITION_CHANGE } from '../../metadata/topics/partition-registratio
 import { ELR_FEATURE } from '../../metadata/features/supported-features.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
-import type { ControllerContext } from '../controller-context.ts';
+import { type ConfigContext, withConfigRecords } from './config-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateTopicName } from '../../metadata/topics/topic-names.ts';
@@ -33,14 +34,11 @@ interface ConfigChange {
   readonly result: ReadonlyMap<string, string>;
 }
 
-/**
- * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
- * others.
- */
+/** Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically, or fails alone. */
 export function incrementalAlterConfigs(
-  context: ControllerContext,
+  context: ConfigContext,
   request: ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'],
-): ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']> {
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']>> {
   const alterations = request.resources.map(({ configs, ...resource }) => ({
     ...resource,
     operations: configs,
@@ -50,9 +48,9 @@ export function incrementalAlterConfigs(
 
 /** Handles AlterConfigs, which replaces the dynamic configs of each resource. */
 export function alterConfigs(
-  context: ControllerContext,
+  context: ConfigContext,
   request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
-): ControllerResult<ControllerApis[typeof ApiKey.ALTER_CONFIGS]['response']> {
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.ALTER_CONFIGS]['response']>> {
   const { configs } = context.state.image;
   const alterations = request.resources.map(({ resourceType, resourceName, configs: requested }) => ({
     resourceType,
@@ -78,7 +76,7 @@ function survivesReplacement(resourceType: number, resourceName: string, name: s
  * policies are not checked.
  */
 export function setTopicConfigs(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   configs: readonly { readonly name: string; readonly value: string | null }[],
 ): MetadataRecord[] | ApiError {
@@ -99,23 +97,31 @@ export function setTopicConfigs(
   return 'errorCode' in change ? change : change.records;
 }
 
-function alterResources(
-  context: ControllerContext,
+/**
+ * Each resource is validated with the earlier changes applied, because a topic's configs and the defaults
+ * that it inherits can be valid separately but not together.
+ */
+function* alterResources(
+  initial: ConfigContext,
   alterations: readonly ConfigAlteration[],
   validateOnly: boolean,
-): ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']> {
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']>> {
   const records: MetadataRecord[] = [];
   const errors = validateAlterations(alterations);
-  const responses = alterations.map((alteration, i) => {
+  const responses: (ApiError & Omit<ConfigAlteration, 'operations'>)[] = [];
+  let context = initial;
+  for (const [i, alteration] of alterations.entries()) {
+    if (i > 0) yield;
     const { resourceType, resourceName } = alteration;
-    const change = errors[i] ?? validateResourceName(alteration) ?? planChange(context, alteration);
-    if ('errorCode' in change) return { ...change, resourceType, resourceName };
-    const error =
-      validateResourceExists(context, alteration) ?? checkConfigPolicy(context, alteration, change.result);
-    if (error !== null) return { ...error, resourceType, resourceName };
-    for (const record of change.records) records.push(record);
-    return { ...apiError(ErrorCode.NONE), resourceType, resourceName };
-  });
+    const outcome = errors[i] ?? (yield* alterResource(context, alteration));
+    if ('errorCode' in outcome) {
+      responses.push({ ...outcome, resourceType, resourceName });
+    } else {
+      for (const record of outcome) records.push(record);
+      context = withConfigRecords(context, outcome);
+      responses.push({ ...apiError(ErrorCode.NONE), resourceType, resourceName });
+    }
+  }
   return {
     records: validateOnly ? [] : records,
     isAtomic: true,
@@ -123,7 +129,20 @@ function alterResources(
   };
 }
 
-function planChange(context: ControllerContext, alteration: ConfigAlteration): ConfigChange | ApiError {
+function* alterResource(
+  context: ConfigContext,
+  alteration: ConfigAlteration,
+): Steps<MetadataRecord[] | ApiError> {
+  const change = validateResourceName(alteration) ?? planChange(context, alteration);
+  if ('errorCode' in change) return change;
+  return (
+    validateResourceExists(context, alteration) ??
+    (yield* checkConfigPolicy(context, alteration, change.result)) ??
+    change.records
+  );
+}
+
+function planChange(context: ConfigContext, alteration: ConfigAlteration): ConfigChange | ApiError {
   const { resourceType, resourceName, operations } = alteration;
   const { configs, features } = context.state.image;
   const current = configs.of(resourceType, resourceName);
@@ -167,7 +186,7 @@ function planChange(context: ControllerContext, alteration: ConfigAlteration): C
  * bumps the partition epoch (see `clearElrEpochBump`). A PartitionChangeRecord per partition is unambiguous.
  */
 function* clearElrRecords(
-  { state }: ControllerContext,
+  { state }: ConfigContext,
   { resourceType, resourceName }: ConfigAlteration,
 ): IterableIterator<MetadataRecord> {
   const { features, topics } = state.image;
@@ -232,7 +251,7 @@ function validateResourceName({ resourceType, resourceName }: ConfigAlteration):
 }
 
 function validateResourceExists(
-  context: ControllerContext,
+  context: ConfigContext,
   { resourceType, resourceName }: ConfigAlteration,
 ): ApiError | null {
   const { topics, cluster } = context.state.image;

@@ -147,6 +147,57 @@ test('a default that defers to another config is checked with the overrides of e
   accepted(alter(harness, BROKER, '', { 'log.local.retention.ms': null }));
 });
 
+test('a resource is checked with the earlier changes of its request', () => {
+  const changes = [
+    { resourceType: TOPIC, resourceName: 't', configs: operations({ 'retention.ms': null }) },
+    { resourceType: BROKER, resourceName: '', configs: operations({ 'log.retention.ms': '-1' }) },
+  ];
+  for (const resources of [changes, changes.toReversed()]) {
+    const harness = start();
+    setPolicy(harness, { 'retention.ms.max': '604800000' });
+    accepted(create(harness, 't', { 'retention.ms': '10' }));
+    for (const validateOnly of [true, false]) {
+      const { responses } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+        resources,
+        validateOnly,
+      }).response;
+      accepted(responses[0]);
+      rejected(responses[1], /value: unlimited/);
+    }
+  }
+});
+
+test('a changed default is checked in steps', () => {
+  const harness = start();
+  harness.send(
+    ApiKey.CREATE_TOPICS,
+    createTopics(Array.from({ length: 200 }, (_, i) => ({ name: `t${i}` }))),
+  );
+  setPolicy(harness, { 'retention.ms.max': '10' });
+  const configs = operations({ 'log.retention.ms': '10' });
+  const body = { resources: [{ resourceType: BROKER, resourceName: '', configs }], validateOnly: true };
+  const request = { apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS, apiVersion: 1, body };
+  assert.ok([...harness.controller.handleInSteps(request, harness.nowMs)].length > 5);
+});
+
+test('partitions that are added during a reassignment do not exceed the replication factor', () => {
+  const harness = start();
+  setPolicy(harness, { 'replication.factor.max': '2' });
+  harness.createTopic('t', [[1, 2]]);
+  harness.send(ApiKey.ALTER_PARTITION_REASSIGNMENTS, {
+    topics: [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [1, 3] }] }],
+    timeoutMs: 0,
+    allowReplicationFactorChange: false,
+  });
+  const topics = [{ name: 't', count: 2, assignments: null }];
+  harness.send(ApiKey.CREATE_PARTITIONS, { topics, timeoutMs: 0, validateOnly: false });
+  const topic = harness.controller.image.topics.byName('t');
+  assert.deepEqual(
+    [0, 1].map((id) => topic?.partition(id)?.replicas.length),
+    [3, 2],
+  );
+});
+
 test('new partitions and reassignments are bounded, but moves and cancellations are not', () => {
   const harness = start();
   harness.createTopic('t', [[1]]);
@@ -171,7 +222,7 @@ test('new partitions and reassignments are bounded, but moves and cancellations 
   accepted(reassign(null));
 });
 
-test('internal topics are exempt, and the schemas topic is only protected from deletion', () => {
+test('only deletion protection applies to internal topics and the schemas topic', () => {
   const harness = start();
   setPolicy(harness, { 'partitions.min': '2', 'deletion.protection': 'true' });
   const remove = (name: string): Outcome => {
@@ -180,11 +231,11 @@ test('internal topics are exempt, and the schemas topic is only protected from d
     ];
     return harness.send(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 0 }).response.responses[0];
   };
-  for (const name of ['__consumer_offsets', '__remote_log_metadata', '_schemas'])
+  for (const name of ['__consumer_offsets', '__remote_log_metadata', '_schemas']) {
     accepted(create(harness, name));
+    rejected(remove(name), /Policy p has deletion.protection=true/);
+  }
   rejected(create(harness, '__other'), /partitions.min/);
-  accepted(remove('__remote_log_metadata'));
-  rejected(remove('_schemas'), /Policy p has deletion.protection=true/);
   setPolicy(harness, { exclude: '_schemas' });
   accepted(remove('_schemas'));
 });
@@ -197,6 +248,13 @@ test('a mirror topic is checked at creation, and then follows its source', () =>
   assert.equal(harness.attach('t'), 'NONE');
   const update = { partitionCount: 3, configs: { 'retention.ms': '1' }, sourceDeleteRetentionMs: null };
   assert.equal(harness.run({ type: 'update-topic', ...harness.fence('t'), ...update }), 'NONE');
+});
+
+test('a mirror topic that is created in several batches is checked with its final partition count', () => {
+  const harness = MirrorHarness.with();
+  setPolicy(harness, { 'partitions.max': '10000' });
+  assert.equal(harness.attach('t', { partitionCount: 10_001 }), 'POLICY_VIOLATION');
+  assert.match(harness.message, /value: 10001/);
 });
 
 test('a policy must be valid and cluster-wide', () => {

@@ -1,5 +1,6 @@
 /** Enforces topic policies (ADR 72). Each check returns the error for the client, or null. */
 import { ErrorCode } from '../../base/errors.ts';
+import type { Steps } from '../../base/steps.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { RawConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import { isPolicyConfig } from '../../config/policy/policy-configs.ts';
@@ -22,12 +23,13 @@ import { isTopicConfig, topicConfigValue, type TopicOverrides } from '../../conf
 import type { ConfigAlteration } from '../../metadata/configs/config-alterations.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
-import type { ControllerContext } from '../controller-context.ts';
+import type { ConfigContext } from './config-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
 
 const { BROKER, TOPIC } = ConfigResourceType;
 const MAX_REPORTED_VIOLATIONS = 5;
+const TOPICS_PER_STEP = 16;
 const NO_CONFIGS: RawConfigs = new Map<string, string>();
 /** The broker configs that topics inherit. */
 const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
@@ -35,15 +37,15 @@ const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
 );
 
 export function checkCreationPolicy(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
-  placements: readonly (readonly number[])[],
+  { partitionCount, replicationFactor }: Readonly<Record<'partitionCount' | 'replicationFactor', number>>,
   overrides: TopicOverrides,
 ): ApiError | null {
   const layout: Partial<Record<TopicProperty, string>> = {
     name: topic,
-    partitions: String(placements.length),
-    'replication.factor': String(placements[0]?.length ?? 0),
+    partitions: String(partitionCount),
+    'replication.factor': String(replicationFactor),
   };
   return checkOnBrokers(context, topic, (rules, broker) => {
     const configs = configValues(broker, overrides);
@@ -52,7 +54,7 @@ export function checkCreationPolicy(
 }
 
 export function checkPartitionCountPolicy(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   count: number,
 ): ApiError | null {
@@ -63,7 +65,7 @@ export function checkPartitionCountPolicy(
 
 /** @param replicas null for a cancellation, which is always allowed */
 export function checkReassignmentPolicy(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   partition: Assignment,
   replicas: readonly number[] | null,
@@ -75,8 +77,7 @@ export function checkReassignmentPolicy(
   ]);
 }
 
-export function checkDeletionPolicy(context: ControllerContext, topic: string): ApiError | null {
-  if (isBrokerOwnedTopic(topic)) return null;
+export function checkDeletionPolicy(context: ConfigContext, topic: string): ApiError | null {
   const policy = policiesOf(context).find(
     ({ protectsFromDeletion, matches }) => protectsFromDeletion && matches(topic),
   );
@@ -91,11 +92,11 @@ export function checkDeletionPolicy(context: ControllerContext, topic: string): 
  * Checks a change of a topic's configs, of the defaults that topics inherit, or of the policies themselves.
  * @param next the resource's configs after the alteration
  */
-export function checkConfigPolicy(
-  context: ControllerContext,
+export function* checkConfigPolicy(
+  context: ConfigContext,
   { resourceType, resourceName, operations }: ConfigAlteration,
   next: RawConfigs,
-): ApiError | null {
+): Steps<ApiError | null> {
   const current = context.state.image.configs.of(resourceType, resourceName);
   if (resourceType === TOPIC)
     return checkOnBrokers(context, resourceName, (rules, broker) =>
@@ -108,32 +109,43 @@ export function checkConfigPolicy(
   const problem =
     resourceName === '' && changed.some(isPolicyConfig) ? policyUpdateProblem(current, next) : null;
   if (problem !== null) return apiError(ErrorCode.INVALID_CONFIG, problem);
-  return changed.some((name) => TOPIC_DEFAULTS.has(name)) ? checkDefaults(context, resourceName, next) : null;
+  return changed.some((name) => TOPIC_DEFAULTS.has(name))
+    ? yield* checkDefaults(context, resourceName, next)
+    : null;
 }
 
-function checkDefaults(context: ControllerContext, brokerName: string, next: RawConfigs): ApiError | null {
+function* checkDefaults(
+  context: ConfigContext,
+  brokerName: string,
+  next: RawConfigs,
+): Steps<ApiError | null> {
   const { configRules, state } = context;
   const cluster = state.image.configs.of(BROKER, '');
   if (brokerName !== '') {
     const before = configRules.brokerConfigWith(cluster, state.image.configs.of(BROKER, brokerName));
-    return checkInheritors(context, policiesOf(context), before, configRules.brokerConfigWith(cluster, next));
+    return yield* checkInheritors(
+      context,
+      policiesOf(context),
+      before,
+      configRules.brokerConfigWith(cluster, next),
+    );
   }
   for (const overrides of distinctBrokerOverrides(context)) {
     const before = configRules.brokerConfigWith(cluster, overrides);
     const after = configRules.brokerConfigWith(next, overrides);
-    const error = checkInheritors(context, configRules.policies(next), before, after);
+    const error = yield* checkInheritors(context, configRules.policies(next), before, after);
     if (error !== null) return error;
   }
   return null;
 }
 
 /** Finds a topic that would inherit a violation. Topics are scanned only if a bounded default changes. */
-function checkInheritors(
-  context: ControllerContext,
+function* checkInheritors(
+  context: ConfigContext,
   policies: readonly TopicPolicy[],
   before: BrokerConfig,
   after: BrokerConfig,
-): ApiError | null {
+): Steps<ApiError | null> {
   const [oldDefaults, newDefaults] = [configValues(before, NO_CONFIGS), configValues(after, NO_CONFIGS)];
   const isChanged = (input: TopicProperty): boolean => oldDefaults(input) !== newDefaults(input);
   const properties = new Set(policies.flatMap(({ rules }) => rules).map(({ property }) => property));
@@ -146,7 +158,9 @@ function checkInheritors(
   const { configs, topics } = context.state.image;
   // Topics that override the inputs alike violate the same policies.
   const violatedByOverrides = new Map<string, TopicPolicy[]>();
+  let count = 0;
   for (const { name } of topics.all()) {
+    if (++count % TOPICS_PER_STEP === 0) yield;
     const overrides = configs.of(TOPIC, name);
     if (changed.every((input) => overrides.has(input))) continue;
     const [next, previous] = [configValues(after, overrides), configValues(before, overrides)];
@@ -162,7 +176,7 @@ function checkInheritors(
 }
 
 function checkCount(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   property: TopicProperty,
   [current, next]: readonly [number, number],
@@ -179,7 +193,7 @@ function checkCount(
 
 /** Replicas can move to any broker, so a topic must comply under the defaults of each. */
 function checkOnBrokers(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   check: (rules: readonly PolicyRule[], broker: BrokerConfig) => Violation[],
 ): ApiError | null {
@@ -194,7 +208,7 @@ function checkOnBrokers(
 }
 
 /** Returns the per-broker configs of one broker for each distinct set of topic defaults. */
-function distinctBrokerOverrides({ state }: ControllerContext): RawConfigs[] {
+function distinctBrokerOverrides({ state }: ConfigContext): RawConfigs[] {
   const distinct = new Map<string, RawConfigs>();
   for (const id of state.image.cluster.brokers.keys()) {
     const overrides = state.image.configs.of(BROKER, String(id));
@@ -204,13 +218,13 @@ function distinctBrokerOverrides({ state }: ControllerContext): RawConfigs[] {
   return distinct.size === 0 ? [NO_CONFIGS] : [...distinct.values()];
 }
 
-function policiesOf({ configRules, state }: ControllerContext): readonly TopicPolicy[] {
+function policiesOf({ configRules, state }: ConfigContext): readonly TopicPolicy[] {
   return configRules.policies(state.image.configs.of(BROKER, ''));
 }
 
 /** Brokers and the schema registry depend on the settings of their topics, so those have no bounds. */
 function rulesFor(
-  context: ControllerContext,
+  context: ConfigContext,
   topic: string,
   policies: readonly TopicPolicy[] = policiesOf(context),
 ): PolicyRule[] {

@@ -145,3 +145,18 @@ test('__remote_log_metadata cannot be deleted or repartitioned while a topic is 
   rejected(grow(), /is tiered/, ErrorCode.INVALID_PARTITIONS);
   [alter(harness, TOPIC, 'a', DISABLE), grow(), remove(true)].forEach(accepted);
 });
+
+test('one request cannot both tier a topic and make it inherit compaction', () => {
+  const set = (name: string, value: string) => [{ name, value, configOperation: ConfigOperationType.SET }];
+  const changes = [
+    { resourceType: TOPIC, resourceName: 't', configs: set('remote.storage.enable', 'true') },
+    { resourceType: BROKER, resourceName: '', configs: set('log.cleanup.policy', 'compact') },
+  ];
+  for (const resources of [changes, changes.toReversed()]) {
+    const harness = start();
+    harness.createTopic('t', [[1]]);
+    const { response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, { resources, validateOnly: false });
+    accepted(response.responses[0]);
+    rejected(response.responses[1], /does not support compacted topics/);
+  }
+});

@@ -10,7 +10,7 @@ import {
   parseConfigResourceKey,
 } from '../../metadata/configs/configurations-image.ts';
 import { isInternalTopic, REMOTE_LOG_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
-import type { ControllerContext } from '../controller-context.ts';
+import type { ConfigContext } from './config-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 
 const { BROKER, TOPIC } = ConfigResourceType;
@@ -19,7 +19,7 @@ const NO_COMPACTION = 'Tiered storage does not support compacted topics';
 
 /** @param next the resource's configs after the alteration, each of which is valid in isolation */
 export function validateTiering(
-  context: ControllerContext,
+  context: ConfigContext,
   { resourceType, resourceName }: ConfigAlteration,
   next: ReadonlyMap<string, string>,
 ): ApiError | null {
@@ -33,11 +33,11 @@ export function validateTiering(
 }
 
 /** Whether this is `__remote_log_metadata`, and a topic depends on it to locate its remote segments. */
-export function isRemoteMetadataInUse({ state }: ControllerContext, topic: string): boolean {
+export function isRemoteMetadataInUse({ state }: ConfigContext, topic: string): boolean {
   return topic === REMOTE_LOG_METADATA_TOPIC && hasTopic(state.image.configs, isTiered);
 }
 
-function topicChangeProblem(context: ControllerContext, topic: string, next: TopicOverrides): string | null {
+function topicChangeProblem(context: ConfigContext, topic: string, next: TopicOverrides): string | null {
   const current = context.state.image.configs.of(TOPIC, topic);
   if (isTiered(next)) {
     const problem = tieredTopicProblem(context, topic, next);
@@ -55,7 +55,7 @@ function topicChangeProblem(context: ControllerContext, topic: string, next: Top
 }
 
 function metadataTopicProblem(
-  { configRules, state }: ControllerContext,
+  { configRules, state }: ConfigContext,
   current: TopicOverrides,
   next: TopicOverrides,
 ): string | null {
@@ -77,7 +77,7 @@ function metadataTopicProblem(
 }
 
 function tieredTopicProblem(
-  { configRules, state }: ControllerContext,
+  { configRules, state }: ConfigContext,
   topic: string,
   overrides: TopicOverrides,
 ): string | null {
@@ -118,7 +118,7 @@ function tieredTopicProblem(
 }
 
 function brokerChangeProblem(
-  { configRules, state }: ControllerContext,
+  { configRules, state }: ConfigContext,
   broker: string,
   next: ReadonlyMap<string, string>,
 ): string | null {

@@ -113,11 +113,12 @@ function* createTopic(context: ControllerContext, command: Attachment): Steps<Ou
   const leftovers = yield* nextPart(removeEntries(context.state.image.configs, mirror, name));
   if (leftovers.records.length > 0) return { ...leftovers, isPartial: true };
   const numPartitions = Math.min(partitionCount, MAX_NEW_PARTITIONS);
-  const { records, response } = yield* createTopics(context, {
+  const request = {
     topics: [{ name, numPartitions, replicationFactor, assignments: [], configs: configList(command) }],
     timeoutMs: 0,
     validateOnly: false,
-  });
+  };
+  const { records, response } = yield* createTopics(context, request, partitionCount);
   const { errorCode = ErrorCode.NONE, errorMessage, topicId = ZERO_UUID } = response.topics[0] ?? {};
   if (errorCode !== ErrorCode.NONE) return apiError(errorCode, errorMessage);
   return {

@@ -24,8 +24,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateManualAssignment, newPartitionRecords, placePartitions } from './partition-records.ts';
 import { canCollide, normalizeTopicName, validateTopicName } from '../../metadata/topics/topic-names.ts';
-import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
-import { machineOf } from '../../metadata/cluster/machines.ts';
+import { targetReplicas } from '../partitions/reassignment.ts';
 import { isRemoteMetadataInUse } from '../configs/tiering-rules.ts';
 import { deletedTopicRecords, mirrorOf } from '../mirrors/mirror-changes.ts';
 
@@ -44,10 +43,12 @@ interface NewTopic {
 /**
  * Handles CreateTopics. Topics are validated independently, and the valid ones are created in one atomic
  * batch.
+ * @param finalPartitionCount the count to check against policies, if the caller will add more partitions
  */
 export function* createTopics(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
+  finalPartitionCount?: number,
 ): Steps<ControllerResult<ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']>> {
   const records: MetadataRecord[] = [];
   const results: TopicResult[] = [];
@@ -59,7 +60,7 @@ export function* createTopics(
       errors.get(topic.name) ??
       (exceedsLimit
         ? apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
-        : yield* createTopic(context, topic));
+        : yield* createTopic(context, topic, finalPartitionCount));
     if ('errorCode' in outcome) {
       if (reported.has(topic.name)) continue; // Report the error for a duplicated name only once.
       reported.add(topic.name);
@@ -201,7 +202,11 @@ function totalPartitionCount(context: ControllerContext, topics: readonly Creata
   return total;
 }
 
-function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<NewTopic | ApiError> {
+function* createTopic(
+  context: ControllerContext,
+  topic: CreatableTopic,
+  finalPartitionCount: number | undefined,
+): Steps<NewTopic | ApiError> {
   const configRecords = setTopicConfigs(context, topic.name, topic.configs);
   if ('errorCode' in configRecords) return configRecords;
   const placements =
@@ -211,7 +216,9 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
   if ('errorCode' in placements) return placements;
   let entries = PersistentMap.empty<string, string>();
   for (const { name, value } of topic.configs) if (value !== null) entries = entries.set(name, value);
-  const violation = checkCreationPolicy(context, topic.name, placements, entries);
+  const partitionCount = finalPartitionCount ?? placements.length;
+  const replicationFactor = placements[0]?.length ?? 0;
+  const violation = checkCreationPolicy(context, topic.name, { partitionCount, replicationFactor }, entries);
   if (violation !== null) return violation;
   const topicId = newTopicId(context);
   return {
@@ -225,7 +232,7 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
       topicId,
       ...apiError(ErrorCode.NONE),
       numPartitions: placements.length,
-      replicationFactor: placements[0]?.length ?? 0,
+      replicationFactor,
       configs: context.configRules.describeTopic(context.state.image.configs, entries),
     },
   };
@@ -332,7 +339,7 @@ export function* addPartitions(
     return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.');
   }
   const first = topic.partition(0);
-  const replicationFactor = first === undefined ? 1 : replicationFactorOf(context, first);
+  const replicationFactor = first === undefined ? 1 : targetReplicas(first).length;
   let placements: (readonly number[])[] | ApiError;
   if (requested.assignments === null) {
     placements = yield* placePartitions(context, additional, replicationFactor);
@@ -409,13 +416,4 @@ function validateDeletion(
   return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
     : apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.');
-}
-
-/**
- * A replica that is moving between two workers of a machine counts once. Replicas that another controller
- * placed on one machine all count.
- */
-function replicationFactorOf({ state }: ControllerContext, partition: Assignment): number {
-  const machines = new Set(partition.replicas.map((id) => machineOf(state.image.cluster, id)));
-  return Math.max(machines.size, targetReplicas(partition).length);
 }
