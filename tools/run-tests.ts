@@ -12,6 +12,7 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sanitizerEnvironment } from './sanitizers.ts';
 import { filesOf, groupIntoProcesses, type Suite, SUITES } from './test-suites.ts';
+import { formatSlowest, TIMES_VARIABLE } from './test-times.ts';
 import { ROOT } from './tidy/source.ts';
 
 const TEST_TIMEOUT_MS = 1_800_000;
@@ -60,6 +61,12 @@ Object.assign(process.env, {
 });
 const entryDirectory = mkdtempSync(join(tmpdir(), 'odradek-tests-'));
 process.once('exit', () => rmSync(entryDirectory, { recursive: true, force: true }));
+if (process.env['CI'] === 'true') {
+  const timesPath = join(entryDirectory, 'times.jsonl');
+  writeFileSync(timesPath, '');
+  process.env[TIMES_VARIABLE] = timesPath;
+  process.once('beforeExit', () => console.log(`\n${formatSlowest(timesPath)}`));
+}
 const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
 

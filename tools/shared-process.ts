@@ -4,6 +4,7 @@ import process from 'node:process';
 import { after, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { checkErrors, resetExpectedErrors } from '../test/harness/error-guard.ts';
+import { recordTime } from './test-times.ts';
 
 /**
  * Makes each file a suite, so that its top-level hooks apply only to its own tests. A file is imported when
@@ -27,6 +28,7 @@ export function runFiles(root: string, files: readonly string[]): void {
         after(checkErrors);
       });
       unfinished.delete(file);
+      recordTime(file);
     }
   });
 }

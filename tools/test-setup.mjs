@@ -1,5 +1,6 @@
 // Loaded with `node --import` under `--test`. Sets up each test process before its file is loaded.
 import { registerHooks } from 'node:module';
+import { relative } from 'node:path';
 import process from 'node:process';
 import './direct-imports.mjs';
 import './exit-after-tests.mjs';
@@ -16,4 +17,8 @@ if (process.env.NODE_TEST_CONTEXT !== undefined) {
   });
   const { installErrorGuard } = await import('../test/harness/error-guard.ts');
   installErrorGuard();
+  const { recordTime } = await import('./test-times.ts');
+  const file = relative('.', process.argv[1] ?? '');
+  // A shared process has a generated entry point, and records its files itself.
+  if (file.endsWith('.ts')) process.on('exit', () => recordTime(file));
 }
