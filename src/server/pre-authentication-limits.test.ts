@@ -67,11 +67,12 @@ async function startServer(t: TestContext, prefer: 'addon' | 'portable') {
     listenerLimits.push(options.limits);
     return listen(options);
   };
+  const timerWheel = new TimerWheel(clock);
   const server = new RequestServer({
     config,
     network,
     securityPorts: nodeSecurityPorts,
-    timerWheel: new TimerWheel(clock),
+    timerWheel,
     monotonicMs: () => clock.monotonicMs(),
     logger: nullLogger,
     counters: new Counters(),
@@ -95,6 +96,7 @@ async function startServer(t: TestContext, prefer: 'addon' | 'portable') {
   t.after(async () => {
     server.abort();
     await new Promise<void>((done) => network.shutdown(done));
+    timerWheel.close();
   });
   const [saslPlaintextPort = 0, saslSslPort = 0, sslPort = 0] = server.addresses.map(({ port }) => port);
   return {

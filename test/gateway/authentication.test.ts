@@ -193,9 +193,13 @@ function startAccessControl(t: TestContext): {
     defer: (callback: () => void) => real.clock.defer(callback),
     cancel: (handle: object) => real.clock.cancel(handle),
     schedule(deadlineMs: number, callback: () => void) {
+      const timer = real.clock.schedule(deadlineMs - skippedMs, callback);
       if (Math.abs(deadlineMs - skippedMs - real.clock.monotonicMs() - REVERIFY_INTERVAL_MS) < 1_000)
-        sweep = callback;
-      return real.clock.schedule(deadlineMs - skippedMs, callback);
+        sweep = () => {
+          real.clock.cancel(timer);
+          callback();
+        };
+      return timer;
     },
   });
   const ports = { ...real, clock };
