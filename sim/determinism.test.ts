@@ -17,6 +17,8 @@ import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
  * only in a full run.
  */
 const SUBSET_SCENARIOS = /^(groups-)?(calm|kill|power|disk|broken|network|topics|segments|admin)$/;
+/** Also left to a full run. They run the same brokers as `tiering` and `mirroring`. */
+const SLOW_SCENARIOS = /^(replication|transactions|availability)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,
   // The first group scenario only picks one of the others.
@@ -28,7 +30,7 @@ const scenarios: AnyScenarioName[] = [
   TIERING_SCENARIO,
   MIRRORING_SCENARIO,
   AVAILABILITY_SCENARIO,
-].filter((scenario) => IS_FULL || !SUBSET_SCENARIOS.test(scenario));
+].filter((scenario) => IS_FULL || !(SUBSET_SCENARIOS.test(scenario) || SLOW_SCENARIOS.test(scenario)));
 
 suite('simulation determinism', () => {
   for (const scenario of scenarios) {

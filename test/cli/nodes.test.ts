@@ -13,7 +13,7 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { MIXED, MOSTLY_SMALL, sizedValue } from '../harness/data/sized-records.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
-import { rounds } from '../harness/rounds.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 
@@ -98,7 +98,7 @@ function isAlive(pid: number): boolean {
   return existsSync(`/proc/${pid}`);
 }
 
-for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
+for (const nodeId of IS_FULL ? [1, 2, 3] : [])
   test(`killing node ${nodeId} of three loses no records and leaves all partitions writable`, async (t) => {
     const cluster = await DevCluster.prepare(t);
     await cluster.start();

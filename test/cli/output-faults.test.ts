@@ -154,10 +154,12 @@ suite('output faults', { concurrency: true, skip: process.platform !== 'linux' }
     );
   });
 
-  // The commands take the faults in turn. A full run starts from each fault, and so covers every pair.
+  // The commands take the faults in turn. Starting from each fault covers every pair.
   const faults = Object.entries(REDIRECTIONS);
-  for (const [first, [firstName]] of faults.slice(0, IS_FULL ? undefined : 1).entries())
-    test(`every command handles an output fault, starting with ${firstName}`, async (t) => {
+  for (const [first, [firstName]] of faults.entries())
+    test(`every command handles an output fault, starting with ${firstName}`, {
+      skip: !IS_FULL,
+    }, async (t) => {
       const { shell } = await startShell(t);
       for (const [i, line] of LINES.entries()) {
         const [name, redirect] = faults[(first + i) % faults.length] ?? assert.fail();

@@ -7,6 +7,7 @@ import { Fetch } from '../broker/helpers/apis.ts';
 import { recordsIn, valuesOf } from '../broker/helpers/broker-harness.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { cliOf, CLUSTER_WAIT, partitionsOf, prepareCluster, waitForIsr } from './odradek-cluster.ts';
 
 const FETCH_VERSION = 12;
@@ -43,7 +44,7 @@ async function stallFetch(t: TestContext, port: number): Promise<() => Promise<s
   };
 }
 
-for (const outage of ['killed', 'paused'])
+for (const outage of IS_FULL ? ['killed', 'paused'] : ['paused'])
   test(`a response in a socket is intact after its ${outage} leader loses an unclean election`, async (t) => {
     const cluster = await prepareCluster(t, ['controller', 'broker', 'broker']);
     await cluster.format();

@@ -13,6 +13,7 @@ import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
+import { IS_FULL } from '../harness/rounds.ts';
 import { type ClusterContent, hashOf, readCluster, type TopicContent } from './content.ts';
 import { FORMATS, unpackDirectories } from './fixtures.ts';
 import { FAR_FUTURE_MS } from './topics.ts';
@@ -30,9 +31,11 @@ const NEW_KEYS = ['key 1', 'key 10'];
 const BATCH_RECORDS = 3;
 
 for (const { format, commit } of FORMATS)
-  for (const exitMode of ['stopped', 'killed'] as const)
+  for (const exitMode of ['stopped', 'killed'] as const) {
+    if (exitMode === 'stopped' && format !== FORMATS.at(-1)?.format && !IS_FULL) continue;
     test(`a broker reads and appends to the data of a ${exitMode} broker of format ${format} (${commit.slice(0, 7)})`, (t) =>
       checkDirectories(t, format, exitMode));
+  }
 
 async function checkDirectories(
   t: { after(end: () => Promise<void>): void },

@@ -21,6 +21,7 @@ import { writeNumberedFile } from '../../harness/data/numbered-records.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
 import { run } from '../../harness/run.ts';
 import { startTarget, TARGET_NODES } from '../../harness/brokers/interop-target.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 
 const TOOL_TIMEOUT_MS = 60_000;
 
@@ -105,7 +106,9 @@ test('@platformatic/kafka creates and lists topics and fetches their offsets', a
   assert.equal(listed[0]?.partitions[0]?.offset, 0n);
 });
 
-test("Apache Kafka's tools create, describe, produce to and delete records from a topic", async (t) => {
+test("Apache Kafka's tools create, describe, produce to and delete records from a topic", {
+  skip: !IS_FULL,
+}, async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t);

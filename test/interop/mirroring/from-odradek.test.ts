@@ -56,7 +56,9 @@ async function produceAs(cluster: NodeCluster, producerId: number, value: string
   }
 }
 
-test('a producer with the ID of a mirrored one loses nothing, also after a mirror of a mirror', async (t) => {
+test('a producer with the ID of a mirrored one loses nothing, also after a mirror of a mirror', {
+  skip: !IS_FULL,
+}, async (t) => {
   if (toolOrSkip(t, 'kcat') === null) return;
   const [first, second, third] = await Promise.all([startOdradek(t), startOdradek(t), startOdradek(t)]);
   await odradek(first, 'topics create orders -p 1');

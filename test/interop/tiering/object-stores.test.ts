@@ -7,11 +7,12 @@ import { CreateMultipartUploadCommand } from '@aws-sdk/client-s3';
 import { objectStoreSuite } from '../../conformance/suites/object-store.ts';
 import { openStore, realFiles } from '../../conformance/support/object-store-env.ts';
 import { RCLONE_CACHE_MS, S3_CREDENTIALS, startS3Server } from '../../harness/tiering/s3-servers.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 
 const CONTENT = Buffer.from('content');
 
 for (const kind of ['seaweedfs', 'rclone'] as const) {
-  test(`S3 store on ${kind}`, async (t) => {
+  test(`S3 store on ${kind}`, { skip: kind === 'seaweedfs' && !IS_FULL }, async (t) => {
     const server = await startS3Server(t, kind);
     if (server === null) return;
     const config = server.storeConfig();

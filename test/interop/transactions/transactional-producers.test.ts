@@ -20,6 +20,7 @@ import {
   type TransactionalClient,
 } from '../../harness/clients/transactional-clients.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 
@@ -162,6 +163,7 @@ const CLIENTS: readonly {
 ];
 
 for (const { name, client, killed } of CLIENTS) {
+  if (name !== 'librdkafka' && !IS_FULL) continue;
   test(`${name}: aborted records are never read and committed records survive a broker crash`, async (t) => {
     const transactionalClient = client(t);
     if (transactionalClient !== null) await checkCommitAndAbort(t, transactionalClient, killed);
