@@ -10,8 +10,9 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { IS_FULL } from '../test/harness/rounds.ts';
 import { sanitizerEnvironment } from './sanitizers.ts';
-import { filesOf, groupIntoProcesses, type Suite, SUITES } from './test-suites.ts';
+import { filesOf, groupIntoProcesses, scheduledFiles, type Suite, SUITES } from './test-suites.ts';
 import { formatSlowest, TIMES_VARIABLE } from './test-times.ts';
 import { ROOT } from './tidy/source.ts';
 
@@ -27,6 +28,7 @@ const { values, positionals: filters } = parseArgs({
     'third-party': flag,
     sanitized: flag,
     tsan: flag,
+    'oldest-node': flag,
     isolate: flag,
     concurrency: { type: 'string' },
     shard: { type: 'string' },
@@ -35,13 +37,11 @@ const { values, positionals: filters } = parseArgs({
 const selectedSuite: Suite | undefined = Object.entries(SUITES).find(([name]) => name in values)?.[1];
 const suite: Suite = selectedSuite ?? SUITES.unit;
 const candidates =
-  selectedSuite === undefined && filters.length > 0
-    ? [SUITES.unit, SUITES.system].flatMap(filesOf)
-    : filesOf(suite);
+  selectedSuite === undefined ? [SUITES.unit, SUITES.system].flatMap(filesOf) : filesOf(suite);
 const [shard = 1, shardCount = 1] = values.shard?.split('/').map(Number) ?? [];
 // Files start in the order of the filters.
 const matches = filters.flatMap((filter) => candidates.filter((file) => file.includes(filter)));
-const files = [...new Set(filters.length === 0 ? candidates : matches)].filter(
+const files = [...new Set(filters.length === 0 ? scheduledFiles(suite, IS_FULL) : matches)].filter(
   (_, index) => index % shardCount === shard - 1,
 );
 if (files.length === 0) {

@@ -7,6 +7,8 @@ import { ROOT } from './tidy/source.ts';
 export interface Suite {
   readonly patterns: readonly string[];
   readonly exclude?: readonly string[];
+  /** Files that run only with `ODRADEK_ROUNDS=full`, as in the soak, or when an argument selects them. */
+  readonly fullOnly?: readonly string[];
   /** Number of files to run concurrently. */
   readonly concurrency: number;
   readonly env?: Readonly<Record<string, string>>;
@@ -26,12 +28,38 @@ const SYSTEM = [
   'src/controller-server/{metadata-snapshots,quorum,quorum-faults}.test.ts',
   'src/coordinator/group/**/*-model.test.ts',
   'src/coordinator/group/offsets/deleted-topic-cleaner.test.ts',
-  'src/io/node/tls/{network,portable-handshakes,trust-anchors}.test.ts',
+  'src/io/node/tls/{keystores,network,portable-handshakes,trust-anchors}.test.ts',
   'src/io/node/network-limits.test.ts',
   'src/io/node/addon/tls/*.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
   'bench/capacity/replay.test.ts',
+  'test/broker/{produce-fuzz,transaction-cluster}.test.ts',
+  'test/conformance/{portable-network,virtual-compute,virtual-network}.test.ts',
+  'src/coordinator/group/consumer/assignment/target-assigner.test.ts',
+  'test/embedded/{lifecycle,records}.test.ts',
 ];
+const SYSTEM_FULL_ONLY = [
+  // A quick run has these in the sanitized or the oldest-node suite.
+  'src/io/node/addon/tls/{handshake-threads,session}.test.ts',
+  'test/conformance/addon-{network-threads,validation}.test.ts',
+  'test/stress/*.test.ts',
+  'test/cli/compiled-code.test.ts',
+  'test/embedded/lifecycle.test.ts',
+  // Real processes under faults that the simulators, the chaos run or tests in virtual time also inject.
+  'test/cluster/{absent-brokers,client-failover,groups,log-directories,log-directory-moves}.test.ts',
+  'test/cluster/{offset-commits,quorum,rack-aware-consumer,snapshot-catch-up,transaction-failover,voters}.test.ts',
+  'test/cli/scenarios/{leader-elections,quorum-changes}.test.ts',
+  // test/released/commands.test.ts also runs these commands, with every released option.
+  'test/cli/{configs,group-types,topics}.test.ts',
+  // Slow, and no stored data depends on what they check.
+  'test/cli/{aliases,client-files,completion,health,kafka-scripts,profile,progress}.test.ts',
+  'test/gateway/{gateway-limits,records-cluster}.test.ts',
+  'src/io/node/tls/network.test.ts',
+  'test/embedded/types.test.ts',
+  'sim/raft/coverage.test.ts',
+];
+/** Long files that would otherwise start last and leave a core idle. */
+const START_EARLY = ['test/released/{commands,data,surface}.test.ts', 'test/stress/network-threads.test.ts'];
 const INTEROP = ['test/interop/**/*.test.ts'];
 
 /** Interop tests that can also run against three nodes. The others inspect or compare single processes. */
@@ -56,8 +84,9 @@ const ON_CLUSTER = [
 const SHARED_PROCESSES = [
   ['test/broker/[a-l]*.test.ts'],
   ['test/broker/[m-z]*.test.ts'],
+  ['test/{mirroring,tiering}/**/*.test.ts'],
   [
-    'test/{control,memory,mirroring,requests,share,storage,tiering}/**/*.test.ts',
+    'test/{control,memory,requests,share,storage}/**/*.test.ts',
     'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
@@ -99,7 +128,7 @@ export const SUITES = {
     concurrency: 3,
   },
   // These tests mostly wait for timeouts, so more of them can run concurrently.
-  system: { patterns: SYSTEM, concurrency: 4 },
+  system: { patterns: SYSTEM, fullOnly: SYSTEM_FULL_ONLY, concurrency: 4 },
   interop: { patterns: INTEROP, concurrency: 2 },
   cluster: {
     patterns: ON_CLUSTER,
@@ -117,6 +146,13 @@ export const SUITES = {
       'src/log/recovery/background-verifier.test.ts',
       'test/stress/*.test.ts',
     ],
+    fullOnly: [
+      'src/io/node/addon/tls/{default-cas,network}.test.ts',
+      'src/io/node/tls/trust-anchors.test.ts',
+      'test/conformance/addon-network.test.ts',
+      'test/broker/{fetch,produce,cold-reads}.test.ts',
+      'src/log/recovery/background-verifier.test.ts',
+    ],
     concurrency: 3,
     env: { ODRADEK_THREADS: 'on' },
   },
@@ -130,8 +166,33 @@ export const SUITES = {
       'src/log/recovery/background-verifier.test.ts',
       'test/stress/*.test.ts',
     ],
+    fullOnly: [
+      'test/conformance/addon-{compute,disk,network-threads,validation}.test.ts',
+      'src/log/recovery/background-verifier.test.ts',
+    ],
     concurrency: 2,
     env: { ODRADEK_THREADS: 'on' },
+  },
+  'oldest-node': {
+    patterns: [
+      // The tests that depend most on the runtime. `run-oldest-node.ts` runs them.
+      'src/io/node/addon/tls/*.test.ts',
+      'src/io/node/tls/handshakes.test.ts',
+      'test/conformance/addon-{compute,disk,network,validation}.test.ts',
+      'test/conformance/portable-*.test.ts',
+      'test/broker/{fetch,produce,threads}.test.ts',
+      'test/cli/{bundle,compiled-code}.test.ts',
+      'test/cluster/failover.test.ts',
+      'test/embedded/lifecycle.test.ts',
+    ],
+    fullOnly: [
+      'src/io/node/addon/tls/*.test.ts',
+      'test/conformance/addon-{compute,disk,network,validation}.test.ts',
+      'test/conformance/portable-{disk,network}.test.ts',
+      'test/broker/{fetch,produce}.test.ts',
+      'test/cluster/failover.test.ts',
+    ],
+    concurrency: 3,
   },
 } as const satisfies Record<string, Suite>;
 
@@ -142,6 +203,15 @@ export function filesOf({ patterns, exclude = [] }: Pick<Suite, 'patterns' | 'ex
     .filter((file) => !excluded.has(file))
     .map((file) => file.replaceAll(sep, '/'))
     .sort();
+}
+
+/** Returns the files of a quick or full run of an entire suite, in starting order. */
+export function scheduledFiles(suite: Suite, isFull: boolean): string[] {
+  const omitted = new Set(isFull ? [] : filesOf({ patterns: suite.fullOnly ?? [] }));
+  const early = new Set(filesOf({ patterns: START_EARLY }));
+  return filesOf(suite)
+    .filter((file) => !omitted.has(file))
+    .sort((a, b) => Number(early.has(b)) - Number(early.has(a)));
 }
 
 /** Returns the files of each test process. The shared ones take longest, so they come first. */

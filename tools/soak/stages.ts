@@ -67,6 +67,8 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('system', ['--system'], randomSeedEnv),
     tests('cluster-no-threads', ['--system', 'test/cluster/'], { ODRADEK_THREADS: 'off' }),
     tests('tsan', ['--tsan'], randomSeedEnv),
+    tests('sanitized', ['--sanitized'], randomSeedEnv),
+    { name: 'oldest-node', args: ['tools/run-oldest-node.ts'], env: { CI: 'true', ...randomSeedEnv } },
     { name: 'fuzz-native', args: ['tools/fuzz-native.ts', ...seedArgs] },
     ...Object.entries(SIMULATED_SEEDS).flatMap(([scenario, count]) => simulations(scenario, seed, count)),
     { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seedArgs, '--seeds', '1000', '--jobs', '2'] },
