@@ -15,6 +15,7 @@ bool file_threads_define(napi_env env, napi_value exports);
 bool network_define(napi_env env, napi_value exports);
 bool tls_context_define(napi_env env, napi_value exports);
 bool tls_handshake_define(napi_env env, napi_value exports);
+bool kerberos_define(napi_env env, napi_value exports);
 
 static bool (*const subsystems[])(napi_env env, napi_value exports) = {
     crc32c_define,
@@ -30,6 +31,7 @@ static bool (*const subsystems[])(napi_env env, napi_value exports) = {
     network_define,
     tls_context_define,
     tls_handshake_define,
+    kerberos_define,
 };
 
 NAPI_MODULE_INIT() {

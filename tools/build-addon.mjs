@@ -22,7 +22,8 @@ const flags = [
   '-fPIC',
   '-fvisibility=hidden',
 ];
-const linkFlags = ['-shared', '-nodefaultlibs', '-lgcc', '-pthread'];
+// A Kerberos thread can outlive the Node.js worker that loaded the addon, hence `nodelete`.
+const linkFlags = ['-shared', '-nodefaultlibs', '-lgcc', '-pthread', '-Wl,-z,nodelete'];
 
 /** Returns the addon's sources and headers, relative to `root`. */
 function sourcesOf(root, folder = 'native') {

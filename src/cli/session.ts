@@ -1,7 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import { printable } from '../base/printable.ts';
 import { Admin } from '../client/admin/admin.ts';
-import { ClientError } from '../client/client-error.ts';
+import { AuthenticationUnavailableError, ClientError } from '../client/client-error.ts';
 import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
@@ -134,7 +134,7 @@ async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags
  * security protocol, or that the address may refer to a controller instead of a broker, or vice versa.
  */
 function withConnectionHint(error: unknown, origin: string, security: PeerSecurity): unknown {
-  if (!(error instanceof ClientError)) return error;
+  if (!(error instanceof ClientError) || error instanceof AuthenticationUnavailableError) return error;
   const { reason, errorCode, message } = error;
   if (CERTIFICATE_PROBLEM.test(message)) return error;
   if (reason === 'CONNECT_FAILED') {

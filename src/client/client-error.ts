@@ -62,6 +62,13 @@ export class NotReadyError extends ClientError {
   }
 }
 
+/** The broker is reachable, but a service that authentication needs, such as a KDC, is not. */
+export class AuthenticationUnavailableError extends ClientError {
+  constructor(message: string) {
+    super('CONNECT_FAILED', message);
+  }
+}
+
 /** A record's delivery failed, but the broker may have appended it. */
 export class UnknownOutcomeError extends ClientError {
   constructor(error: ClientError) {

@@ -149,6 +149,7 @@ export class ClusterNode {
         http: ports.http,
         secrets: ports.secrets,
         resources: ports.resources,
+        kerberos: ports.kerberos,
         openObjectStore: (store) => ports.openObjectStore(store),
       },
       logger,

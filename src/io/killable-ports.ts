@@ -4,6 +4,7 @@ import { DECLINED_JOB } from './compaction.ts';
 import type { Compute } from './compute.ts';
 import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
+import type { Kerberos, KerberosContext } from './kerberos.ts';
 import { KillableDisk, Liveness } from './killable-disk.ts';
 import type { Handshake, Network, NetworkHandler } from './network.ts';
 import type { ObjectStore, ObjectStoreConfig, OpenObjectStore } from './object-store.ts';
@@ -19,6 +20,7 @@ export interface NodePorts {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  readonly kerberos: Kerberos;
   readonly openObjectStore: OpenObjectStore;
 }
 
@@ -34,6 +36,7 @@ export class KillablePorts implements NodePorts {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  readonly kerberos: Kerberos;
   readonly #ports: NodePorts;
   readonly #timers = new Set<TimerHandle>();
   readonly #httpListeners = new Set<HttpListener>();
@@ -50,6 +53,7 @@ export class KillablePorts implements NodePorts {
     this.http = this.#guardedHttp();
     this.secrets = this.#guardedSecrets();
     this.resources = this.#guardedResources();
+    this.kerberos = this.#guardedKerberos();
   }
 
   /** Kills the node and calls `done` once a replacement can be started. */
@@ -83,6 +87,31 @@ export class KillablePorts implements NodePorts {
       delete: (key, done) => store.delete(key, this.#liveness.guard(done)),
       abortUploads: (prefix, done) => store.abortUploads(prefix, this.#liveness.guard(done)),
       close: () => store.close(),
+    };
+  }
+
+  #guardedKerberos(): Kerberos {
+    const { kerberos } = this.#ports;
+    const guard = <Result>(promise: Promise<Result>): Promise<Result> =>
+      new Promise((resolve, reject) => {
+        promise.then(this.#liveness.guard(resolve), this.#liveness.guard(reject));
+      });
+    const guardContexts =
+      <Args extends unknown[], Context extends KerberosContext>(
+        create: (...args: Args) => Promise<Context>,
+      ) =>
+      async (...args: Args): Promise<Context> => {
+        const context = await guard(create(...args));
+        return {
+          ...context,
+          wrap: (message) => guard(context.wrap(message)),
+          unwrap: (token) => guard(context.unwrap(token)),
+        };
+      };
+    return {
+      acceptor: (keytab) => guardContexts(kerberos.acceptor(keytab)),
+      keytabInitiator: (keytab, renewal) => guardContexts(kerberos.keytabInitiator(keytab, renewal)),
+      cacheInitiator: (cache) => guardContexts(kerberos.cacheInitiator(cache)),
     };
   }
 

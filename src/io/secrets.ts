@@ -1,5 +1,6 @@
 /** The port for the cryptographic primitives used in authentication. */
 import type { WallClock } from './clock.ts';
+import type { Kerberos } from './kerberos.ts';
 import type { Resources } from './resources.ts';
 
 export type SecretHash = 'sha256' | 'sha512';
@@ -26,4 +27,6 @@ export interface SecurityPorts {
   readonly clock: WallClock;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  /** Required for GSSAPI. */
+  readonly kerberos?: Kerberos;
 }

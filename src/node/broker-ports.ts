@@ -4,6 +4,7 @@ import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import type { HttpServer } from '../io/http.ts';
+import type { Kerberos } from '../io/kerberos.ts';
 import type { Network } from '../io/network.ts';
 import type { OpenObjectStore } from '../io/object-store.ts';
 import type { SampleProcessUsage } from '../io/process-usage.ts';
@@ -19,6 +20,8 @@ export interface BrokerPorts {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  /** Required for GSSAPI. */
+  readonly kerberos?: Kerberos;
   /** Without it, the node exports no process metrics. */
   readonly processUsage?: SampleProcessUsage;
   /** Without it, only `odradek.memory.limit.bytes` limits the memory budget. */

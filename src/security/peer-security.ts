@@ -13,8 +13,9 @@ export interface SaslClient {
   /**
    * Optional setup before the exchange, such as fetching a token. `done` is called exactly once, possibly
    * synchronously.
+   * @param host the server's host, as written in its address
    */
-  prepare?(done: (error: Error | null) => void): void;
+  prepare?(done: (error: Error | null) => void, host: string): void;
   /** Masks credentials in a failure message, which may come from the server. */
   redact?(message: string): string;
   initialResponse(): Buffer;

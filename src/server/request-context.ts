@@ -157,7 +157,7 @@ export class RequestContext<Response extends object = object> {
     this.#complete('responded');
   }
 
-  /** Used for Produce with acks=0. */
+  /** Used for Produce with acks=0, and for the last raw GSSAPI token. */
   completeWithoutResponse(): void {
     this.#complete('silent');
   }

@@ -8,6 +8,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   records: ['base'],
   disk: ['base', 'records'],
   tls: ['base'],
+  kerberos: ['base'],
   net: ['base', 'disk', 'tls'],
 };
 

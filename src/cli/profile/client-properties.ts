@@ -18,7 +18,8 @@ export const BOOTSTRAP_SERVERS = 'bootstrap.servers';
 const SENSITIVE_KEY_PATTERN = /^pass$|password|passphrase|secret|jaas|\.key(\.pem)?$|token|user\.info$/i;
 
 /** Lines with a property that only librdkafka defines. Its files have no escape sequences. */
-const LITERAL_LINE = /^[ \t]*(sasl\.(username|password)|ssl\.(ca|certificate|key)\.location)[ \t]*=.*/gm;
+const LITERAL_LINE =
+  /^[ \t]*(sasl\.(username|password|kerberos\.keytab)|ssl\.(ca|certificate|key)\.location)[ \t]*=.*/gm;
 
 /** A pipe, as in `--command-config <(decrypt)`, can be read only once. */
 const pipeContents = new Map<string, Buffer>();

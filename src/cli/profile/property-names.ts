@@ -1,5 +1,7 @@
 /** Translates the client properties of librdkafka and rpk to those of Kafka's Java client. */
 import { join } from 'node:path';
+import { KERBEROS_LOGIN_MODULE } from '../../config/sources/jaas-file.ts';
+import { quoteJaas } from '../../config/sources/jaas-parser.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import { listUserFiles } from '../../io/process/user-files.ts';
 import { parseKeyValuePairs, UsageError } from '../command-options.ts';
@@ -24,6 +26,9 @@ const PEM_FILES: ReadonlyMap<string, readonly [store: string, property: string]>
   ['ssl.certificate.location', ['ssl.keystore', 'certificate.chain']],
   ['ssl.key.location', ['ssl.keystore', 'key']],
 ]);
+
+const KERBEROS_KEYTAB = 'sasl.kerberos.keytab';
+const KERBEROS_PRINCIPAL = 'sasl.kerberos.principal';
 
 const CONNECTION_PROPERTY =
   /^(bootstrap\.servers|security\.protocol|tls\.enabled)$|^(ssl\.|sasl\.|config\.providers)/;
@@ -53,11 +58,15 @@ export function resolveClientProperties(base: ClientProperties, values: readonly
   const username = foreign.get('sasl.username');
   if (username === undefined && inline.has('sasl.password'))
     throw new UsageError('-X has a password but no sasl.username');
-  if (username !== undefined) {
+  if (username !== undefined && properties.get('sasl.mechanism') !== 'GSSAPI') {
     const mechanism = (properties.get('sasl.mechanism') ?? 'SCRAM-SHA-512').toUpperCase();
     properties.set('sasl.mechanism', mechanism);
     properties.set('sasl.jaas.config', jaasConfig(mechanism, username, foreign.get('sasl.password')));
   }
+  const kerberosLogin = kerberosJaasConfig(properties);
+  const overridesJaas = inline.has(KERBEROS_KEYTAB) || inline.has(KERBEROS_PRINCIPAL);
+  if (kerberosLogin !== null && (overridesJaas || !properties.has('sasl.jaas.config')))
+    properties.set('sasl.jaas.config', kerberosLogin);
   // rpk has no security.protocol; it follows from the other properties.
   const selectsTls = inline.has('tls.enabled') || [...PEM_FILES.keys()].some((name) => inline.has(name));
   if (!inline.has('security.protocol') && (selectsTls || inline.has('sasl.username'))) {
@@ -116,4 +125,14 @@ function jaasConfig(mechanism: string, username: string, password: string | unde
   const loginModule = mechanism === 'PLAIN' ? 'plain.PlainLoginModule' : 'scram.ScramLoginModule';
   const quote = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&')}"`;
   return `org.apache.kafka.common.security.${loginModule} required username=${quote(username)} password=${quote(password)};`;
+}
+
+/** Returns null unless the mechanism is GSSAPI and librdkafka's properties name its credentials. */
+function kerberosJaasConfig(properties: ClientProperties): string | null {
+  const keytab = properties.get(KERBEROS_KEYTAB);
+  const principal = properties.get(KERBEROS_PRINCIPAL);
+  if ((properties.get('sasl.mechanism') ?? 'GSSAPI') !== 'GSSAPI' || !(keytab || principal)) return null;
+  const source = keytab ? `useKeyTab=true keyTab=${quoteJaas(keytab)}` : 'useTicketCache=true';
+  // The default principal is librdkafka's.
+  return `${KERBEROS_LOGIN_MODULE} required ${source} principal=${quoteJaas(principal || 'kafkaclient')};`;
 }

@@ -340,13 +340,17 @@ export class Connection {
     const { clock } = this.#options;
     const channel = {
       address: this.address,
+      host: this.#options.host,
       versions: this.#versions,
       send: <Request, Response>(
         call: Call<Request, Response>,
         request: Request,
         version: number,
         done: Done<Response>,
-      ) => this.#sendHandshakeRequest(call, request, version, done),
+      ) => {
+        // The connection may have closed while the mechanism was obtaining credentials.
+        if (!this.#isClosed()) this.#sendHandshakeRequest(call, request, version, done);
+      },
     };
     authenticateWithSasl(createSaslClient(), channel, (result) => {
       if (this.#isClosed()) return;
@@ -471,7 +475,11 @@ export class Connection {
     }
     for (const pending of [...this.#inFlight, ...this.#queued]) {
       if (pending.deadlineMs <= nowMs) {
-        const message = `${pending.call.name} request to ${this.address} timed out`;
+        const awaitsCredentials = this.#state === 'authenticating' && this.#inFlight.length === 0;
+        const stage = awaitsCredentials
+          ? ' while obtaining SASL credentials; check the KDC or token endpoint'
+          : '';
+        const message = `${pending.call.name} request to ${this.address} timed out${stage}`;
         this.close(new ClientError('REQUEST_TIMEOUT', message));
         return;
       }

@@ -32,6 +32,7 @@ function runExchange(responses: readonly object[], versions = VERSIONS) {
   const results: (SaslSession | ClientError)[] = [];
   const channel = {
     address: 'h:1',
+    host: 'h',
     versions: new ApiVersionTable(versions),
     send<Response>(_call: unknown, request: unknown, _version: number, done: (response: Response) => void) {
       sent.push(request);

@@ -2,6 +2,7 @@
  * The client side of SASL authentication: SaslHandshake, then SaslAuthenticate until the mechanism completes.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { KerberosError } from '../../io/kerberos.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
@@ -9,7 +10,7 @@ import {
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
 import { defineCall } from '../apis.ts';
 import type { Call } from '../call.ts';
-import { responseError, ClientError, type Done } from '../client-error.ts';
+import { responseError, ClientError, AuthenticationUnavailableError, type Done } from '../client-error.ts';
 import type { ApiVersionTable } from './api-version-table.ts';
 import type { SaslClient } from '../../security/peer-security.ts';
 
@@ -26,6 +27,7 @@ const REAUTHENTICATION_FACTOR = 0.85;
 export interface SaslChannel {
   /** The broker's `host:port`, for error messages. */
   readonly address: string;
+  readonly host: string;
   readonly versions: ApiVersionTable;
   send<Request, Response>(
     call: Call<Request, Response>,
@@ -42,7 +44,7 @@ export interface SaslSession {
 
 /**
  * Authenticates a connection. `done` receives a `BROKER_ANSWER` error if the broker rejects the mechanism or
- * the credentials.
+ * the credentials, or if Kerberos credentials are unusable.
  */
 export function authenticateWithSasl(
   saslClient: SaslClient,
@@ -69,12 +71,12 @@ export function authenticateWithSasl(
               done,
             )
           : done(
-              new ClientError(
-                'MALFORMED_RESPONSE',
+              mechanismError(
+                error,
                 `cannot authenticate with ${channel.address}: ${saslClient.redact?.(error.message) ?? error.message}`,
               ),
             );
-      return saslClient.prepare === undefined ? begin() : saslClient.prepare(begin);
+      return saslClient.prepare === undefined ? begin() : saslClient.prepare(begin, channel.host);
     }
     const detail =
       response.mechanisms.length > 0 ? `enabled mechanisms are ${response.mechanisms.join(', ')}` : null;
@@ -108,8 +110,8 @@ function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSes
         });
       else if (next instanceof Error || stepsLeft === 0)
         done(
-          new ClientError(
-            'MALFORMED_RESPONSE',
+          mechanismError(
+            next,
             `${saslClient.mechanism} authentication with ${channel.address} failed: ` +
               (next instanceof Error ? next.message : 'too many steps'),
           ),
@@ -117,4 +119,11 @@ function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSes
       else sendAuthBytes({ ...exchange, stepsLeft: stepsLeft - 1 }, next, done);
     });
   });
+}
+
+function mechanismError(cause: unknown, message: string): ClientError {
+  if (!(cause instanceof KerberosError)) return new ClientError('MALFORMED_RESPONSE', message);
+  return cause.code === 'transient'
+    ? new AuthenticationUnavailableError(message)
+    : new ClientError('BROKER_ANSWER', message, { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED });
 }

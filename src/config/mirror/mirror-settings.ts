@@ -142,7 +142,7 @@ function suggestName(name: string, text: string): string | null {
   if (validateTopicConfig(name, text) === null) return TOPIC_CONFIG_PREFIX + name;
   if (STORE_PROPERTIES.has(STORE_PREFIX + name)) return STORE_PREFIX + name;
   // librdkafka's names.
-  if (name === 'sasl.username' || name === 'sasl.password') return 'sasl.jaas.config';
+  if (/^sasl\.(username|password|kerberos\.(keytab|principal))$/.test(name)) return 'sasl.jaas.config';
   if (name === 'ssl.ca.location') return 'ssl.truststore.location';
   return nearestName(name, SETTING_DEFINITIONS.keys());
 }

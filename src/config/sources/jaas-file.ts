@@ -1,9 +1,12 @@
 /** The JAAS file named by `-Djava.security.auth.login.config` in `KAFKA_OPTS`. */
+import { javaSystemProperties } from '../../base/java-properties.ts';
 import { bitnamiFile } from './container/image.ts';
 import { type JaasEntry, parseJaasFile } from './jaas-parser.ts';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
 import { configError } from '../settings.ts';
+
+export const KERBEROS_LOGIN_MODULE = 'com.sun.security.auth.module.Krb5LoginModule';
 
 const JAAS_FILE_PROPERTY = 'java.security.auth.login.config';
 
@@ -20,11 +23,7 @@ export interface JaasFile {
 /** Returns the JAAS file named in the environment or mounted at Bitnami's path, or else null. */
 export function jaasFileOf(sources: ProviderSources): JaasFile | null {
   const { environment, readFile } = sources;
-  const properties = new Map<string, string>();
-  for (const [, name = '', value = ''] of (environment['KAFKA_OPTS'] ?? '').matchAll(
-    /(?:^|[\s"'])-D([^\s=]+)=(\S*)/g,
-  ))
-    properties.set(name, value.replace(/^["']|["']$/g, ''));
+  const properties = javaSystemProperties(environment);
   // The value may be a `file:` URL. It may also start with a second equals sign, which tells Java to read no
   // other JAAS file.
   const path =
@@ -60,17 +59,20 @@ export function jaasFileOf(sources: ProviderSources): JaasFile | null {
  */
 export function entryForMechanism(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
   // For example, SCRAM-SHA-256 is implemented by `ScramLoginModule`.
-  const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
+  const family = mechanism === 'GSSAPI' ? 'Krb5' : mechanism.replace(/-.*/, '');
+  const suffix = `.${family}LoginModule`.toLowerCase();
   return section.find(({ module }) => module.toLowerCase().endsWith(suffix)) ?? null;
 }
 
 /**
  * Returns the entry that a client authenticates with. As in Kafka, the first module with a `username` option
- * supplies the credentials for both PLAIN and SCRAM. For OAUTHBEARER, or if no module has that option, falls
- * back to `entryForMechanism`.
+ * supplies the credentials for both PLAIN and SCRAM. For other mechanisms, or if no module has that option,
+ * falls back to `entryForMechanism`.
  */
 export function clientEntryFor(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
   const withUsername =
-    mechanism === 'OAUTHBEARER' ? undefined : section.find(({ options }) => options.has('username'));
+    mechanism === 'OAUTHBEARER' || mechanism === 'GSSAPI'
+      ? undefined
+      : section.find(({ options }) => options.has('username'));
   return withUsername ?? entryForMechanism(section, mechanism);
 }

@@ -64,7 +64,7 @@ export const securityConfigs = {
     default: 60_000,
     importance: 'MEDIUM',
     updateMode: 'per-broker',
-    doc: 'Minimum time between Kerberos logins.',
+    doc: 'Minimum time between Kerberos logins while the ticket is valid.',
   }),
   'sasl.kerberos.principal.to.local.rules': list({
     default: 'DEFAULT',
@@ -76,7 +76,7 @@ export const securityConfigs = {
     default: null,
     importance: 'MEDIUM',
     updateMode: 'per-broker',
-    doc: 'Kerberos service name of the brokers.',
+    doc: 'Kerberos service name of the brokers. If unset, the JAAS option serviceName, or else kafka.',
   }),
   'sasl.kerberos.ticket.renew.jitter': double({
     default: 0.05,

@@ -125,7 +125,10 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
     reason: 'Odradek does not load Java classes',
     names: ['sasl.client.callback.handler.class', 'sasl.login.class'],
   },
-  { reason: 'Kerberos is not supported', names: [], prefixes: ['sasl.kerberos.'] },
+  {
+    reason: 'Odradek logs in with a keytab itself, and does not renew ticket caches',
+    names: ['sasl.kerberos.kinit.cmd'],
+  },
   {
     reason: 'expired tokens are removed within a minute',
     names: ['delegation.token.expiry.check.interval.ms'],
@@ -209,6 +212,11 @@ export const RESTART_REQUIRED_CONFIGS: ReadonlySet<string> = new Set<BrokerConfi
   'listeners',
   'sasl.enabled.mechanisms',
   'sasl.jaas.config',
+  'sasl.kerberos.min.time.before.relogin',
+  'sasl.kerberos.principal.to.local.rules',
+  'sasl.kerberos.service.name',
+  'sasl.kerberos.ticket.renew.jitter',
+  'sasl.kerberos.ticket.renew.window.factor',
   'sasl.login.refresh.buffer.seconds',
   'sasl.login.refresh.min.period.seconds',
   'sasl.login.refresh.window.factor',

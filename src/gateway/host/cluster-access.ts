@@ -21,7 +21,9 @@ export function accessFromProperties(listener: ClusterListener): ClusterAccess {
     const mechanism = properties.get('sasl.mechanism')?.trim();
     // The keystore stays because a SASL_SSL listener may require one. The principal comes from SASL.
     const transport = filterProperties(listener, (name) => !name.startsWith('sasl.'));
-    return { sasl: { ...transport, mechanisms: mechanism ? [mechanism] : PASSWORD_MECHANISMS }, ssl: null };
+    // Users cannot sign in with Kerberos, but the listener may accept passwords too.
+    const mechanisms = mechanism && mechanism !== 'GSSAPI' ? [mechanism] : PASSWORD_MECHANISMS;
+    return { sasl: { ...transport, mechanisms }, ssl: null };
   }
   const hasCertificate = properties.get('ssl.keystore.location') || properties.get('ssl.keystore.key');
   if (protocol === 'SSL' && hasCertificate) return { sasl: null, ssl: withoutIdentity(listener) };

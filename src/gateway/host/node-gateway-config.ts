@@ -64,7 +64,11 @@ function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): Cluster
       (a, b) => Number(a.listenerName === interBrokerName) - Number(b.listenerName === interBrokerName),
     );
   const listener = (name: string): ClusterListener => withoutIdentity(clusterListener(config, nodes, name));
-  const sasl = candidates.find(({ securityProtocol }) => securityProtocol.startsWith('SASL_'))?.listenerName;
+  const saslListeners = candidates.filter(({ securityProtocol }) => securityProtocol.startsWith('SASL_'));
+  // Users cannot sign in with Kerberos.
+  const allowsSignIn = ({ listenerName }: ListenerEndpoint): boolean =>
+    config.getForListener(listenerName, 'sasl.enabled.mechanisms').some((name) => name !== 'GSSAPI');
+  const sasl = (saslListeners.find(allowsSignIn) ?? saslListeners[0])?.listenerName;
   const ssl = candidates.find((endpoint) => acceptsClientCertificates(config, endpoint))?.listenerName;
   if (sasl !== undefined || ssl !== undefined)
     return {
@@ -88,10 +92,17 @@ export function clusterListener(
   name: string,
 ): ClusterListener {
   const protocol = config.listeners.broker.find(isNamed(name))?.securityProtocol ?? 'PLAINTEXT';
-  // The advertised address may not be reachable from here, as with a container's published port. With TLS it
-  // is still needed, because the certificate is issued for it.
+  // The advertised address may not be reachable from here, as with a container's published port. TLS and
+  // Kerberos still need it, because the certificate or the service principal is issued for it.
+  const usesKerberos =
+    protocol.startsWith('SASL_') &&
+    name === config.listeners.interBrokerName &&
+    config.get('sasl.mechanism.inter.broker.protocol') === 'GSSAPI';
   const addresses = new Map(
-    nodes.map((node) => [node.config.nodeId, addressOf(node, name, protocol.endsWith('SSL'))]),
+    nodes.map((node) => [
+      node.config.nodeId,
+      addressOf(node, name, usesKerberos || protocol.endsWith('SSL')),
+    ]),
   );
   const properties = clientProperties(config, name).set('security.protocol', protocol);
   return { bootstrap: [...addresses.values()], properties, brokerAddresses: addresses };

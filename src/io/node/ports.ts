@@ -4,6 +4,7 @@ import type { Clock } from '../clock.ts';
 import type { Compute } from '../compute.ts';
 import type { Disk } from '../disk.ts';
 import type { HttpServer } from '../http.ts';
+import type { Kerberos } from '../kerberos.ts';
 import type { Network } from '../network.ts';
 import type { OpenObjectStore } from '../object-store.ts';
 import type { SampleProcessUsage } from '../process-usage.ts';
@@ -18,6 +19,7 @@ import { entropy } from './entropy.ts';
 import { HostResolver } from './host-resolver.ts';
 import { NodeHttpServer } from './http-server.ts';
 import { NodeDisk } from './disk/node-disk.ts';
+import { nodeKerberos } from './kerberos/node-kerberos.ts';
 import { nodeSecrets } from './node-secrets.ts';
 import { WorkerObjectStore } from './object-store/worker-store.ts';
 import { PortableCompute } from './portable/compute.ts';
@@ -36,6 +38,7 @@ export interface Ports {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  readonly kerberos: Kerberos;
   readonly processUsage: SampleProcessUsage;
   readonly memoryLimits: MemoryLimits;
   readonly openObjectStore: OpenObjectStore;
@@ -79,6 +82,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
       random,
       secrets: nodeSecrets,
       resources: nodeResources,
+      kerberos: nodeKerberos,
       processUsage: sampleProcessUsage,
       memoryLimits: processMemoryLimits,
       openObjectStore,
@@ -97,6 +101,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
     random,
     secrets: nodeSecrets,
     resources: nodeResources,
+    kerberos: nodeKerberos,
     processUsage: sampleProcessUsage,
     memoryLimits: processMemoryLimits,
     openObjectStore,

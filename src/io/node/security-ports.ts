@@ -1,4 +1,5 @@
 import type { SecurityPorts } from '../secrets.ts';
+import { nodeKerberos } from './kerberos/node-kerberos.ts';
 import { nodeSecrets } from './node-secrets.ts';
 import { nodeResources } from './resources.ts';
 
@@ -7,4 +8,5 @@ export const nodeSecurityPorts: SecurityPorts = {
   clock: { wallMs: () => Date.now() },
   secrets: nodeSecrets,
   resources: nodeResources,
+  kerberos: nodeKerberos,
 };

@@ -88,7 +88,7 @@ function reportConnectionError({ reason, errorCode, message }: ClientError, repo
     report.addBlocker(
       'unsupported-authentication',
       null,
-      `${message}. A mirror supports SCRAM, PLAIN, OAUTHBEARER and mutual TLS.`,
+      `${message}. A mirror supports SCRAM, PLAIN, OAUTHBEARER, GSSAPI and mutual TLS.`,
     );
   else if (errorCode === ErrorCode.SASL_AUTHENTICATION_FAILED)
     report.addBlocker('authentication-failed', null, message);

@@ -2,6 +2,7 @@ import type { SecurityPorts } from '../../io/secrets.ts';
 import type { SaslClient } from '../peer-security.ts';
 import { type JaasEntry, parseJaasEntry } from '../../config/sources/jaas-parser.ts';
 import { SCRAM_MECHANISMS } from './scram.ts';
+import { gssapiClientFactory } from './kerberos/login-module.ts';
 import { createOAuthClientFactory } from './oauth/oauth-client-factory.ts';
 import type { SettingsReader } from './oauth/settings-reader.ts';
 import { PlainClient } from './plain-client.ts';
@@ -15,11 +16,12 @@ export const CLIENT_MECHANISMS: readonly string[] = [
   'PLAIN',
   ...SCRAM_MECHANISMS.map(({ name }) => name),
   'OAUTHBEARER',
+  'GSSAPI',
 ];
 
 /**
  * Builds a SASL client factory from a mechanism name and a JAAS login module.
- * @param settings the client's other settings, which only OAUTHBEARER uses.
+ * @param settings the client's other settings, which only OAUTHBEARER and GSSAPI use.
  * @throws Error if the mechanism, login module or settings are invalid. The message contains no secrets.
  */
 export function createSaslClientFactory(
@@ -32,6 +34,7 @@ export function createSaslClientFactory(
   if (!CLIENT_MECHANISMS.includes(mechanism))
     throw new Error(`unsupported SASL mechanism ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`);
   if (mechanism === 'OAUTHBEARER') return createOAuthClientFactory(ports, settings, loginModule.options);
+  if (mechanism === 'GSSAPI') return gssapiClientFactory(ports, settings, loginModule);
   const user = requiredOption(loginModule, 'username');
   const password = requiredOption(loginModule, 'password');
   const scram = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import { clientEntryFor, type JaasFile } from '../../config/sources/jaas-file.ts';
+import { clientEntryFor, type JaasFile, KERBEROS_LOGIN_MODULE } from '../../config/sources/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
 import { ClientSettings } from './oauth/settings-reader.ts';
@@ -17,14 +17,10 @@ export function saslClientFromProperties(
   jaasFile: JaasFile | null = null,
 ): SaslClientFactory {
   const mechanism = properties.get('sasl.mechanism')?.trim() ?? 'GSSAPI';
-  if (mechanism === 'GSSAPI')
-    throw configError([
-      'sasl.mechanism is GSSAPI (the default), but Kerberos is not supported; allowed: ' +
-        `${CLIENT_MECHANISMS.join(', ')}`,
-    ]);
   const jaas =
-    properties.get('sasl.jaas.config') ?? clientEntryFor(jaasFile?.section('KafkaClient') ?? [], mechanism);
-  if (jaas === null) throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
+    properties.get('sasl.jaas.config') ??
+    clientEntryFor(jaasFile?.section('KafkaClient') ?? [], mechanism) ??
+    defaultLogin(mechanism, properties);
   try {
     return createSaslClientFactory(ports, mechanism, jaas, new ClientSettings(properties));
   } catch (error) {
@@ -32,4 +28,15 @@ export function saslClientFromProperties(
     const problem = error instanceof Error ? error.message : String(error);
     throw configError([`sasl.jaas.config or sasl.mechanism is not valid: ${problem}`]);
   }
+}
+
+/** As in librdkafka, a client that selects Kerberos without naming credentials uses the ticket cache. */
+function defaultLogin(mechanism: string, properties: ReadonlyMap<string, string>): string {
+  if (mechanism !== 'GSSAPI') throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
+  if (properties.has('sasl.mechanism') || properties.has('sasl.kerberos.service.name'))
+    return `${KERBEROS_LOGIN_MODULE} required useTicketCache=true;`;
+  throw configError([
+    'sasl.mechanism is GSSAPI (the default), but Kerberos is not configured; set sasl.mechanism to one of ' +
+      CLIENT_MECHANISMS.join(', '),
+  ]);
 }

@@ -4,6 +4,7 @@ import type { SecurityPorts } from '../../io/secrets.ts';
 import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { gssapiServerFactory } from './kerberos/login-module.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
 import type { KeySetHost } from './oauth/key-set.ts';
 import { createListenerValidator } from './oauth/listener-validator.ts';
@@ -61,8 +62,7 @@ export function createListenerSasl(
   const unsupported = names.filter((name) => !CLIENT_MECHANISMS.includes(name));
   if (unsupported.length > 0 || names.length === 0) {
     const [name = ''] = unsupported;
-    const reason = name === 'GSSAPI' ? 'Kerberos is not supported' : `unsupported mechanism "${name}"`;
-    const problem = `${reason}; enable one or more of these for listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
+    const problem = `unsupported mechanism "${name}"; enable one or more of these for listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
     const listenerSetting = `listener.name.${listenerName.toLowerCase()}.${ENABLED_MECHANISMS}`;
     throw configError([
       config.isSetForListener(listenerName, ENABLED_MECHANISMS)
@@ -91,6 +91,7 @@ function serverFactory(
 ): () => ServerMechanism {
   const scram = SCRAM_MECHANISMS.find((candidate) => candidate.name === name);
   if (scram !== undefined) return () => new ScramServer(ports.secrets, scram, accounts);
+  if (name === 'GSSAPI') return gssapiServerFactory(ports, settings);
   if (name === 'OAUTHBEARER') {
     const validateToken = createListenerValidator(ports, settings, keySetHost);
     return () => new OAuthServer(validateToken);

@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { configError } from '../../config/settings.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
-import { CLIENT_MECHANISMS, type SaslClientFactory, createSaslClientFactory } from './client-factory.ts';
+import { type SaslClientFactory, createSaslClientFactory } from './client-factory.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
 
 /**
@@ -22,14 +22,11 @@ export function peerSaslClientFactory(
   const mechanism = config.get(setting);
   const settings = new MechanismSettings(config, listenerName, mechanism);
   const jaasConfigName = settings.jaasConfigName;
-  if (mechanism === 'GSSAPI')
-    throw configError([
-      config.formatProblem(setting, `Kerberos is not supported; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
-    ]);
   const jaas = settings.clientLoginModule();
   if (jaas === null)
     throw configError([
-      `${jaasConfigName} must be set: nodes use these credentials to authenticate to each other`,
+      `${jaasConfigName} must be set: nodes use these credentials to authenticate to each other with ` +
+        `${mechanism} (${setting})`,
     ]);
   try {
     return createSaslClientFactory(ports, mechanism, jaas, settings);

@@ -42,8 +42,8 @@ async function exchange(server: ScramServer, client: SaslClient): Promise<Server
   let token = client.initialResponse();
   for (;;) {
     const step = runStep(server, token);
-    if (step.kind === 'rejected') return step;
-    const response = await respondTo(client, step.token);
+    if (step.kind === 'rejected' || step.kind === 'aborted') return step;
+    const response = await respondTo(client, step.token ?? assert.fail('SCRAM ends with a server token'));
     if (response instanceof Error) return response;
     if (response === null) return step;
     token = response;

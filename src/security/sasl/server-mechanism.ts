@@ -19,7 +19,10 @@ export type ServerStep =
       /** Set if authentication has already failed but the client must still respond. For the log only. */
       readonly failure?: string;
     }
-  | { readonly kind: 'complete'; readonly token: Buffer; readonly identity: Identity }
+  /** The token is null if the mechanism ends with the client's message. */
+  | { readonly kind: 'complete'; readonly token: Buffer | null; readonly identity: Identity }
+  /** A transient failure. It closes the connection without a response, which clients would treat as fatal. */
+  | { readonly kind: 'aborted'; readonly detail: string }
   | {
       readonly kind: 'rejected';
       readonly message: string | null;
@@ -37,8 +40,8 @@ export function rejected(message: string | null = null): ServerStep {
   return { kind: 'rejected', message };
 }
 
-/** Returns the successful result for a user authenticated by password. */
-export function authenticatedAs(user: string, token: Buffer): ServerStep {
+/** Returns the successful result for a user whose session does not depend on a credential's expiry. */
+export function authenticatedAs(user: string, token: Buffer | null): ServerStep {
   const identity = { principal: `User:${user}`, isTokenAuthenticated: false, expiresAtMs: null };
   return { kind: 'complete', token, identity };
 }

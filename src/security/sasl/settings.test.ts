@@ -54,15 +54,15 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [
       {},
-      /^sasl\.enabled\.mechanisms .*Kerberos is not supported; enable one or more of these for listener SASL_PLAINTEXT: PLAIN/,
+      /^sasl\.enabled\.mechanisms includes GSSAPI \(the default\), so listener\.name\.sasl_plaintext\.gssapi\.sasl\.jaas\.config/,
     ],
     [{ 'sasl.enabled.mechanisms': 'PLAIM' }, /unsupported mechanism "PLAIM"; enable one or more/],
     [
       {
         'sasl.enabled.mechanisms': 'PLAIN',
-        'listener.name.sasl_plaintext.sasl.enabled.mechanisms': 'GSSAPI',
+        'listener.name.sasl_plaintext.sasl.enabled.mechanisms': 'NTLM',
       },
-      /^listener\.name\.sasl_plaintext\.sasl\.enabled\.mechanisms = "GSSAPI" .*Kerberos is not supported/,
+      /^listener\.name\.sasl_plaintext\.sasl\.enabled\.mechanisms = "NTLM" .*unsupported mechanism/,
     ],
     [
       { 'sasl.enabled.mechanisms': 'PLAIN' },
@@ -90,7 +90,7 @@ test("a node authenticates to its peers with the listener's JAAS credentials", (
   )();
   assert.equal(client.initialResponse().toString(), '\0node\0s3cret');
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
-    [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*Kerberos is not supported/],
+    [{}, /must be set: .* with GSSAPI \(sasl\.mechanism\.inter\.broker\.protocol\)/],
     [plain, /jaas\.config must be set/],
     [{ ...plain, [USERS]: `${PLAIN} username="node";` }, /requires the option password="\.\.\."/],
   ];
@@ -121,4 +121,35 @@ test('reads the mechanism and credentials from Kafka client properties', () => {
     configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, broken)),
     /^sasl\.jaas\.config or sasl\.mechanism is not valid: .*required/,
   );
+});
+
+test('an invalid Kerberos login module is rejected with the option to correct', () => {
+  const krb5 = 'com.sun.security.auth.module.Krb5LoginModule required';
+  const cases: readonly (readonly [string, RegExp])[] = [
+    [`${PLAIN} username="anna" password="s3cret";`, /GSSAPI, the default mechanism, requires .*Krb5/],
+    [`${krb5} keyTab="/anna.keytab" principal="anna";`, /useKeyTab=true or useTicketCache=true/],
+    [`${krb5} useKeyTab=true keyTab="/anna.keytab";`, /requires the option principal=/],
+    [
+      `${krb5} useTicketCache=true serviceName=other;`,
+      /"other" conflicts with sasl\.kerberos\.service\.name/,
+    ],
+  ];
+  for (const [jaas, message] of cases) {
+    const properties = new Map([['sasl.jaas.config', jaas]]).set('sasl.kerberos.service.name', 'kafka');
+    assert.match(
+      configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, properties)),
+      message,
+    );
+  }
+  const listener = { 'listener.name.sasl_plaintext.gssapi.sasl.jaas.config': `${krb5} useTicketCache=true;` };
+  assert.match(
+    configErrorOf(() => saslOf(listener)),
+    /a listener requires the option useKeyTab=true/,
+  );
+});
+
+test('Kerberos settings are not validated unless GSSAPI is enabled', () => {
+  const rules = { 'sasl.kerberos.principal.to.local.rules': 'invalid' };
+  const sasl = saslOf({ ...rules, 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' });
+  assert.equal(sasl?.mechanisms.size, 1);
 });

@@ -1,8 +1,7 @@
 /** Maps client certificates to principals according to `ssl.principal.mapping.rules` (KIP-371). */
-import { RE2JS } from 're2js';
 import { BrokerError } from '../../base/broker-error.ts';
-import { type JavaRegex, translateJavaRegex } from '../../base/java-regex.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { RulePattern } from '../rule-pattern.ts';
 
 /** The principal of a TLS client that presents no certificate. */
 export const ANONYMOUS = 'User:ANONYMOUS';
@@ -10,15 +9,7 @@ export const ANONYMOUS = 'User:ANONYMOUS';
 /** Maps a distinguished name to a user name, or returns null if the rule does not apply. */
 type Rule = (distinguishedName: string) => string | null;
 
-interface Match {
-  readonly start: number;
-  /** Index 0 is the entire match. */
-  readonly groups: readonly (string | undefined)[];
-}
-
 const MAPPING_RULES = 'ssl.principal.mapping.rules';
-/** Matches an escaped character, a group number or a group name in a replacement string. */
-const REFERENCE = /\\(.)|\$(\d+)|\$\{([^}]*)\}/gs;
 const DEFAULT_RULE: Rule = (distinguishedName) => distinguishedName;
 
 /**
@@ -77,86 +68,11 @@ export function parseMappingRules(text: string): Rule[] {
 }
 
 function mappingRule(pattern: string, replacement: string, caseFlag: string): Rule {
-  const regex = translatePattern(pattern);
-  const findMatches = createMatcher(regex);
-  for (const [, , , name] of replacement.matchAll(REFERENCE))
-    if (name !== undefined && !regex.groupNames.has(name))
-      throw new Error(`"${pattern}" has no group named ${name}`);
+  const compiled = new RulePattern(pattern, replacement);
   return (distinguishedName) => {
-    const matches = findMatches(distinguishedName);
-    if (matches === null) return null;
-    let name = '';
-    let end = 0;
-    for (const { start, groups } of matches) {
-      name += distinguishedName.slice(end, start) + expand(replacement, groups, regex.groupNames);
-      end = start + (groups[0] ?? '').length;
-    }
-    name += distinguishedName.slice(end);
+    if (!compiled.matches(distinguishedName)) return null;
+    const name = compiled.replace(distinguishedName, 'all');
     if (caseFlag === '') return name;
     return caseFlag === 'L' ? name.toLowerCase() : name.toUpperCase();
   };
-}
-
-function translatePattern(pattern: string): JavaRegex {
-  try {
-    return translateJavaRegex(pattern);
-  } catch (cause) {
-    throw new Error(`"${pattern}" is not a supported regular expression: ${(cause as Error).message}`, {
-      cause,
-    });
-  }
-}
-
-/**
- * Returns a matcher for the pattern. The matcher returns null if the pattern does not match the entire
- * string, and otherwise the matches to replace. RE2 runs in linear time, so it is used whenever it can
- * express the pattern.
- */
-function createMatcher(regex: JavaRegex): (text: string) => Match[] | null {
-  if (regex.re2 === null) return regExpMatcher(regex);
-  let compiled: RE2JS;
-  try {
-    compiled = RE2JS.compile(regex.re2);
-  } catch {
-    // RE2 limits repetition counts.
-    return regExpMatcher(regex);
-  }
-  return (text) => {
-    if (!compiled.matches(text)) return null;
-    const re2Matcher = compiled.matcher(text);
-    const matches: Match[] = [];
-    while (re2Matcher.find()) {
-      const length = re2Matcher.groupCount() + 1;
-      const groups = Array.from({ length }, (_, group) => re2Matcher.group(group) ?? undefined);
-      matches.push({ start: re2Matcher.start(), groups });
-    }
-    return matches;
-  };
-}
-
-function regExpMatcher({ javascript, groupCount }: JavaRegex): (text: string) => Match[] | null {
-  const anchored = new RegExp(`^(?:${javascript})$`, 'v');
-  const global = new RegExp(javascript, 'gv');
-  const toMatch = (match: RegExpExecArray): Match => ({
-    start: match.index,
-    groups: [match[0], ...Array.from({ length: groupCount }, (_, i) => match.groups?.[`g${i + 1}`])],
-  });
-  return (text) => (anchored.test(text) ? [...text.matchAll(global)].map(toMatch) : null);
-}
-
-/**
- * Expands a replacement string in Java's notation. `${name}` and `$1` refer to groups, using the longest run
- * of digits that names an existing group, and a backslash escapes the next character. A reference to a
- * nonexistent group number is left unchanged.
- */
-function expand(replacement: string, groups: Match['groups'], names: JavaRegex['groupNames']): string {
-  return replacement.replace(REFERENCE, (reference, literal?: string, digits?: string, name?: string) => {
-    if (name !== undefined) return groups[names.get(name) ?? -1] ?? '';
-    if (digits === undefined) return literal ?? '';
-    for (let length = digits.length; length > 0; length--) {
-      const group = Number(digits.slice(0, length));
-      if (group < groups.length) return (groups[group] ?? '') + digits.slice(length);
-    }
-    return reference;
-  });
 }

@@ -7,6 +7,7 @@
  * | handshake    | ApiVersions, until one has succeeded        | handshake                           |
  * |              | SaslHandshake v0 with an enabled mechanism  | raw-token                           |
  * |              | SaslHandshake v1 with an enabled mechanism  | authenticate                        |
+ * |              | a GSSAPI token, if that is enabled          | raw-token                           |
  * | raw-token    | SASL tokens without a request header        | unchanged, or complete              |
  * | authenticate | SaslAuthenticate                            | unchanged, or complete              |
  * | complete     | any request until the session expires       | unchanged                           |
@@ -37,6 +38,8 @@ type AuthenticateContext = RequestContext<InputOf<typeof SaslAuthenticateRespons
 
 const SIZE_BYTES = 4;
 const API_KEY_BYTES = 2;
+/** The first byte of an initial GSSAPI token (RFC 2743, section 3.1). No API key starts with it. */
+const GSSAPI_TOKEN_TAG = 0x60;
 const EMPTY_BYTES = Buffer.alloc(0);
 /** Minimum time between two re-authentications. The first may follow the authentication immediately. */
 const MIN_REAUTHENTICATION_INTERVAL_MS = 1000;
@@ -79,6 +82,8 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes > maxTokenBytes)
       return `frame of ${lengthBytes} bytes exceeds the limit of ${maxTokenBytes} bytes before SASL authentication`;
+    if (this.#state === 'handshake' && lengthBytes > 0 && frame.buffer[frame.start] === GSSAPI_TOKEN_TAG)
+      this.#skipHandshake();
     if (this.#state === 'raw-token') return this.#parseRawToken(frame, sink);
     const apiKey = lengthBytes < API_KEY_BYTES ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
@@ -152,7 +157,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
         context.respond({
           errorCode: ErrorCode.NONE,
           errorMessage: '',
-          authBytes: token,
+          authBytes: token ?? EMPTY_BYTES,
           sessionLifetimeMs,
         }),
       reject: (errorMessage, detail = errorMessage) =>
@@ -162,6 +167,15 @@ export class SaslSession implements Dispatcher, SaslExchange {
           detail,
         ),
     });
+  }
+
+  /** GSSAPI predates SaslHandshake, and some clients still omit that request for it. */
+  #skipHandshake(): void {
+    const mechanismName = 'GSSAPI';
+    const mechanism = this.#services.sasl.mechanisms.get(mechanismName);
+    if (mechanism === undefined) return;
+    this.#attempt = { mechanismName, mechanism, server: mechanism.createServer(), handshakeError: null };
+    this.#state = 'raw-token';
   }
 
   #parseRawToken(frame: Frame, sink: ResponseSink): ParsedRequest {
@@ -183,9 +197,10 @@ export class SaslSession implements Dispatcher, SaslExchange {
   #handleRawToken(context: RequestContext, token: Buffer): void {
     this.#evaluateToken(context, token, {
       proceed(responseToken) {
+        if (responseToken === null) return context.completeWithoutResponse();
         const size = Buffer.alloc(SIZE_BYTES);
         size.writeInt32BE(responseToken.length);
-        context.respondEncoded([size, responseToken]);
+        return context.respondEncoded([size, responseToken]);
       },
       reject: (message, detail = message) => this.#reject(context, null, detail),
     });
@@ -195,7 +210,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     context: RequestContext,
     token: Buffer,
     responder: {
-      readonly proceed: (token: Buffer, sessionLifetimeMs: number) => void;
+      readonly proceed: (token: Buffer | null, sessionLifetimeMs: number) => void;
       readonly reject: (message: string, detail?: string) => void;
     },
   ): void {
@@ -205,6 +220,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const onStep = (step: ServerStep) => {
       this.#failure = step.kind === 'challenge' ? (step.failure ?? null) : null;
       if (step.kind === 'challenge') return responder.proceed(step.token, 0);
+      if (step.kind === 'aborted') return this.#reject(context, null, step.detail);
       if (step.kind === 'rejected')
         return responder.reject(step.message ?? this.#defaultFailureMessage(attempt), step.detail);
       const principalError = this.#checkPrincipalUnchanged(step.identity);

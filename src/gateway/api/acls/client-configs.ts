@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { describeScramUsers } from '../../../client/admin/scram-users.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { formatAddress } from '../../../config/endpoints.ts';
+import { KERBEROS_LOGIN_MODULE } from '../../../config/sources/jaas-file.ts';
 import { quoteJaas } from '../../../config/sources/jaas-parser.ts';
 import { formatProperties } from '../../../config/sources/properties.ts';
 import type { Caller } from '../../auth/caller.ts';
@@ -48,6 +49,17 @@ const OAUTH: Dialects = {
     'sasl.oauthbearer.method': 'oidc',
     'sasl.oauthbearer.client.id': '<CLIENT_ID>',
     'sasl.oauthbearer.client.secret': '<CLIENT_SECRET>',
+  },
+};
+const KERBEROS: Dialects = {
+  java: {
+    'sasl.kerberos.service.name': '<SERVICE_NAME>',
+    'sasl.jaas.config': `${KERBEROS_LOGIN_MODULE} required useKeyTab=true keyTab="<KEYTAB_FILE>" principal="<PRINCIPAL>";`,
+  },
+  librdkafka: {
+    'sasl.kerberos.service.name': '<SERVICE_NAME>',
+    'sasl.kerberos.keytab': '<KEYTAB_FILE>',
+    'sasl.kerberos.principal': '<PRINCIPAL>',
   },
 };
 
@@ -102,6 +114,7 @@ function methodsOf(access: ClusterAccess, user: string): Method[] {
   const { sasl, ssl } = access;
   const methods = sasl?.mechanisms.flatMap((name): Method[] => {
     if (name === 'OAUTHBEARER') return [{ name, listener: sasl, ...OAUTH }];
+    if (name === 'GSSAPI') return [{ name, listener: sasl, ...KERBEROS }];
     if (name !== 'PLAIN' && !name.startsWith('SCRAM-')) return [];
     const login = `${LOGIN_PACKAGE}.${name === 'PLAIN' ? 'plain.Plain' : 'scram.Scram'}LoginModule`;
     const java = {

@@ -298,4 +298,48 @@ export interface AddonBinding
     IoPoolBinding,
     FilesBinding,
     MemoryBinding,
+    KerberosBinding,
     SchedulingBinding {}
+
+export interface KerberosBinding {
+  /** Loads the library, which the other functions require. Returns the problem, or an empty string. */
+  kerberosLoad(): string;
+  /** Runs an operation on a new thread. Returns 0, or a negative errno without calling `done`. */
+  kerberosStart(request: KerberosRequest, done: (result: KerberosResult) => void): number;
+  kerberosRun(request: KerberosRequest): KerberosResult;
+}
+
+/**
+ * | operation          | takes                           | returns                               |
+ * | ------------------ | ------------------------------- | ------------------------------------- |
+ * | find-key           | principal, keytab               |                                       |
+ * | accept             | principal, keytab, input        | context, output, client, defaultRealm |
+ * | login              | principal, keytab, cache        | lifetimeSeconds                       |
+ * | initiate           | principal, cache, service, host | context, output                       |
+ * | initiate-canonical | the same, but resolves the host | context, output                       |
+ * | wrap, unwrap       | context, input                  | output                                |
+ *
+ * An empty principal, keytab or cache selects the library's default.
+ */
+export interface KerberosRequest {
+  readonly operation: 'find-key' | 'accept' | 'login' | 'initiate' | 'initiate-canonical' | 'wrap' | 'unwrap';
+  readonly principal?: string;
+  readonly keytab?: string;
+  readonly cache?: string;
+  readonly service?: string;
+  readonly host?: string;
+  readonly context?: Buffer;
+  readonly input?: Buffer;
+}
+
+export interface KerberosResult {
+  /** Empty on success. */
+  readonly error: string;
+  /** The library's error code, or 0 if it has none. */
+  readonly code: number;
+  readonly context: Buffer;
+  readonly output: Buffer;
+  readonly client: Buffer;
+  readonly defaultRealm: string;
+  readonly lifetimeSeconds: number;
+}

@@ -6,7 +6,7 @@ import type { TlsClient } from '../../../io/tls.ts';
 import type { ResourceRequest } from '../../../io/resources.ts';
 import { tlsSettings } from '../../tls/tls-settings.ts';
 
-/** Uniform access to the OAuth settings, whose names and defaults are the same for nodes and clients. */
+/** Uniform access to the SASL settings, whose names and defaults are the same for nodes and clients. */
 export interface SettingsReader {
   /** Returns the effective value. */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K>;

@@ -69,7 +69,7 @@ const clientFactory = (properties: Readonly<Record<string, string>>, options = '
 
 /** Returns the client's initial response, or the error message if it cannot obtain a token. */
 async function initialResponseOf(client: SaslClient): Promise<string> {
-  const error = await new Promise<Error | null>((resolve) => client.prepare?.(resolve));
+  const error = await new Promise<Error | null>((resolve) => client.prepare?.(resolve, 'broker'));
   const message = error?.message ?? client.initialResponse().toString();
   if (error !== null) assert.doesNotMatch(message, /s3cret/);
   return message;

@@ -1,0 +1,94 @@
+/** Calls MIT Kerberos through the addon, and translates its errors. */
+import { getSystemErrorName } from 'node:util';
+import { javaSystemProperties } from '../../../base/java-properties.ts';
+import { KerberosError, type KerberosFailure } from '../../kerberos.ts';
+import { providerSources } from '../../process/provider-sources.ts';
+import type { KerberosBinding, KerberosRequest, KerberosResult } from '../addon/binding.ts';
+import { loadAddon } from '../addon/loader.ts';
+
+/** `MAX_KERBEROS_TEXT_BYTES` in the addon, which includes the terminator. */
+const MAX_TEXT_BYTES = 4096;
+/** The library's error codes are offsets from this number. Those below 128 are defined by RFC 4120. */
+const ERROR_BASE = -1_765_328_384;
+const FAILURES: ReadonlyMap<number, KerberosFailure> = new Map([
+  [7, 'unknown-service'], // KDC_ERR_S_PRINCIPAL_UNKNOWN
+  [21, 'transient'], // KDC_ERR_CLIENT_NOTYET
+  [24, 'wrong-key'], // KDC_ERR_PREAUTH_FAILED
+  [29, 'transient'], // KDC_ERR_SVC_UNAVAILABLE
+  [31, 'wrong-key'], // KRB_AP_ERR_BAD_INTEGRITY
+  [33, 'clock-skew'], // KRB_AP_ERR_TKT_NYV
+  [34, 'transient'], // KRB_AP_ERR_REPEAT
+  [35, 'wrong-key'], // KRB_AP_ERR_NOT_US
+  [37, 'clock-skew'], // KRB_AP_ERR_SKEW
+  [44, 'wrong-key'], // KRB_AP_ERR_BADKEYVER
+  [45, 'wrong-key'], // KRB_AP_ERR_NOKEY
+  [148, 'clock-skew'], // KRB5_KDCREP_SKEW
+  [156, 'transient'], // KRB5_KDC_UNREACH
+  [220, 'transient'], // KRB5_REALM_CANT_RESOLVE
+]);
+const HINTS: Partial<Record<KerberosFailure, string>> = {
+  'clock-skew': '; check for clock skew between the client, the broker and the KDC',
+  'wrong-key': '; the keytab may be wrong or outdated',
+};
+
+let loaded: KerberosBinding | undefined;
+
+/** @throws KerberosError */
+export function loadLibrary(): KerberosBinding {
+  if (loaded !== undefined) return loaded;
+  const { binding, reason } = loadAddon();
+  if (binding === null) throw new KerberosError('other', `Kerberos requires the native addon: ${reason}`);
+  configureEnvironment();
+  const problem = binding.kerberosLoad();
+  if (problem !== '')
+    throw new KerberosError(
+      'other',
+      `cannot load the MIT Kerberos library (${problem}); install libgssapi-krb5-2 or krb5-libs`,
+    );
+  loaded = binding;
+  return binding;
+}
+
+/**
+ * Runs an operation on its own thread, which does not keep the process alive.
+ * @param action completes "cannot ..." in an error message
+ */
+export async function callLibrary(action: string, request: KerberosRequest): Promise<KerberosResult> {
+  checkRequest(request);
+  const { promise, resolve } = Promise.withResolvers<KerberosResult>();
+  const status = loadLibrary().kerberosStart(request, resolve);
+  if (status < 0) throw new KerberosError('transient', `cannot ${action}: ${getSystemErrorName(status)}`);
+  return checkResult(action, await promise);
+}
+
+/** For operations that only read local files. */
+export function callLibrarySync(action: string, request: KerberosRequest): KerberosResult {
+  checkRequest(request);
+  return checkResult(action, loadLibrary().kerberosRun(request));
+}
+
+/** The library takes its configuration only from the environment. */
+function configureEnvironment(): void {
+  const { env } = process;
+  const { kindOf, isWritable } = providerSources();
+  const path = javaSystemProperties(env).get('java.security.krb5.conf');
+  if (path) {
+    if (kindOf(path) === 'missing')
+      throw new KerberosError('other', `${path} (java.security.krb5.conf in KAFKA_OPTS) does not exist`);
+    env['KRB5_CONFIG'] = path;
+  }
+  // The replay cache defaults to /var/tmp, which a container with a read-only root rarely mounts.
+  if (env['TMPDIR'] === undefined && !isWritable('/var/tmp')) env['KRB5RCACHEDIR'] ??= '/tmp';
+}
+
+function checkRequest(request: KerberosRequest): void {
+  for (const [name, value] of Object.entries(request))
+    if (typeof value === 'string' && (value.includes('\0') || Buffer.byteLength(value) >= MAX_TEXT_BYTES))
+      throw new KerberosError('other', `the Kerberos ${name} name is too long or contains a NUL character`);
+}
+
+function checkResult(action: string, result: KerberosResult): KerberosResult {
+  if (result.error === '') return result;
+  const failure = FAILURES.get(result.code - ERROR_BASE) ?? 'other';
+  throw new KerberosError(failure, `cannot ${action}: ${result.error}${HINTS[failure] ?? ''}`);
+}
