@@ -1,10 +1,10 @@
 /** Calls MIT Kerberos through the addon, and translates its errors. */
-import { getSystemErrorName } from 'node:util';
 import { javaSystemProperties } from '../../../base/java-properties.ts';
 import { KerberosError, type KerberosFailure } from '../../kerberos.ts';
 import { providerSources } from '../../process/provider-sources.ts';
 import type { KerberosBinding, KerberosRequest, KerberosResult } from '../addon/binding.ts';
 import { loadAddon } from '../addon/loader.ts';
+import { errorName } from '../addon/system-error.ts';
 
 /** `MAX_KERBEROS_TEXT_BYTES` in the addon, which includes the terminator. */
 const MAX_TEXT_BYTES = 4096;
@@ -57,7 +57,7 @@ export async function callLibrary(action: string, request: KerberosRequest): Pro
   checkRequest(request);
   const { promise, resolve } = Promise.withResolvers<KerberosResult>();
   const status = loadLibrary().kerberosStart(request, resolve);
-  if (status < 0) throw new KerberosError('transient', `cannot ${action}: ${getSystemErrorName(status)}`);
+  if (status < 0) throw new KerberosError('transient', `cannot ${action}: ${errorName(status)}`);
   return checkResult(action, await promise);
 }
 

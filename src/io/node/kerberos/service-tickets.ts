@@ -1,6 +1,6 @@
-import { isIP } from 'node:net';
 import { KerberosError } from '../../kerberos.ts';
 import type { KerberosRequest, KerberosResult } from '../addon/binding.ts';
+import { isIpAddress } from '../ip-address.ts';
 import { KdcQueue } from './call-queue.ts';
 import { callLibrary } from './library.ts';
 
@@ -44,7 +44,10 @@ export class ServiceTickets {
 
   #targetOf(request: TicketRequest): Target {
     const key = JSON.stringify(request);
-    const target = this.#targets.get(key) ?? { queue: new KdcQueue(), isCanonical: isIP(request.host) !== 0 };
+    const target = this.#targets.get(key) ?? {
+      queue: new KdcQueue(),
+      isCanonical: isIpAddress(request.host),
+    };
     this.#targets.delete(key);
     if (this.#targets.size >= MAX_TARGETS) {
       const idle = [...this.#targets].find(([, { queue }]) => !queue.isBusy);
