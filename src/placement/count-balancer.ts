@@ -48,7 +48,9 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
   readonly #rules: MoveRules<Partition>;
   readonly #budget: WorkBudget;
   /** Where the last search stopped, by source and target broker. Rescanning would take quadratic time. */
-  readonly #cursors = new Map<string, Cursor<Partition>>();
+  readonly #cursors = new Map<number, Map<number, Cursor<Partition>>>();
+  /** The same for free moves. */
+  readonly #freeCursors = new Map<number, Map<number, Cursor<Partition>>>();
 
   /** @param brokers among equally loaded brokers, earlier ones receive partitions first */
   constructor(
@@ -77,22 +79,23 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
     const countOf = (broker: number): number => distribution.count(scope, broker);
     let hasMoved = false;
     this.#cursors.clear();
+    this.#freeCursors.clear();
     for (let brokers = this.#brokers; brokers.length > 1; ) {
       if (this.#budget.shouldYield(brokers.length)) yield;
       const counts = brokers.map(countOf);
       const maxCount = Math.max(...counts);
       if (maxCount - Math.min(...counts) <= 1) break;
-      const byLoad = brokers.toSorted(
-        (a, b) => countOf(a) - countOf(b) || distribution.count(null, a) - distribution.count(null, b),
-      );
-      const search = {
-        scope,
-        sources: byLoad.filter((broker) => countOf(broker) === maxCount).reverse(),
-        candidates: byLoad.filter((broker) => countOf(broker) < maxCount),
-        maxTargetCount: maxCount - 2,
-      };
+      const byLoad = brokers
+        .map((id, i) => ({ id, count: counts[i] as number, total: distribution.count(null, id) }))
+        .sort((a, b) => a.count - b.count || a.total - b.total);
+      const candidates = byLoad.map(({ id }) => id);
+      const sources = candidates.splice(byLoad.findIndex(({ count }) => count === maxCount)).reverse();
+      const search = { scope, sources, candidates, maxTargetCount: maxCount - 2 };
       const { chain, reached } = yield* this.#findCheapestChain(search);
-      for (const move of chain ?? []) this.#rules.apply(move);
+      for (const move of chain ?? []) {
+        this.#rules.apply(move);
+        this.#freeCursors.delete(move.to);
+      }
       hasMoved ||= chain !== null;
       // No partition can leave the brokers that a failed search reached, so balance the others without them.
       if (reached !== undefined) brokers = brokers.filter((broker) => !reached.has(broker));
@@ -116,12 +119,17 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
     const chains = new Map<number, readonly Move<Partition>[]>(sources.map((broker) => [broker, []]));
     for (let frontier = sources; frontier.length > 0; ) {
       const next: number[] = [];
+      const givers = frontier.filter((from) => this.#held(scope, from, onlyFree).size > 0);
       for (const to of candidates)
-        for (const from of frontier) {
+        for (const from of givers) {
           if (chains.has(to)) break;
+          if (this.#budget.shouldYield(1)) yield;
+          const cursor = this.#cursorOf(scope, from, to, onlyFree);
+          if (cursor.current === undefined) continue;
           const previous = chains.get(from) ?? [];
-          const partition = yield* this.#findMovable(scope, { from, to, previous }, onlyFree);
-          if (partition === null) continue;
+          while (!this.#advance(cursor, scope, { from, to, previous }, onlyFree)) yield;
+          const partition = cursor.current as Partition | undefined;
+          if (partition === undefined) continue;
           const chain = [...previous, { partition, from, to }];
           if (this.#distribution.count(scope, to) <= maxTargetCount) return { chain };
           chains.set(to, chain);
@@ -132,40 +140,44 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
     return { chain: null, reached: chains };
   }
 
-  *#findMovable(
+  /** Advances the cursor to a movable partition or to its end. Returns false if it has to yield first. */
+  #advance(
+    cursor: Cursor<Partition>,
     scope: Scope,
     { from, to, previous }: { from: number; to: number; previous: readonly Move<Partition>[] },
     onlyFree: boolean,
-  ): Steps<Partition | null> {
-    if (this.#budget.shouldYield(1)) yield;
-    const distribution = this.#distribution;
+  ): boolean {
     const rules = this.#rules;
-    const isMovable = (partition: Partition): boolean =>
-      rules.isAllowed(partition, from, to) &&
-      (scope !== null || distribution.hasSurplus(partition.topic, from, to)) &&
-      // Each move is checked against the current placement, so a chain must not move a partition twice.
-      previous.every((move) => move.partition !== partition);
-    if (onlyFree) {
-      for (const partition of distribution.changedPartitions(scope, from)) {
-        if (rules.isFree(partition, from, to) && isMovable(partition)) return partition;
-        if (this.#budget.shouldYield(1)) yield;
-      }
-      return null;
-    }
-    const held = distribution.partitions(scope, from);
-    const cursor = this.#cursorOf(`${from}>${to}`, held);
-    while (cursor.current !== undefined && !(held.has(cursor.current) && isMovable(cursor.current))) {
+    const held = this.#held(scope, from, onlyFree);
+    while (cursor.current !== undefined) {
+      const partition = cursor.current;
+      const isMovable =
+        rules.isAllowed(partition, from, to) &&
+        (!onlyFree || rules.isFree(partition, from, to)) &&
+        held.has(partition) &&
+        (scope !== null || this.#distribution.hasSurplus(partition.topic, from, to)) &&
+        // Each move is checked against the current placement, so a chain must not move a partition twice.
+        previous.every((move) => move.partition !== partition);
+      if (isMovable) break;
       cursor.current = cursor.iterator.next().value;
-      if (this.#budget.shouldYield(1)) yield;
+      if (this.#budget.shouldYield(1)) return false;
     }
-    return cursor.current ?? null;
+    return true;
   }
 
-  #cursorOf(key: string, held: ReadonlySet<Partition>): Cursor<Partition> {
-    let cursor = this.#cursors.get(key);
+  #held(scope: Scope, broker: number, onlyFree: boolean): ReadonlySet<Partition> {
+    const distribution = this.#distribution;
+    return onlyFree ? distribution.changedPartitions(scope, broker) : distribution.partitions(scope, broker);
+  }
+
+  #cursorOf(scope: Scope, from: number, to: number, onlyFree: boolean): Cursor<Partition> {
+    const bySource = onlyFree ? this.#freeCursors : this.#cursors;
+    let byTarget = bySource.get(from);
+    if (byTarget === undefined) bySource.set(from, (byTarget = new Map()));
+    let cursor = byTarget.get(to);
     if (cursor === undefined) {
-      const iterator = held.values();
-      this.#cursors.set(key, (cursor = { iterator, current: iterator.next().value }));
+      const iterator = this.#held(scope, from, onlyFree).values();
+      byTarget.set(to, (cursor = { iterator, current: iterator.next().value }));
     }
     return cursor;
   }
