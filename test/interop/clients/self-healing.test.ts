@@ -57,9 +57,7 @@ function bytesOnDisk(directory: string): number {
   return globSync(join(directory, 'orders-{?,??}/*.log')).reduce((sum, path) => sum + statSync(path).size, 0);
 }
 
-test('a cluster under load restarts without moves, replaces a destroyed broker and fills a new one', async (t) => {
-  const kcat = toolOrSkip(t, 'kcat');
-  if (kcat === null) return;
+async function startFourOfFive(t: TestContext) {
   const { path, remove } = temporaryDirectory('self-healing');
   const logFile = (id: number): string => join(path, `${id}.log`);
   const cluster = await NodeCluster.prepare(t, {
@@ -72,9 +70,8 @@ test('a cluster under load restarts without moves, replaces a destroyed broker a
       logFile: logFile(id),
     })),
   });
-  let ids = [1, 2, 3, 4];
   await cluster.format();
-  await cluster.start(ids);
+  await cluster.start([1, 2, 3, 4]);
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: cluster.bootstrap.split(',') });
   t.after(async () => {
@@ -82,6 +79,14 @@ test('a cluster under load restarts without moves, replaces a destroyed broker a
     await close();
     remove();
   });
+  return { cluster, admin, path, logFile };
+}
+
+test('a cluster under load restarts without moves, replaces a destroyed broker and fills a new one', async (t) => {
+  const kcat = toolOrSkip(t, 'kcat');
+  if (kcat === null) return;
+  const { cluster, admin, path, logFile } = await startFourOfFive(t);
+  let ids = [1, 2, 3, 4];
   await admin.createTopics([{ name: 'orders', numPartitions: 24, replicationFactor: 3 }]);
   const finishLoad = startLoad(t, kcat, cluster.bootstrap);
   const assertReplicated = async (): Promise<void> => {
