@@ -39,3 +39,11 @@ export interface BalancerStatus {
   /** Voters that run Kafka or an earlier release, and ignore the balancer and maintenance while active. */
   readonly unsupportedVoters: readonly number[];
 }
+
+/** Skips invalid elements, which a Kafka controller accepts. */
+export function parseBrokerList(value: string): number[] {
+  return value
+    .split(',')
+    .filter((text) => /^\s*\d+\s*$/.test(text))
+    .map(Number);
+}

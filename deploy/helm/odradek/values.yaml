@@ -127,6 +127,9 @@ resources:
 # With OnDelete, a pod is updated only when you delete it.
 updateStrategy: RollingUpdate
 
+# How long a terminating pod waits until it is safe to stop; see "Restarts" in the Kubernetes guide. It is
+# added to the grace period. With 0, pods do not use maintenance.
+maintenanceWaitSeconds: 120
 # Covers a controlled shutdown, which can take 5 minutes, and flushing the logs.
 terminationGracePeriodSeconds: 360
 

@@ -13,6 +13,7 @@ import { THROTTLE_HELP } from '../reassignment/throttle.ts';
 import { decommission, rebalance } from './balancing.ts';
 import { checkHealth } from './health.ts';
 import { describeCluster } from './describe.ts';
+import { addMaintenanceCommand } from './maintenance.ts';
 import { unregisterBrokers, unregisterControllers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
 import { addControllers, removeControllers } from './voters.ts';
@@ -91,6 +92,7 @@ export function clusterCommand(): Command {
     .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);
   addBalancingCommands(cluster);
+  addMaintenanceCommand(cluster, inheritOptions);
   return withExamples(cluster, EXAMPLES);
 }
 

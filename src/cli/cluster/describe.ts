@@ -6,9 +6,11 @@ import {
   describeFeatures,
   type FeatureDescription,
 } from '../../client/admin/cluster-description.ts';
+import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
 import { describeQuorum, type QuorumDescription } from '../../client/admin/quorum-admin.ts';
 import { METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-version.ts';
 import { releaseOf } from '../../metadata/features/releases.ts';
+import { MAINTENANCE_CONFIG, parseBrokerList } from '../../placement/balancer-status.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
 import {
@@ -41,6 +43,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
       quorum,
       controllers: await fetchControllers(session, brokers, quorum),
     });
+    const maintenance = await fetchMaintenance(session);
     // This needs an advertised address, so it must not hold back the table that shows those addresses.
     const findUndersized = async () =>
       session.bootstrapsFromControllers ? [] : await findUndersizedInternalTopics(admin);
@@ -60,6 +63,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
         brokers,
         features,
         quorum,
+        maintenance,
         undersizedInternalTopics,
         // Alias for scripts written against earlier releases.
         lackingTopics: undersizedInternalTopics,
@@ -70,6 +74,10 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
     const controller = controllerId === null ? '' : `, controller ${controllerId}`;
     session.out(`cluster ${clusterId ?? '(unknown ID)'}${controller}`);
     printNodes(session, nodes);
+    if (maintenance !== null && maintenance.length > 0) {
+      session.out('');
+      session.out(`in maintenance: ${maintenance.join(', ')}`);
+    }
     printFeatures(session, features);
     if (quorum !== null) printQuorum(session, quorum);
     printUndersizedInternalTopics(session, await findUndersized());
@@ -80,6 +88,15 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
 async function fetchBrokers({ admin }: Session, clusterInfo: Pick<ClusterInfo, 'brokers'>) {
   const described = await nullIfUnsupported(describeBrokers(admin));
   return described ?? clusterInfo.brokers.map((broker) => ({ ...broker, isFenced: false }));
+}
+
+/** Reads a broker's copy, which exists under any controller. Returns null if the broker withholds it. */
+async function fetchMaintenance({ admin }: Session): Promise<number[] | null> {
+  const defaults = { type: ResourceType.BROKER, name: '' };
+  const [result] = (await nullIfUnsupported(describeConfigs(admin, [defaults], [MAINTENANCE_CONFIG]))) ?? [];
+  if (result?.error !== null) return null;
+  const value = result.configs.find(({ name }) => name === MAINTENANCE_CONFIG)?.value;
+  return value === null ? null : parseBrokerList(value ?? '');
 }
 
 /** Queries the controllers only if the quorum has an observer that is not a registered broker. */

@@ -13,7 +13,7 @@ import { defineCall } from '../apis.ts';
 import { responseError, ClientError } from '../client-error.ts';
 
 const DESCRIBE_CONFIGS = defineCall(DescribeConfigsRequest, DescribeConfigsResponse);
-const ALTER_CONFIGS = defineCall(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
+export const ALTER_CONFIGS = defineCall(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
 const LIST_CONFIG_RESOURCES = defineCall(ListConfigResourcesRequest, ListConfigResourcesResponse);
 
 /** Config resource types (KIP-133, KIP-714, KIP-1043). */

@@ -2,7 +2,7 @@
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { DRAIN_CONFIG, MAINTENANCE_CONFIG } from '../../placement/balancer-status.ts';
+import { DRAIN_CONFIG, MAINTENANCE_CONFIG, parseBrokerList } from '../../placement/balancer-status.ts';
 
 export function clusterDefaults({ configs }: MetadataImage): ConfigEntries {
   return configs.of(ConfigResourceType.BROKER, '');
@@ -29,8 +29,6 @@ export function unlistBrokers(
   return [metadataRecord('ConfigRecord', { ...resource, name, value: remaining.join() || null })];
 }
 
-/** Skips invalid elements, which a Kafka controller accepts. */
 function listedBrokers(image: MetadataImage, name: string): number[] {
-  const elements = clusterDefaults(image).get(name)?.split(',') ?? [];
-  return elements.filter((text) => /^\s*\d+\s*$/.test(text)).map(Number);
+  return parseBrokerList(clusterDefaults(image).get(name) ?? '');
 }

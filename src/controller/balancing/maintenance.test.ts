@@ -45,6 +45,13 @@ test('it leads as the last resort, until another replica is in sync', () => {
   assert.equal(leaders(cluster), '2');
 });
 
+test('if all replicas are in maintenance, the last to enter leads, so that the first can stop', () => {
+  const cluster = new BalancerHarness('off', [1, 2, 3]);
+  cluster.createTopic('t', striped(3, [1, 2, 3], 3));
+  cluster.setConfig(MAINTENANCE_CONFIG, '1,3,2');
+  assert.equal(leaders(cluster), '222');
+});
+
 test('it receives new replicas only if the replication factor or the racks require it', () => {
   const cluster = new BalancerHarness('off', []);
   for (const id of [1, 2, 3, 4]) cluster.start(id, { rack: String(Math.min(id, 3)) });

@@ -77,7 +77,8 @@ type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord[
  *    known leader if the logs cannot be compared.
  * 5. The most complete available replica, in an unclean election.
  *
- * Among candidates 1 to 3, brokers in maintenance come last.
+ * Among candidates 1 to 3, brokers in maintenance come last. Of those, the latest to enter is elected, because
+ * it waits for the others, which could never stop if they kept their leadership.
  */
 export function changePartition(
   topicId: Uuid,
@@ -211,7 +212,7 @@ function electLeader(
   };
   const cleanLeader =
     firstOf((replica) => isValidLeader(replica) && !rules.maintenance.includes(replica)) ??
-    firstOf(isValidLeader);
+    rules.maintenance.findLast((id) => partition.replicas.includes(id) && isValidLeader(id));
   if (cleanLeader !== undefined) return { leader: cleanLeader, unclean: false };
   let chosen = isr.length === 0 && elr.length === 0 ? recoverLeader(candidates, rules) : null;
   if (rules.election === 'unclean') chosen ??= rules.recovery.chooseAvailable(candidates);

@@ -46,7 +46,9 @@ export function newPartitionRecord(
       addingReplicas: [],
       elr: [],
       lastKnownElr: [],
-      leader: isr.find((replica) => !maintenance.includes(replica)) ?? (isr[0] as number),
+      leader:
+        isr.find((replica) => !maintenance.includes(replica)) ??
+        (maintenance.findLast((id) => isr.includes(id)) as number),
       leaderRecoveryState: RECOVERED,
       leaderEpoch: 0,
       partitionEpoch: 0,

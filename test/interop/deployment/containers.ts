@@ -148,7 +148,7 @@ export class Container {
 
   /** Signals the container's PID 1 and returns its exit code. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    if (this.#isRunning) process.kill(await this.#initPid(), signal);
+    if (this.isRunning) process.kill(await this.#initPid(), signal);
     return await this.exited;
   }
 
@@ -207,14 +207,14 @@ export class Container {
   ): Promise<void> {
     const expectation = `${this.spec.hostName} ${description}`;
     try {
-      await eventually(expectation, async () => !this.#isRunning || (await condition()), options);
-      if (!this.#isRunning) throw new Error(`${this.spec.hostName} exited with code ${await this.exited}`);
+      await eventually(expectation, async () => !this.isRunning || (await condition()), options);
+      if (!this.isRunning) throw new Error(`${this.spec.hostName} exited with code ${await this.exited}`);
     } catch (cause) {
       throw new Error(this.output.slice(-1_000), { cause });
     }
   }
 
-  get #isRunning(): boolean {
+  get isRunning(): boolean {
     return this.#child?.exitCode === null && this.#child.signalCode === null;
   }
 

@@ -151,7 +151,7 @@ async function getResource<Resource>(path: string): Promise<Resource> {
   }
 }
 
-/** Writes the client properties of `admin`, and returns the JAAS variables of the listeners. */
+/** Writes the client properties of `admin` and `node`, and returns the JAAS variables of the listeners. */
 function prepareSasl({ hasUsers, adminProperties }: SaslSettings): Record<string, string> {
   const nodePassword = readPassword(SYSTEM_SECRET, 'node');
   const adminPassword = readPassword(SYSTEM_SECRET, 'admin');
@@ -162,11 +162,11 @@ function prepareSasl({ hasUsers, adminProperties }: SaslSettings): Record<string
       throw new Error(`The user name ${name} is reserved; remove it from the Secret in sasl.usersSecretName`);
     users[`user_${name}`] = readPassword(USERS_SECRET, name);
   }
-  const adminLogin = plainLoginModule({ username: 'admin', password: adminPassword });
-  writeLines('admin.properties', [
-    ...Object.entries(adminProperties).map(([name, value]) => `${name}=${value.replace('{id}', NODE_ID)}`),
-    `sasl.jaas.config=${escapeProperty(adminLogin)}`,
-  ]);
+  for (const [username, password] of Object.entries({ admin: adminPassword, node: nodePassword }))
+    writeLines(`${username}.properties`, [
+      ...Object.entries(adminProperties).map(([name, value]) => `${name}=${value.replace('{id}', NODE_ID)}`),
+      `sasl.jaas.config=${escapeProperty(plainLoginModule({ username, password }))}`,
+    ]);
   return {
     CLIENT_JAAS: plainLoginModule(users),
     NODE_JAAS: plainLoginModule({ username: 'node', password: nodePassword, user_node: nodePassword }),

@@ -19,13 +19,8 @@ sasl:
   hasUsers: {{ not (empty .Values.sasl.usersSecretName) }}
   adminProperties:
     bootstrap.servers: {{ include "odradek.name" . }}-{id}.{{ include "odradek.podDomain" . }}:9092
-    security.protocol: {{ include "odradek.protocol" . }}
     sasl.mechanism: PLAIN
-    {{- range $name, $value := include "odradek.config" . | fromJson }}
-    {{- if regexMatch "^(ssl\\.(key|truststore)|config\\.providers)" $name }}
-    {{ $name }}: {{ include "odradek.text" $value | quote }}
-    {{- end }}
-    {{- end }}
+    {{- include "odradek.clientSecurity" . | nindent 4 }}
 {{- end }}
 {{- end -}}
 

@@ -2,6 +2,7 @@
 {{- include "odradek.validateRemoteStorage" . }}
 {{- include "odradek.validateUpgrade" . }}
 {{- $prepares := include "odradek.prepareSettings" . }}
+{{- $maintenanceWait := include "odradek.maintenanceWait" . | int }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -22,7 +23,8 @@ spec:
       labels: {{- include "odradek.labels" . | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      {{- /* The commands before and after the wait take up to 45 seconds. */}}
+      terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds $maintenanceWait (ternary 45 0 (gt $maintenanceWait 0)) }}
       {{- if include "odradek.hasServiceAccount" . }}
       serviceAccountName: {{ include "odradek.name" . }}
       {{- end }}
@@ -67,7 +69,7 @@ spec:
           {{- include "odradek.container" . | nindent 10 }}
           # The node ID is the ordinal of the pod.
           command:
-            - sh
+            - bash
             - -c
             - |
               id=${POD_NAME##*-}
@@ -126,7 +128,11 @@ spec:
               {{- if include "odradek.webServices" . }}
               export KAFKA_ODRADEK_CONSOLE_HOST=$any KAFKA_ODRADEK_SCHEMA_REGISTRY_HOST=$any
               {{- end }}
+              {{- if $maintenanceWait }}
+              {{- include "odradek.runWithMaintenance" . | nindent 14 }}
+              {{- else }}
               exec odradek start "$@"
+              {{- end }}
             - odradek
           args:
             {{- range $name, $value := include "odradek.config" . | fromJson }}
@@ -155,6 +161,16 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports: {{- include "odradek.containerPorts" . | nindent 12 }}
+          {{- if $maintenanceWait }}
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    {{- include "odradek.preStop" . | nindent 20 }}
+          {{- end }}
           # /livez responds during log recovery, so no startup probe is needed.
           livenessProbe:
             httpGet: { path: /livez, port: admin }

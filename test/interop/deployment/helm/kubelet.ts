@@ -51,11 +51,17 @@ export class PodRunner {
     await this.#api.request('PATCH', `${this.#path}/status`, { status });
   }
 
-  /** Waits until Kubernetes deletes the pod, and then stops it. */
-  async terminate(expectedExitCode = 0): Promise<void> {
-    await this.#waitUntil('is terminating', ({ metadata }) => metadata.deletionTimestamp !== undefined);
+  /** Waits until Kubernetes deletes the pod, runs its hook and stops it. Returns the hook's output. */
+  async terminate(expectedExitCode = 0): Promise<string> {
+    const { spec } = await this.#waitUntil(
+      'is terminating',
+      ({ metadata }) => metadata.deletionTimestamp !== undefined,
+    );
+    const hook = this.container.isRunning ? spec.containers[0].lifecycle?.preStop.exec.command : undefined;
+    const result = hook && (await this.container.exec(hook, { timeoutMs: 60_000, expectCodes: 'any' }));
     assert.equal(await this.container.stop(), expectedExitCode, this.container.output);
     await this.#api.request('DELETE', `${this.#path}?gracePeriodSeconds=0`);
+    return result ? result.stderr + result.stdout : '';
   }
 
   /** Requests a service account token that is bound to the pod. */

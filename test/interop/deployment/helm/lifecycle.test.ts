@@ -67,7 +67,8 @@ async function upgradeUnderLoad(t: TestContext, cluster: Cluster): Promise<void>
   const bootstrap = cluster.pods.map(({ container }) => `${container.spec.hostName}:9092`).join();
   await new Cli(bootstrap).text(['topics', 'create', 'load', 'orders', '--partitions', '4']);
   const external = { type: 'NodePort', allowUnauthenticated: true };
-  await cluster.deploy({ racks: { enabled: true }, external });
+  // When all pods terminate, every one but the first waits this long.
+  await cluster.deploy({ racks: { enabled: true }, external, maintenanceWaitSeconds: 1 });
   const load = new AcknowledgedLoad({ bootstrap, topic: 'load', partitions: 4 });
   t.after(() => load.close());
   for (const pod of cluster.pods.toReversed()) {
@@ -269,7 +270,8 @@ async function useCertificatesAlone(cluster: Cluster, { trust, identity }: TlsSe
 
 async function reinstall(cluster: Cluster): Promise<void> {
   const { api, firstPod } = cluster;
-  await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate()]);
+  const [, hook] = await Promise.all([api.run('helm', ['uninstall', RELEASE]), firstPod.terminate()]);
+  assert.match(hook, /quorum of 1 voter.*Node 0 is safe to stop/s);
   await cluster.deploy({});
   await assert.rejects(firstPod.start(), /volume belongs to a cluster with controllers=1/);
   const emptyPod = cluster.pods[1] ?? assert.fail();
@@ -293,7 +295,8 @@ async function scaleDownWithoutDecommissioning(cluster: Cluster): Promise<void> 
   for (const partition of ['0', '1'])
     await kcat(bootstrap, {}, ['-P', '-t', 'spread', '-p', partition], 'x\n');
   assert.match(await cluster.deploy({ replicas: 1 }), /WARNING.*IDs from 1.*set replicas to 2/s);
-  await lastPod.terminate();
+  assert.match(await lastPod.terminate(), /Node 1 is safe to stop/);
+  assert.match(await new Cli(bootstrap).text(['cluster', 'maintenance', 'status']), /No node/);
   await cluster.deploy({ replicas: 2 });
   await lastPod.start();
   assert.equal(await kcat(bootstrap, {}, ['-C', '-t', 'spread', '-c', '2', '-q']), 'x\nx\n');

@@ -62,7 +62,7 @@ helmTest(
       { tls: mutualTls, replicas: '1', controllers: 1, storage: { className: 'fast' }, config: null },
     ])
       assert.deepEqual(
-        withoutCommands(await render(values)),
+        withoutCommands(await render({ ...values, maintenanceWaitSeconds: 0 })),
         withoutCommands(await render(values, released)),
       );
   },

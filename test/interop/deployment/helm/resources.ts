@@ -34,6 +34,7 @@ export interface PodContainer {
 
 export interface BrokerContainer extends PodContainer {
   readonly ports: readonly { name: string; containerPort: number }[];
+  readonly lifecycle?: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } };
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
 }

@@ -86,7 +86,7 @@ async function crashWorker(t: TestContext, { container }: PodRunner): Promise<vo
 async function shrinkWithoutDecommissioning(cluster: Cluster): Promise<void> {
   const lastPod = podsOf(cluster).at(-1) ?? assert.fail();
   assert.match(await cluster.deploy({ workers: 1 }), /WARNING.*IDs from 10000.*set workers to 2/s);
-  await lastPod.terminate();
+  assert.match(await lastPod.terminate(), /2 partitions would be offline.*Node 1 is safe to stop/s);
   await assert.rejects(lastPod.start(), /worker 1 still has .*decommission 10001/);
 }
 

@@ -1,0 +1,183 @@
+/**
+ * Collects the state of a node's partitions and of the quorum, using only Kafka's APIs. One broker's metadata
+ * can be stale, and lists a crashed broker as in sync until it is fenced. So a node counts only if it fetches
+ * the latest metadata during the check, and a replica only if every such broker reports it in the ISR.
+ */
+import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKeyOf } from '../../../base/partition-key.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { DESCRIBE_CONFIGS, METADATA } from '../../apis.ts';
+import { ClientError, responseError } from '../../client-error.ts';
+import type { Admin } from '../admin.ts';
+import { type BrokerDescription, describeLogDirs } from '../cluster-description.ts';
+import { ResourceType } from '../configs.ts';
+import { describeQuorum, isSilent, leaderTimeMs, type QuorumReplica } from '../quorum-admin.ts';
+
+/** Running nodes fetch metadata at least every 500 ms. */
+const QUORUM_POLL_MS = 200;
+const MAX_QUORUM_POLLS = 10;
+const MAX_TOPICS_PER_REQUEST = 1000;
+const ONE_ATTEMPT = { retryForMs: 0, readyWithinMs: 5_000 };
+
+export interface MaintenanceClient {
+  readonly admin: Admin;
+  /** Controllers serve no topic metadata, so only dedicated controllers can be checked through them. */
+  readonly bootstrapsFromControllers: boolean;
+  readonly clock: Clock;
+}
+
+/** The least favorable combination of what the brokers report. */
+export interface HostedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** Empty if the partition is offline, and several while the brokers disagree. */
+  readonly leaders: readonly number[];
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
+  /** Not capped at the replication factor. */
+  readonly minIsr: number;
+}
+
+export interface NodeSnapshot {
+  readonly voters: readonly number[];
+  /** The voters and brokers that have the latest metadata. */
+  readonly caughtUp: ReadonlySet<number>;
+  /** The unfenced brokers that have stale metadata or did not respond. */
+  readonly unresponsive: readonly number[];
+  readonly partitions: readonly HostedPartition[];
+}
+
+/**
+ * @param brokerIds the node's workers; empty for a dedicated controller
+ * @throws ClientError also if the principal may not describe one of the node's topics
+ */
+export async function takeSnapshot(
+  client: MaintenanceClient,
+  brokers: readonly BrokerDescription[],
+  brokerIds: readonly number[],
+): Promise<NodeSnapshot> {
+  const { admin } = client;
+  const quorum = await observeQuorum(client);
+  if (brokerIds.length === 0) return { ...quorum, unresponsive: [], partitions: [] };
+  const unfenced = brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
+  const merged = new Map<string, HostedPartition>();
+  const responded: number[] = [];
+  let failure = responseError('find a broker with current metadata', ErrorCode.LEADER_NOT_AVAILABLE);
+  for (const id of unfenced.filter((each) => quorum.caughtUp.has(each))) {
+    try {
+      for (const partition of await partitionsSeenBy(admin, id, brokerIds)) merge(merged, partition);
+      responded.push(id);
+    } catch (error) {
+      if (!(error instanceof ClientError) || !error.retriable) throw error;
+      failure = error;
+    }
+  }
+  if (responded.length === 0) throw failure;
+  const partitions = Array.from(merged.values(), (partition) => ({
+    ...partition,
+    isr: partition.isr.filter((id) => responded.includes(id)),
+  }));
+  // A stopped broker cannot list its logs, but the other replicas can.
+  const isRunning = brokerIds.every((id) => responded.includes(id));
+  await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, partitions);
+  return { ...quorum, unresponsive: unfenced.filter((id) => !responded.includes(id)), partitions };
+}
+
+async function observeQuorum({
+  admin,
+  clock,
+}: MaintenanceClient): Promise<Pick<NodeSnapshot, 'voters' | 'caughtUp'>> {
+  const start = await describeQuorum(admin);
+  const startMs = leaderTimeMs(start) ?? Infinity;
+  const isCaughtUp = ({ role, lastFetchMs, logEndOffset }: QuorumReplica): boolean =>
+    role === 'leader' || ((lastFetchMs ?? -1) > startMs && logEndOffset >= start.highWatermark);
+  for (let polls = 1; ; polls++) {
+    await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + QUORUM_POLL_MS, resolve));
+    const quorum = await describeQuorum(admin);
+    if (quorum.leaderEpoch !== start.leaderEpoch || start.highWatermark < 0)
+      throw responseError('describe the quorum', ErrorCode.NOT_CONTROLLER, 'the active controller changed');
+    const isSettled = quorum.replicas.every((replica) => isCaughtUp(replica) || isSilent(replica, quorum));
+    if (!isSettled && polls < MAX_QUORUM_POLLS) continue;
+    const voters = quorum.replicas.filter(({ role }) => role !== 'observer').map(({ nodeId }) => nodeId);
+    // A voter with a replaced disk is an observer with the same node ID, and has no vote.
+    const members = quorum.replicas.filter(
+      ({ role, nodeId }) => role !== 'observer' || !voters.includes(nodeId),
+    );
+    return { voters, caughtUp: new Set(members.filter(isCaughtUp).map(({ nodeId }) => nodeId)) };
+  }
+}
+
+async function partitionsSeenBy(
+  admin: Admin,
+  source: number,
+  brokerIds: readonly number[],
+): Promise<HostedPartition[]> {
+  const request = { topics: null, allowAutoTopicCreation: false };
+  const { topics } = await admin.contact(source, METADATA, request, ONE_ATTEMPT);
+  const hosted = topics.flatMap(({ name, errorCode, partitions }) => {
+    if (errorCode !== ErrorCode.NONE) throw responseError(`describe topic ${name}`, errorCode);
+    return partitions
+      .filter(({ replicaNodes }) => replicaNodes.some((id) => brokerIds.includes(id)))
+      .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+        topic: name ?? '',
+        partition: partitionIndex,
+        leaders: leaderId < 0 ? [] : [leaderId],
+        replicas: [...replicaNodes],
+        isr: leaderId < 0 ? [] : [...isrNodes],
+      }));
+  });
+  // Each broker can have its own default, and any replica may become the leader.
+  const minIsrs = await fetchMinIsrs(admin, source, [...new Set(hosted.map(({ topic }) => topic))]);
+  return hosted.map((partition) => ({ ...partition, minIsr: minIsrs.get(partition.topic) ?? Infinity }));
+}
+
+async function fetchMinIsrs(
+  admin: Admin,
+  source: number,
+  topics: readonly string[],
+): Promise<Map<string, number>> {
+  const minIsrs = new Map<string, number>();
+  for (let start = 0; start < topics.length; start += MAX_TOPICS_PER_REQUEST) {
+    const resources = topics.slice(start, start + MAX_TOPICS_PER_REQUEST).map((resourceName) => ({
+      resourceType: ResourceType.TOPIC,
+      resourceName,
+      configurationKeys: ['min.insync.replicas'],
+    }));
+    const { results } = await admin.contact(source, DESCRIBE_CONFIGS, { resources }, ONE_ATTEMPT);
+    for (const { resourceName, errorCode, errorMessage, configs } of results) {
+      if (errorCode !== ErrorCode.NONE)
+        throw responseError(`describe configs of topic ${resourceName}`, errorCode, errorMessage);
+      minIsrs.set(resourceName, Number(configs[0]?.value ?? Infinity));
+    }
+  }
+  return minIsrs;
+}
+
+function merge(merged: Map<string, HostedPartition>, seen: HostedPartition): void {
+  const key = partitionKeyOf(seen);
+  const { leaders, replicas, isr, minIsr } = merged.get(key) ?? seen;
+  merged.set(key, {
+    ...seen,
+    leaders: [...new Set([...leaders, ...seen.leaders])],
+    replicas: [...new Set([...replicas, ...seen.replicas])],
+    isr: isr.filter((id) => seen.isr.includes(id)),
+    minIsr: Math.max(minIsr, seen.minIsr),
+  });
+}
+
+/** Metadata omits the topics that the principal may not describe, but DescribeLogDirs lists them. */
+async function rejectHiddenTopics(
+  admin: Admin,
+  sources: readonly number[],
+  visible: readonly HostedPartition[],
+): Promise<void> {
+  const others = new Set<string>();
+  for (const id of sources)
+    for (const { replicas } of await describeLogDirs(admin, id))
+      for (const { topic } of replicas) others.add(topic);
+  for (const { topic } of visible) others.delete(topic);
+  if (others.size === 0) return;
+  for (const { name, errorCode } of await admin.describeTopics([...others]))
+    if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      throw responseError(`describe topic ${name}`, errorCode, 'the check requires Describe on all topics');
+}

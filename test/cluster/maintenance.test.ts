@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createAcls } from '../../src/client/admin/acls.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
+import {
+  type MaintenanceReport,
+  NodeMaintenance,
+} from '../../src/client/admin/maintenance/node-maintenance.ts';
+import { brokersInMaintenance } from '../../src/controller/balancing/broker-lists.ts';
+import { AclOperation } from '../../src/security/authorizer.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const SETTINGS = { 'min.insync.replicas': '2' };
+const STRIPED = [
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+];
+const PATIENT = { waitMs: 100_000 };
+const BRIEF = { waitMs: 2_000 };
+
+function node(cluster: VirtualBrokers, id: number, allowsUnavailable = false): NodeMaintenance {
+  const admin = new Admin(cluster.clientPorts, cluster.clientOptions);
+  return new NodeMaintenance(
+    { admin, clock: cluster.clock, bootstrapsFromControllers: false },
+    id,
+    allowsUnavailable,
+  );
+}
+
+async function codes(cluster: VirtualBrokers, report: Promise<MaintenanceReport>): Promise<string> {
+  return (await cluster.wait(report)).obstacles.map(({ code }) => code).join();
+}
+
+for (const [kind, controllers] of Object.entries({
+  'combined nodes': [1, 2, 3],
+  'dedicated controllers': [7, 8, 9],
+}))
+  test(`${kind} that enter concurrently restart in turn`, async () => {
+    const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers, settings: SETTINGS });
+    await cluster.createTopic('t', STRIPED);
+    const leaders = (): number[] => STRIPED.map((_, i) => cluster.partition('t', i).leader);
+    const producer = cluster.producer();
+    const reports: MaintenanceReport[] = [];
+    for (const id of controllers)
+      void node(cluster, id)
+        .enter(PATIENT)
+        .then((report) => reports.push(report));
+    for (const turn of controllers.keys()) {
+      await cluster.runFor(8_000);
+      assert.equal(reports.length, turn + 1);
+      const { nodeId, obstacles } = reports[turn] ?? assert.fail();
+      assert.deepEqual([obstacles, leaders().includes(nodeId)], [[], false]);
+      await cluster.stopNode(nodeId);
+      for (const partition of STRIPED.keys())
+        await cluster.wait(producer.send({ topic: 't', partition, value: 'x' }));
+      await cluster.startNode(nodeId);
+      assert.equal(await codes(cluster, node(cluster, nodeId).leave(PATIENT)), '');
+    }
+    await cluster.runFor(500);
+    assert.deepEqual([leaders(), brokersInMaintenance(cluster.image)], [[1, 2, 3], []]);
+  });
+
+test('a lagging follower delays its own return and the next node, even with the override', async () => {
+  const cluster = await VirtualBrokers.start({ ...SETTINGS, 'replica.fetch.max.bytes': '100000' });
+  await cluster.createTopic('t', [[2, 1, 3]], { 'follower.replication.throttled.replicas': '*' });
+  const throttle = {
+    name: 'follower.replication.throttled.rate',
+    operation: ConfigOperation.SET,
+    value: '100000',
+  };
+  await cluster.wait(alterConfigs(cluster.admin, [{ type: ResourceType.BROKER, name: '' }], [throttle]));
+  assert.equal(await codes(cluster, node(cluster, 2).check()), 'not_in_maintenance');
+  assert.equal(await codes(cluster, node(cluster, 2).enter(PATIENT)), '');
+  await cluster.stopNode(2);
+  const producer = cluster.producer();
+  for (let i = 0; i < 40; i++) await cluster.wait(producer.send({ topic: 't', value: 'x'.repeat(90_000) }));
+  assert.equal(await codes(cluster, node(cluster, 2).leave(BRIEF)), 'not_running');
+  assert.deepEqual(brokersInMaintenance(cluster.image), [2]);
+  assert.equal(await codes(cluster, node(cluster, 2).leaveImmediately()), '');
+
+  await cluster.startNode(2);
+  assert.equal(await codes(cluster, node(cluster, 2).leave(BRIEF)), 'out_of_sync');
+  assert.equal(await codes(cluster, node(cluster, 3, true).enter(BRIEF)), 'min_isr');
+  assert.deepEqual(brokersInMaintenance(cluster.image), []);
+  assert.equal(await codes(cluster, node(cluster, 3).enter(PATIENT)), '');
+  assert.equal(cluster.partition('t').isr.length, 3);
+  assert.equal(await codes(cluster, node(cluster, 2).leave(BRIEF)), '');
+  assert.equal(cluster.partition('t').leader, 2);
+});
+
+test('a node that has just stopped does not count, although it is still in the ISR', async () => {
+  const settings = { ...SETTINGS, 'controlled.shutdown.enable': 'false' };
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [1, 2, 3], settings });
+  await cluster.createTopic('t', STRIPED);
+  const { id } = await cluster.activeController();
+  assert.equal(await codes(cluster, node(cluster, id).enter(PATIENT)), '');
+  await cluster.stopNode((id % 3) + 1);
+  assert.equal(await codes(cluster, node(cluster, id).check()), 'min_isr,quorum');
+  assert.equal(cluster.partition('t').isr.length, 3);
+});
+
+test('a node without a spare is rejected immediately, and one with a hidden topic even with the override', async () => {
+  const cluster = await VirtualBrokers.start({
+    ...SETTINGS,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  });
+  await cluster.createTopic('single', [[1]]);
+  await cluster.createTopic('pair', [[2, 3]]);
+  for (const [id, code] of [
+    [1, 'no_spare_replica'],
+    [2, 'no_spare_replica'],
+    [9, 'no_spare_voter'],
+  ] as const) {
+    const rejected = node(cluster, id).enter(PATIENT);
+    assert.ok((await cluster.timed(rejected)) < 2_000);
+    assert.equal(await codes(cluster, rejected), code);
+    assert.ok(!brokersInMaintenance(cluster.image).includes(id));
+    const { obstacles, warnings } = await cluster.wait(node(cluster, id, true).enter(PATIENT));
+    assert.deepEqual([obstacles, warnings.length], [[], 1]);
+  }
+  const topic = { resourceType: 2, resourceName: 'single', patternType: 3 };
+  const acl = { ...topic, principal: 'User:*', host: '*', operation: AclOperation.ALL };
+  await cluster.wait(createAcls(cluster.admin, [{ ...acl, permission: 'deny' }]));
+  const { obstacles } = await cluster.wait(node(cluster, 1, true).enter(PATIENT));
+  assert.match(obstacles[0]?.message ?? '', /requires Describe on all topics/);
+  assert.deepEqual(brokersInMaintenance(cluster.image), [1, 2, 9]);
+  await assert.rejects(cluster.wait(node(cluster, 5).enter(PATIENT)), /no node 5/);
+});
