@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { buildCommit } from '../../../tools/build-commit.ts';
 import { REPLICATED } from '../../cluster/odradek-cluster.ts';
-import { kafkaToolsOrSkip } from '../../harness/brokers/kafka-tools.ts';
+import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { AcknowledgedLoad } from '../../harness/cluster/acknowledged-load.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
@@ -22,14 +22,14 @@ const GUIDE = readFileSync(join(ROOT_DIRECTORY, 'docs/guides/upgrading.md'), 'ut
 const [ENTER = '', LEAVE = ''] = GUIDE.match(/(?<=^ +odradek )cluster maintenance .*/gm) ?? [];
 const CONTROLLER = 9;
 
-for (const { version, commit } of FORMATS.slice(1, 3))
-  test(`the guide upgrades from ${version}, and rolls its controller back`, async (t) => {
-    const released = odradekProgram(join(buildCommit(commit).directory, 'dist/odradek.mjs'), version);
+for (const { format, commit } of FORMATS.slice(1, 3))
+  test(`the guide upgrades from data format ${format}, and rolls its controller back`, async (t) => {
+    const released = odradekProgram(join(buildCommit(commit).directory, 'dist/odradek.mjs'), 'released');
     await followGuide(t, released);
   });
 
 test('the guide replaces Kafka nodes, and rolls the controller back', async (t) => {
-  const tools = await kafkaToolsOrSkip(t);
+  const tools = await KafkaTools.orSkip(t);
   if (tools !== null) await followGuide(t, kafkaProgram(tools));
 });
 

@@ -7,7 +7,7 @@ import { type BrokerDescription, describeBrokers } from '../cluster-description.
 import { describeConfigs, ResourceType } from '../configs.ts';
 import { electLeaders } from '../elections.ts';
 import { describeQuorum } from '../quorum-admin.ts';
-import { listReassignments } from '../reassignments.ts';
+import { listOngoingReassignments } from '../reassignments.ts';
 import { addToList, type MaintenanceList, readMaintenanceList, removeFromList } from './maintenance-list.ts';
 import {
   type HostedPartition,
@@ -136,7 +136,7 @@ export class NodeMaintenance {
       if (state.brokers.some((broker) => broker.nodeId === nodeId && broker.isFenced))
         return [{ code: 'not_running', message: `broker ${nodeId} is fenced` }];
       const snapshot = await this.#snapshot(state);
-      const moves = await listReassignments(admin);
+      const moves = await listOngoingReassignments(admin);
       const adding = new Map(moves.map((move) => [partitionKeyOf(move), move.adding]));
       const lagging = syncObstacles(this.#node, snapshot, (each) => adding.get(partitionKeyOf(each)) ?? []);
       if (lagging.length > 0) return lagging;

@@ -49,7 +49,7 @@ helmTest('the archive passes lint and takes its versions and image tag from pack
 });
 
 helmTest(
-  'values of the released chart render the same resources, apart from the startup script',
+  'values of the released chart render the same resources, apart from startup and maintenance',
   async (t) => {
     const { path, remove } = temporaryDirectory('chart');
     t.after(remove);
