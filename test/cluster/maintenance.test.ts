@@ -129,3 +129,19 @@ test('a node without a spare is rejected immediately, and one with a hidden topi
   assert.deepEqual(brokersInMaintenance(cluster.image), [1, 2, 9]);
   await assert.rejects(cluster.wait(node(cluster, 5).enter(PATIENT)), /no node 5/);
 });
+
+test("a broker without the client's listener does not pass for a dedicated controller", async () => {
+  const external = {
+    listeners: 'PLAINTEXT://n1:9092,EXTERNAL://n1:9095',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
+  };
+  const cluster = await VirtualBrokers.startWith({
+    brokers: [1, 2],
+    controllers: [9],
+    nodeSettings: (id) => (id === 1 ? external : {}),
+  });
+  await cluster.createTopic('t', [[2]]);
+  cluster.clientOptions.bootstrap = ['n1:9095'];
+  const { obstacles } = await cluster.wait(node(cluster, 2).enter(BRIEF));
+  assert.match(obstacles[0]?.message ?? '', /lacks this listener/);
+});

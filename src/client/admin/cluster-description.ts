@@ -34,14 +34,17 @@ export interface FeatureDescription {
  * Returns the registered brokers sorted by ID, including fenced brokers if the API version allows.
  * @throws ClientError
  */
-export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]> {
+export async function describeBrokers(
+  admin: Admin,
+  target: number | 'any' = 'any',
+): Promise<BrokerDescription[]> {
   const buildRequest = (version: number) => ({
     includeClusterAuthorizedOperations: false,
     // Older versions cannot list fenced brokers (KIP-1073).
     includeFencedBrokers: version >= 2,
     includeWorkers: true,
   });
-  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest);
+  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest, target);
   const { errorCode, errorMessage, brokers } = response;
   if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode, errorMessage);
   const described = brokers

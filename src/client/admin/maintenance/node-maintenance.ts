@@ -1,7 +1,8 @@
 /** Takes a node into maintenance and out again. The active controller may change, also in version, meanwhile. */
 import { BrokerError } from '../../../base/broker-error.ts';
+import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKeyOf } from '../../../base/partition-key.ts';
-import { ClientError } from '../../client-error.ts';
+import { ClientError, responseError } from '../../client-error.ts';
 import { machineOf, machinesById } from '../../machines.ts';
 import { type BrokerDescription, describeBrokers } from '../cluster-description.ts';
 import { describeConfigs, ResourceType } from '../configs.ts';
@@ -60,7 +61,7 @@ export async function describeMaintenance({
   bootstrapsFromControllers,
 }: MaintenanceClient): Promise<MaintenanceState> {
   const list = await readMaintenanceList(admin, bootstrapsFromControllers);
-  const brokers = bootstrapsFromControllers ? [] : await describeBrokers(admin);
+  const brokers = bootstrapsFromControllers ? [] : await describeBrokers(admin, list.target);
   const queue = (list.ids ?? [])
     .map((id) => nodeOf(id, brokers))
     .filter(({ nodeId }, i, all) => all.findLastIndex((node) => node.nodeId === nodeId) === i);
@@ -178,11 +179,21 @@ export class NodeMaintenance {
     return await takeSnapshot(this.#client, brokers, this.#node.brokerIds);
   }
 
-  /** Through the controllers, a combined node would pass for a dedicated controller. */
+  /** A broker that the client cannot see must not pass for a dedicated controller. */
   async #requireVisibleRoles(): Promise<void> {
     const { admin, bootstrapsFromControllers } = this.#client;
-    if (!bootstrapsFromControllers) return;
-    const { nodeId } = this.#node;
+    const { nodeId, brokerIds } = this.#node;
+    if (brokerIds.length > 0) return;
+    if (!bootstrapsFromControllers) {
+      const topics = await admin.describeTopics(null);
+      if (!topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(nodeId))))
+        return;
+      throw responseError(
+        `describe broker ${nodeId}`,
+        ErrorCode.LISTENER_NOT_FOUND,
+        'it is fenced or lacks this listener',
+      );
+    }
     if (admin.knownBrokers.some((controller) => controller.nodeId === nodeId)) {
       const resource = { type: ResourceType.BROKER, name: String(nodeId) };
       const [result] = await describeConfigs(admin, [resource], ['process.roles']);

@@ -128,7 +128,10 @@ async function partitionsSeenBy(
   });
   // Each broker can have its own default, and any replica may become the leader.
   const minIsrs = await fetchMinIsrs(admin, source, [...new Set(hosted.map(({ topic }) => topic))]);
-  return hosted.map((partition) => ({ ...partition, minIsr: minIsrs.get(partition.topic) ?? Infinity }));
+  return hosted.map((partition) => ({
+    ...partition,
+    minIsr: partition.replicas.includes(source) ? (minIsrs.get(partition.topic) ?? Infinity) : 1,
+  }));
 }
 
 async function fetchMinIsrs(
