@@ -16,7 +16,7 @@ export interface ConnectionFlags {
   /** Unparsed duration, such as `30s`. */
   readonly timeout: string;
   readonly json?: boolean;
-  /** Retries the initial connection until the timeout. Set by Kafka's tools, not by an option. */
+  /** Retries the initial connection until the timeout. Set by the command, not by an option. */
   readonly waitsForBroker?: boolean;
   /** Set by Kafka's console clients from `client.id`. */
   readonly clientId?: string | undefined;

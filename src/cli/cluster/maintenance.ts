@@ -75,7 +75,8 @@ async function enter(id: string, flags: WaitFlags): Promise<void> {
 
 async function leave(id: string, flags: WaitFlags): Promise<void> {
   const waitMs = parseDurationMs('--max-wait', flags.maxWait);
-  await withNode(id, flags, async (session, node) => {
+  // The bootstrap server may be the node that is starting.
+  await withNode(id, { ...flags, waitsForBroker: flags.wait === true }, async (session, node) => {
     const report = await (flags.wait ? node.leave(withProgress(session, waitMs)) : node.leaveImmediately());
     printReport(
       session,

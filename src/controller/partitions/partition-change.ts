@@ -77,8 +77,8 @@ type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord[
  *    known leader if the logs cannot be compared.
  * 5. The most complete available replica, in an unclean election.
  *
- * Among candidates 1 to 3, brokers in maintenance come last. Of those, the latest to enter is elected, because
- * it waits for the others, which could never stop if they kept their leadership.
+ * Among candidates 1 to 3, brokers in maintenance come last. Of those, the latest to enter is elected,
+ * because it waits for the others, which could never stop if they kept their leadership.
  */
 export function changePartition(
   topicId: Uuid,

@@ -1,4 +1,4 @@
-/** Takes a node into maintenance and out again. The active controller may change, also in version, meanwhile. */
+/** Takes a node into maintenance and out again. The active controller's version may change meanwhile. */
 import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKeyOf } from '../../../base/partition-key.ts';
@@ -105,7 +105,7 @@ export class NodeMaintenance {
     );
   }
 
-  /** Waits until the node is safe to stop. Otherwise withdraws the entry that it added, which blocks others. */
+  /** Waits until the node is safe to stop. Otherwise withdraws its entry, which would block others. */
   async enter(options: WaitOptions): Promise<MaintenanceReport> {
     let ownsEntry = false;
     const obstacles = await this.#poll(options, async () => {

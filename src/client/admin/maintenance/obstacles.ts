@@ -42,7 +42,7 @@ export function permanentObstacles(
   return obstacles;
 }
 
-/** Where there is no spare replica or voter, all the others must be in sync, which keeps the outage minimal. */
+/** Where there is no spare replica or voter, all the others must be in sync, to limit the outage. */
 export function replicationObstacles(
   { nodeId, brokerIds }: MaintenanceNode,
   { partitions, voters, caughtUp, unresponsive }: NodeSnapshot,
