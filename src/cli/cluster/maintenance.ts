@@ -47,6 +47,7 @@ export function addMaintenanceCommand(
 ): void {
   const maintenance = withControllerOptions(cluster.command('maintenance'))
     .description('Move leadership off a node, and report when it is safe to stop.')
+    .helpCommand(false)
     .hook('preSubcommand', inheritOptions);
   withControllerOptions(maintenance.command('enter <node-id>'))
     .description('Move leadership off a node and its workers. Exits with status 0 once it is safe to stop.')
