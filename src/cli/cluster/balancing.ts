@@ -7,21 +7,23 @@ import { partitionKeyOf } from '../../base/partition-key.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
 import type { DiskUsage } from '../../client/admin/disk-usage.ts';
+import { changeBrokerList } from '../../client/admin/balancer-admin.ts';
+import {
+  placementsOf,
+  type PlanningState,
+  planReassignments,
+  warningsOf,
+} from '../../client/admin/reassignment-plan.ts';
+import { DRAIN_CONFIG } from '../../placement/balancer-status.ts';
 import type { PartitionPlacement } from '../../placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { pluralize } from '../../base/units.ts';
-import { fetchAssignments, selectedReassignments } from '../reassignment/assignments.ts';
+import { type Assignment, fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
 import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
 import { PlanReport } from '../reassignment/plan-report.ts';
-import {
-  fetchUsageForPlan,
-  maxReplicationFactor,
-  parseBrokerIds,
-  planForBrokers,
-} from '../reassignment/planning.ts';
+import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
 import { formatReassignmentFile } from '../reassignment/reassignment-file.ts';
-import { revertLeftoverThrottle } from '../reassignment/throttle.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { checkLeavingWorkers, remainingWorkerCount, waitUntilEmpty } from './leaving-workers.ts';
 import { PreconditionError } from './precondition-error.ts';
@@ -53,10 +55,10 @@ export async function decommission(args: readonly string[], flags: BalancingFlag
     if (moved === null) return;
     // The moved partitions have been verified, and a lagging broker may still report their old replicas.
     const movedKeys = new Set(moved.map(partitionKeyOf));
-    const others = (await fetchAssignments(session, null)).filter(
+    const others = (await fetchAssignments(session.admin, null)).filter(
       (entry) => !movedKeys.has(partitionKeyOf(entry)),
     );
-    const ongoing = await selectedReassignments(session, null);
+    const ongoing = await selectedReassignments(session.admin, null);
     for (const id of leaving) {
       const count =
         others.filter(({ replicas }) => replicas.includes(id)).length +
@@ -83,18 +85,28 @@ async function balance(
   leaving: readonly number[],
 ): Promise<readonly PartitionPlacement[] | null> {
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
-  const earlier = await selectedReassignments(session, null);
-  const current = await fetchAssignments(session, null);
-  const targets = checkTargets(registered, leaving, current);
-  const usage = await fetchUsageForPlan(session);
-  if (leaving.length > 0) await checkDrainable(session, leaving, usage);
-  const plan = planForBrokers(current, { registered, targets }, usage, null);
-  const report = new PlanReport(current, plan, usage);
+  const state = await fetchPlanningState(session, registered);
+  const earlier = await selectedReassignments(session.admin, null);
+  const current = await fetchAssignments(session.admin, null);
+  checkTargets(state, leaving, current);
+  if (leaving.length > 0) checkAllVisible(current, state.usage);
+  const explained = planReassignments(state, current, {
+    scope: 'cluster',
+    leaving,
+    refillsDrained: leaving.length === 0,
+  });
+  const plan = placementsOf(explained);
+  checkLeaders(current, [
+    ...plan,
+    ...earlier.filter(({ removing }) => removing.some((id) => leaving.includes(id))),
+  ]);
+  const report = new PlanReport(current, explained, state.usage);
   if (session.json) session.out(formatReassignmentFile(plan));
   else if (plan.length > 0) {
     const details = flags.dryRun === true ? [...report.formatPartitions(), ''] : [];
     for (const line of [...details, ...report.formatBrokers(registered)]) session.out(line);
   }
+  for (const warning of warningsOf(explained)) session.note(warning);
   if (earlier.length > 0) session.note(`Already in progress: ${pluralize(earlier.length, 'partition')}.`);
   else if (plan.length === 0) session.note('No reassignment needed.');
   if (flags.dryRun === true) return null;
@@ -105,40 +117,59 @@ async function balance(
     wait: flags.wait !== false,
     earlier,
     allowReplicationFactorChange: false,
+    // Any earlier, the controller would start moves of its own, at its own rate.
+    onAccepted: () => recordDrain(session, state, leaving),
     onPoll: (remaining) => report.reportProgress(session, remaining),
   });
   if (outcome === 'interrupted')
     session.fail(new BrokerError('INTERRUPTED', 'interrupted; run this command again to resume'));
   if (outcome === 'started') session.note('Run this command again to wait for the reassignment and finish.');
   if (outcome !== 'complete') return null;
-  if (bytesPerSecond === null) await revertLeftoverThrottle(session);
   const moved = [...earlier, ...plan];
   await electRemainingLeaders(session, moved);
   return moved;
 }
 
-/**
- * Returns the brokers that will host the replicas.
- * @throws PreconditionError if they are too few, or a broker that is meant to stay is down
- */
+/** Makes new topics avoid the brokers, and lets the controller move any replica that the plan missed. */
+async function recordDrain(
+  session: Session,
+  { balancer }: PlanningState,
+  leaving: readonly number[],
+): Promise<void> {
+  const ids = leaving.filter((id) => !balancer?.draining.some((drain) => drain.id === id));
+  if (balancer === null || ids.length === 0) return;
+  await changeBrokerList(session.admin, DRAIN_CONFIG, 'add', ids).catch((error: unknown) => {
+    if (!(error instanceof ClientError && error.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
+      throw error;
+    session.note(
+      'Warning: Cannot record the drain without AlterConfigs on the cluster, so new topics and the balancer may ' +
+        'still use the leaving brokers.',
+    );
+  });
+}
+
+/** @throws PreconditionError if too few brokers remain, or one that is meant to stay is unexpectedly down */
 function checkTargets(
-  registered: readonly BrokerDescription[],
+  { registered, balancer }: PlanningState,
   leaving: readonly number[],
   partitions: readonly PartitionPlacement[],
-): BrokerDescription[] {
+): void {
   const staying = registered.filter(({ nodeId }) => !leaving.includes(nodeId));
+  const mayBeDown =
+    balancer === null ? [] : [...balancer.maintenance, ...balancer.draining.map(({ id }) => id)];
+  const targets = staying.filter(({ nodeId, isFenced }) => !isFenced || mayBeDown.includes(nodeId));
   // Planning without such a broker would copy all its replicas, although it may only be restarting.
   const down = staying.find(
-    ({ nodeId, isFenced }) => isFenced && partitions.some(({ replicas }) => replicas.includes(nodeId)),
+    (broker) =>
+      !targets.includes(broker) && partitions.some(({ replicas }) => replicas.includes(broker.nodeId)),
   );
   if (down !== undefined)
     throw new PreconditionError(
       `broker ${down.nodeId} hosts replicas but is not running; start it, or remove it with "odradek cluster ` +
         `decommission ${[...leaving, ...downWorkers(staying, down)].join(' ')}"`,
     );
-  const targets = staying.filter(({ isFenced }) => !isFenced);
   const factor = maxReplicationFactor(partitions);
-  if (factor <= countMachines(targets)) return targets;
+  if (factor <= countMachines(targets)) return;
   const topic = partitions.find(({ replicas }) => replicas.length === factor)?.topic;
   throw new PreconditionError(
     `topic ${topic} has ${pluralize(factor, 'replica')} per partition, but only ` +
@@ -147,25 +178,23 @@ function checkTargets(
   );
 }
 
-/** @throws PreconditionError if a replica on the brokers cannot be copied, or might be overlooked */
-async function checkDrainable(session: Session, leaving: readonly number[], usage: DiskUsage): Promise<void> {
+/** @throws PreconditionError if a replica might be overlooked */
+function checkAllVisible(current: readonly Assignment[], usage: DiskUsage): void {
   const [failure] = usage.failures;
   if (failure !== undefined)
     throw new PreconditionError(`cannot list the replicas of broker ${failure[0]}: ${failure[1]}`);
-  const topics = await session.admin.describeTopics(null);
-  // Metadata omits the topics that the principal may not describe, but DescribeLogDirs lists them.
-  const visible = new Set(topics.map(({ name }) => name));
-  const hiddenCount = [...usage.topics].filter((name) => !visible.has(name)).length;
+  const hiddenCount = usage.countOtherTopics(current);
   if (hiddenCount > 0)
     throw new PreconditionError(
       `the brokers host ${pluralize(hiddenCount, 'topic')} that cannot be described; use a principal with ` +
         'Describe on all topics, or retry if a topic was just deleted',
     );
-  const offline = topics.flatMap(({ name: topic, partitions }) =>
-    partitions
-      .filter(({ leader, replicas }) => leader < 0 && replicas.some((id) => leaving.includes(id)))
-      .map(({ partition }) => ({ topic, partition })),
-  );
+}
+
+/** @throws PreconditionError if a partition that has to move has no leader to copy from */
+function checkLeaders(current: readonly Assignment[], plan: readonly PartitionPlacement[]): void {
+  const planned = new Set(plan.map(partitionKeyOf));
+  const offline = current.filter((entry) => !entry.hasLeader && planned.has(partitionKeyOf(entry)));
   if (offline.length > 0)
     throw new PreconditionError(
       `cannot copy ${formatSomePartitions(offline)} without a leader; start a broker that was in sync, or give up ` +

@@ -1,5 +1,5 @@
 /** Defines `odradek cluster` and its subcommands. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { nearestName } from '../../base/nearest-name.ts';
 import {
   collectValues,
@@ -10,6 +10,8 @@ import {
   withControllerOptions,
 } from '../command-options.ts';
 import { THROTTLE_HELP } from '../reassignment/throttle.ts';
+import { BALANCER_MODES } from '../../placement/balancer-status.ts';
+import { showBalancer } from './balancer.ts';
 import { decommission, rebalance } from './balancing.ts';
 import { checkHealth } from './health.ts';
 import { describeCluster } from './describe.ts';
@@ -26,6 +28,7 @@ const EXAMPLES: readonly Example[] = [
     'odradek cluster --bootstrap-controller localhost:9093',
   ],
   ['List what is wrong with the cluster', 'odradek cluster health'],
+  ['Let the controller heal and balance the cluster', 'odradek cluster balancer --mode auto'],
   ['Spread the partitions over new brokers at up to 50 MB/s', 'odradek cluster rebalance --throttle 50MB'],
   ['Move all replicas off broker 4', 'odradek cluster decommission 4'],
   ['Promote controller 4 from observer to voter', 'odradek cluster add-controller 4'],
@@ -97,6 +100,15 @@ export function clusterCommand(): Command {
 }
 
 function addBalancingCommands(cluster: Command): void {
+  withConnectionOptions(cluster.command('balancer'))
+    .description("Check the placement of replicas, and show the balancer's moves, drains and unmet goals.")
+    .addOption(
+      new Option('--mode <mode>', 'set whether the balancer proposes or performs moves').choices(
+        BALANCER_MODES,
+      ),
+    )
+    .option('--end-drain <broker-ids>', 'let these comma-separated brokers keep and receive replicas again')
+    .action(showBalancer);
   const withBalancingOptions = (command: Command): Command =>
     withConfirmationOption(
       withConnectionOptions(command, "print the plan in Kafka's reassignment JSON format"),
@@ -106,7 +118,7 @@ function addBalancingCommands(cluster: Command): void {
       .option('--no-wait', 'start the reassignment and exit without waiting');
   withBalancingOptions(cluster.command('rebalance'))
     .description(
-      'Balance the replicas and leaders of every topic across all brokers. Run it again to resume after an ' +
+      'Balance bytes, replicas and leaders across all brokers. Run it again to resume after an ' +
         'interruption.',
     )
     .action(rebalance);

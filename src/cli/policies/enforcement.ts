@@ -1,12 +1,9 @@
 /** Finds out whether the controllers enforce policies. */
 import { alterConfigs, ConfigOperation } from '../../client/admin/configs.ts';
-import { defineCall } from '../../client/apis.ts';
+import { NODE_FINDINGS } from '../../client/admin/cluster-health.ts';
 import { policyConfigName } from '../../config/policy/policy-configs.ts';
-import { NodeFindingsRequest, NodeFindingsResponse } from '../../protocol/extensions/node-findings.ts';
 import type { Session } from '../session.ts';
 import { CLUSTER_DEFAULTS, unsupportedError } from './stored-policies.ts';
-
-const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
 
 /** A controller that accepts an invalid policy would store a valid one without enforcing it. */
 export async function checkControllerSupport({ admin }: Session): Promise<void> {

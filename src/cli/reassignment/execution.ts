@@ -5,19 +5,20 @@ import { electLeaders } from '../../client/admin/elections.ts';
 import {
   alterReassignments,
   type OngoingReassignment,
-  type PartitionReassignment,
+  type ReassignmentResult,
 } from '../../client/admin/reassignments.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../placement/placement.ts';
-import { formatPartitions } from '../../client/format-partitions.ts';
+import { formatPartitions, formatSomePartitions } from '../../client/format-partitions.ts';
 import { showProgress } from '../output/progress.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { fetchAssignments, selectedReassignments } from './assignments.ts';
-import { revertThrottleIfIdle, startThrottle } from './throttle.ts';
+import { fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
+import { pollDelay } from './poll-delay.ts';
+import { ThrottleJournal } from './throttle-journal.ts';
+import { revertThrottleIfIdle, submitThrottled } from './throttle.ts';
 
-const POLL_INTERVAL_MS = 500;
 /** The controller commits the elections of one request as one batch of limited size. */
 const MAX_ELECTIONS_PER_REQUEST = 1_000;
 
@@ -32,6 +33,8 @@ export interface ExecutionOptions {
   readonly allowReplicationFactorChange: boolean;
   /** Reassignments in progress that the plan assumes will complete. They are awaited too. */
   readonly earlier: readonly OngoingReassignment[];
+  /** Called once the controller has accepted the whole plan. */
+  readonly onAccepted?: () => Promise<void>;
   /** Called on each poll with the number of partitions that are still being reassigned. */
   readonly onPoll?: (remaining: number) => Promise<void>;
 }
@@ -49,32 +52,47 @@ export async function executePlan(
   options: ExecutionOptions,
 ): Promise<Outcome> {
   const { bytesPerSecond, wait, earlier, allowReplicationFactorChange } = options;
-  const journal = bytesPerSecond === null ? undefined : await startThrottle(session, plan, bytesPerSecond);
-  const accepted = new Set(
-    (await submitReassignments(session, plan, allowReplicationFactorChange)).map(partitionKeyOf),
-  );
+  const journal = await ThrottleJournal.open(session);
+  const results = await (bytesPerSecond === null
+    ? alterReassignments(session.admin, plan, allowReplicationFactorChange)
+    : submitThrottled(session, journal, { ...options, plan, bytesPerSecond }));
+  const accepted = new Set(reportRejections(session, results).map(partitionKeyOf));
+  if (accepted.size === plan.length) await options.onAccepted?.();
   const inProgress = [
     ...earlier.filter((entry) => !accepted.has(partitionKeyOf(entry))),
     ...plan.filter((entry) => accepted.has(partitionKeyOf(entry))),
   ];
   const isComplete = wait && (await waitForReassignments(session, inProgress, options));
-  if (journal !== undefined) await revertThrottleIfIdle(session, journal);
+  // An earlier command may have left a throttle, even if its journal is lost.
+  if (journal.read().length > 0 || earlier.length > 0) await revertThrottleIfIdle(session, journal);
   if (!isComplete) return wait ? 'interrupted' : 'started';
   await verifyReassignments(session, inProgress);
   await electPreferredLeaders(session, inProgress);
   return accepted.size === plan.length ? 'complete' : 'rejected';
 }
 
-/**
- * Submits reassignments or cancellations and reports the rejected ones.
- * @returns the accepted partitions
- */
-export async function submitReassignments(
-  session: Session,
-  reassignments: readonly PartitionReassignment[],
-  allowReplicationFactorChange = true,
-): Promise<TopicPartition[]> {
-  const results = await alterReassignments(session.admin, reassignments, allowReplicationFactorChange);
+/** Returns a warning for each broker that is down while reassignments wait for it. */
+export async function findDeadDestinations(
+  { admin }: Session,
+  reassignments: readonly OngoingReassignment[],
+): Promise<Map<number, string>> {
+  const live = new Set((await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId));
+  const dead = new Set(
+    reassignments.flatMap(({ adding, replicas }) =>
+      adding.filter((id) => replicas.includes(id) && !live.has(id)),
+    ),
+  );
+  return new Map(
+    Array.from(dead, (id) => [
+      id,
+      `Warning: The reassignment of ${formatSomePartitions(reassignments.filter(({ adding }) => adding.includes(id)))} ` +
+        `waits for broker ${id}, which is down. Start it, or run "odradek topics reassign --cancel".`,
+    ]),
+  );
+}
+
+/** Fails the command for each rejected partition, and returns the accepted ones. */
+export function reportRejections(session: Session, results: readonly ReassignmentResult[]): TopicPartition[] {
   for (const { error } of results) if (error !== null) session.fail(error);
   return results.filter(({ error }) => error === null).map(({ topic, partition }) => ({ topic, partition }));
 }
@@ -107,9 +125,14 @@ async function waitForReassignments(
   { onPoll }: ExecutionOptions,
 ): Promise<boolean> {
   const shutdown = new ShutdownSignal();
+  let reported = new Map<number, string>();
   for (;;) {
-    const remaining = (await selectedReassignments(session, inProgress)).length;
+    const ongoing = await selectedReassignments(session.admin, inProgress);
+    const remaining = ongoing.length;
     if (remaining === 0) return true;
+    const dead = await findDeadDestinations(session, ongoing);
+    for (const [id, warning] of dead) if (!reported.has(id)) session.note(warning);
+    reported = dead;
     showProgress(
       `${inProgress.length - remaining} of ${pluralize(inProgress.length, 'partition')} reassigned`,
     );
@@ -121,7 +144,7 @@ async function waitForReassignments(
       return false;
     }
     await onPoll?.(remaining);
-    await sleep(session);
+    await pollDelay(session);
   }
 }
 
@@ -141,7 +164,7 @@ async function verifyReassignments(
   const { clock } = session.ports;
   const deadlineMs = clock.monotonicMs() + session.timeoutMs;
   for (;;) {
-    const mismatched = (await fetchAssignments(session, reassignments)).filter(
+    const mismatched = (await fetchAssignments(session.admin, reassignments)).filter(
       (entry) => targets.get(partitionKeyOf(entry)) !== replicaSetKey(entry),
     );
     if (mismatched.length === 0) return;
@@ -150,12 +173,6 @@ async function verifyReassignments(
         'REASSIGNMENT_CANCELLED',
         `the reassignment of ${formatPartitions(mismatched)} was canceled or replaced by another reassignment`,
       );
-    await sleep(session);
+    await pollDelay(session);
   }
-}
-
-function sleep({ ports: { clock } }: Session): Promise<void> {
-  return new Promise((resolve) => {
-    clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-  });
 }

@@ -1,7 +1,8 @@
 import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
 import { DiskUsage } from '../../client/admin/disk-usage.ts';
-import type { PartitionPlacement, PartitionState } from '../../placement/placement.ts';
+import type { ExplainedPlan } from '../../client/admin/reassignment-plan.ts';
+import type { BrokerLoad, PartitionPlacement, PartitionState } from '../../placement/placement.ts';
 import { formatTable } from '../output/table.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
@@ -19,39 +20,40 @@ interface Copy {
 
 /** Describes a plan for a whole cluster, and its progress. Includes the reassignments in progress. */
 export class PlanReport {
-  readonly #before: readonly PartitionState[];
-  /** In the same order as `#before`. */
-  readonly #after: readonly PartitionPlacement[];
+  readonly #plan: ExplainedPlan;
   readonly #usage: DiskUsage;
   readonly #copies: readonly Copy[];
   #nextProgressMs: number | null = null;
 
-  constructor(before: readonly PartitionState[], plan: readonly PartitionPlacement[], usage: DiskUsage) {
-    const planned = new Map(plan.map((entry) => [partitionKeyOf(entry), entry]));
-    this.#before = before;
-    this.#after = before.map((entry) => planned.get(partitionKeyOf(entry)) ?? entry);
+  constructor(before: readonly PartitionState[], plan: ExplainedPlan, usage: DiskUsage) {
+    const planned = new Map(plan.moves.map((entry) => [partitionKeyOf(entry), entry]));
+    this.#plan = plan;
     this.#usage = usage;
-    this.#copies = before.flatMap((partition, i) =>
-      (this.#after[i]?.replicas ?? [])
+    this.#copies = before.flatMap((partition) =>
+      (planned.get(partitionKeyOf(partition)) ?? partition).replicas
         .filter((id) => !partition.replicas.includes(id) || partition.adding?.includes(id))
         .map((broker) => ({ partition, broker, sizeBytes: usage.sizeBytes(partition) })),
     );
   }
 
   formatPartitions(): string[] {
-    const rows = this.#before.flatMap((before, i) => {
-      const after = this.#after[i] ?? before;
-      const size = formatBytes(this.#usage.sizeBytes(before));
-      return after === before
-        ? []
-        : [[before.topic, before.partition, size, before.replicas.join(), after.replicas.join()]];
-    });
-    return formatTable(['TOPIC', 'PARTITION', 'SIZE', 'FROM', 'TO'], rows);
+    const rows = this.#plan.moves.map(({ topic, partition, before, replicas, reason }) => [
+      topic,
+      partition,
+      formatSize(before.sizeBytes ?? null),
+      before.replicas.join(),
+      replicas.join(),
+      reason,
+    ]);
+    return formatTable(['TOPIC', 'PARTITION', 'SIZE', 'FROM', 'TO', 'REASON'], rows);
   }
 
   formatBrokers(brokers: readonly BrokerDescription[]): string[] {
-    const change = (isCounted: (partition: PartitionPlacement) => boolean): string =>
-      `${this.#before.filter(isCounted).length} -> ${this.#after.filter(isCounted).length}`;
+    const change = (broker: number, format: (load: BrokerLoad) => string | number): string =>
+      [...this.#plan.loadsBefore, ...this.#plan.loadsAfter]
+        .filter(({ id }) => id === broker)
+        .map(format)
+        .join(' -> ');
     // Workers share their disks, so a machine's free space is listed once.
     const listedMachines = new Set<number>();
     const rows = sortByMachine(brokers).map(({ nodeId, machineId = nodeId, rack }) => {
@@ -62,14 +64,18 @@ export class PlanReport {
         nodeId,
         ...(hasWorkers(brokers) ? [machineId] : []),
         rack,
-        change(({ replicas }) => replicas.includes(nodeId)),
-        change(({ replicas }) => replicas[0] === nodeId),
+        change(nodeId, ({ replicaCount }) => replicaCount),
+        change(nodeId, ({ leaderCount }) => leaderCount),
+        change(nodeId, ({ sizeBytes }) => formatSize(sizeBytes)),
         formatBytes(totalBytes(this.#copies.filter(({ broker }) => broker === nodeId))),
         freeBytes === null ? null : isShared ? '(shared)' : formatBytes(freeBytes),
       ];
     });
     const machine = hasWorkers(brokers) ? ['MACHINE'] : [];
-    return formatTable(['BROKER', ...machine, 'RACK', 'REPLICAS', 'LEADERS', 'INCOMING', 'FREE'], rows);
+    return formatTable(
+      ['BROKER', ...machine, 'RACK', 'REPLICAS', 'LEADERS', 'SIZE', 'INCOMING', 'FREE'],
+      rows,
+    );
   }
 
   /** Such as `3 replicas (1.5 GiB)`. */
@@ -99,4 +105,8 @@ export class PlanReport {
 
 function totalBytes(copies: readonly Copy[]): number {
   return copies.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+function formatSize(sizeBytes: number | null): string {
+  return sizeBytes === null ? '?' : formatBytes(sizeBytes);
 }

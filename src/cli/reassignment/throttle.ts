@@ -1,6 +1,16 @@
 /** Sets and removes the replication throttle of a reassignment. */
 import type { PartitionPlacement } from '../../placement/placement.ts';
-import { listOngoingReassignments } from '../../client/admin/reassignments.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { partitionKeyOf } from '../../base/partition-key.ts';
+import { describeBalancer } from '../../client/admin/balancer-admin.ts';
+import { ResourceType } from '../../client/admin/configs.ts';
+import { ClientError } from '../../client/client-error.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import {
+  alterReassignments,
+  listOngoingReassignments,
+  type ReassignmentResult,
+} from '../../client/admin/reassignments.ts';
 import {
   applyThrottle,
   listReplicaMoves,
@@ -10,57 +20,136 @@ import {
   throttledBrokers,
 } from '../../client/admin/replication-throttles.ts';
 import type { Session } from '../session.ts';
-import { ThrottleJournal } from './throttle-journal.ts';
+import { pollDelay } from './poll-delay.ts';
+import { ThrottleJournal, type ThrottleSession } from './throttle-journal.ts';
 
 export const THROTTLE_HELP = 'limit replication traffic to and from each broker to this rate, e.g. 10MB';
 
-/** Throttles the planned reassignments and those in progress. */
-export async function startThrottle(
-  session: Session,
-  plan: readonly PartitionPlacement[],
-  bytesPerSecond: number,
-): Promise<ThrottleJournal> {
-  const journal = await ThrottleJournal.open(session);
-  const moves = await listReplicaMoves(session.admin, plan);
-  if (moves.length === 0) return journal;
-  const { changed, unchanged } = await planThrottle(session.admin, moves, bytesPerSecond, journal.configs);
-  // Save the journal first, so that the throttle can be reverted even if this command is killed.
-  journal.save([...unchanged, ...changed]);
-  await applyThrottle(session.admin, changed);
-  return journal;
+/** How many polls a reverted throttle may take to disappear from every broker. */
+const MAX_PROPAGATION_POLLS = 4;
+/** The allowance for setting a throttle and submitting its reassignments, in multiples of `--timeout`. */
+const SUBMISSION_TIMEOUTS = 4;
+
+export interface ThrottledPlan {
+  readonly plan: readonly PartitionPlacement[];
+  readonly bytesPerSecond: number;
+  readonly allowReplicationFactorChange: boolean;
+  /** The running reassignments that the command waits for. */
+  readonly earlier: readonly TopicPartition[];
 }
 
-/**
- * Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress. Prints
- * a note if the throttle has to stay, or if the journal is empty but the idle cluster is throttled.
- * @param openJournal the journal returned by `startThrottle`; by default it is read from its file
- */
-export async function revertThrottleIfIdle(session: Session, openJournal?: ThrottleJournal): Promise<void> {
+/** Submits a plan, and throttles it together with the reassignments in progress. */
+export async function submitThrottled(
+  session: ThrottleSession,
+  journal: ThrottleJournal,
+  request: ThrottledPlan,
+): Promise<ReassignmentResult[]> {
   const { admin } = session;
-  const journal = openJournal ?? (await ThrottleJournal.open(session));
-  const isReassigning = (await listOngoingReassignments(admin)).length > 0;
-  if (journal.configs.length === 0) {
-    if (!isReassigning && (await throttledBrokers(admin)).length > 0)
-      session.note(
-        'Replication is throttled by configs that this command did not set. Use --remove-throttle to ' +
-          'delete them.',
-      );
-  } else if (isReassigning) {
-    session.note(
-      'The throttle is still active. Run "odradek topics reassign --status" after the reassignment ' +
-        'completes to remove it.',
+  const { plan, bytesPerSecond, allowReplicationFactorChange, earlier } = request;
+  const balancer = await describeBalancer(admin);
+  // The controller would take a journaled throttle for the operator's own, and restore it in the end.
+  const isJournaled = journal.read().some(({ resource }) => resource.type === ResourceType.TOPIC);
+  if (balancer === null || balancer.unsupportedVoters.length > 0 || isJournaled)
+    return await withJournaledThrottle(session, journal, request, () =>
+      alterReassignments(admin, plan, allowReplicationFactorChange),
     );
-  } else {
-    // The configs of unreachable brokers stay in the journal, so that a later command reverts them.
-    journal.save(await revertThrottle(admin, journal.configs));
-    session.note('No reassignments in progress; removed the throttle.');
+  // Resubmitting one of the balancer's moves takes it over, so unrelated ones are left alone.
+  const skipped = new Set(balancer.running.map(partitionKeyOf));
+  for (const entry of earlier) skipped.delete(partitionKeyOf(entry));
+  for (const entry of plan) skipped.add(partitionKeyOf(entry));
+  const running = (await listOngoingReassignments(admin)).filter(
+    (entry) => !skipped.has(partitionKeyOf(entry)),
+  );
+  const resubmitted = await alterReassignments(admin, running, false, bytesPerSecond);
+  const results = await alterReassignments(admin, plan, allowReplicationFactorChange, bytesPerSecond);
+  for (const { error } of resubmitted)
+    if (error !== null) session.note(`Warning: Cannot throttle a running reassignment (${error.message}).`);
+  if (![...resubmitted, ...results].some(({ isThrottleIgnored }) => isThrottleIgnored)) return results;
+  // The controller or the forwarding broker has changed since the balancer was described.
+  return await withJournaledThrottle(session, journal, { ...request, plan: [] }, () =>
+    Promise.resolve(results),
+  );
+}
+
+async function withJournaledThrottle(
+  { admin, ports, timeoutMs }: ThrottleSession,
+  journal: ThrottleJournal,
+  { plan, bytesPerSecond }: ThrottledPlan,
+  submit: () => Promise<ReassignmentResult[]>,
+): Promise<ReassignmentResult[]> {
+  const moves = await listReplicaMoves(admin, plan);
+  if (moves.length === 0) return await submit();
+  const { changed, unchanged } = await planThrottle(admin, moves, bytesPerSecond, journal.read());
+  const submittingUntilMs = ports.clock.wallMs() + SUBMISSION_TIMEOUTS * timeoutMs;
+  // Save the journal first, so that the throttle can be reverted even if this command is killed.
+  journal.save([...unchanged, ...changed.map((config) => ({ ...config, submittingUntilMs }))]);
+  try {
+    await applyThrottle(admin, changed);
+    return await submit();
+  } finally {
+    journal.save(
+      journal
+        .read()
+        .map((entry) =>
+          entry.submittingUntilMs === submittingUntilMs ? { ...entry, submittingUntilMs: undefined } : entry,
+        ),
+    );
   }
 }
 
-/** Reverts a throttle that an interrupted command left behind, if there is one. */
-export async function revertLeftoverThrottle(session: Session): Promise<void> {
-  const journal = await ThrottleJournal.open(session);
-  if (journal.configs.length > 0) await revertThrottleIfIdle(session, journal);
+/**
+ * Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress or being
+ * submitted. Prints a note if the throttle has to stay, or if the idle cluster is still throttled.
+ */
+export async function revertThrottleIfIdle(session: Session, journal: ThrottleJournal): Promise<void> {
+  const { admin, ports } = session;
+  const entries = journal.read();
+  const isBusy =
+    entries.some(({ submittingUntilMs = 0 }) => submittingUntilMs > ports.clock.wallMs()) ||
+    (await listOngoingReassignments(admin)).length > 0;
+  const isUnchanged = (): boolean => JSON.stringify(journal.read()) === JSON.stringify(entries);
+  if (isBusy || !isUnchanged()) {
+    if (journal.read().length > 0)
+      session.note(
+        'The throttle is still active. Run "odradek topics reassign --status" after the reassignment ' +
+          'completes to remove it.',
+      );
+    return;
+  }
+  if (entries.length > 0) {
+    const unreachable = await revertThrottle(admin, entries);
+    // These stay in the journal, so that a later command reverts them.
+    if (isUnchanged()) journal.save(unreachable);
+    const ids = [...new Set(unreachable.map(({ resource }) => resource.name))].join(', ');
+    const outcome = entries.some(({ original }) => original !== null)
+      ? 'restored the previous throttle configs'
+      : 'removed the throttle';
+    session.note(
+      `No reassignments in progress; ${outcome}${ids && `, except on unreachable brokers (${ids})`}.`,
+    );
+  }
+  if (await staysThrottled(session))
+    session.note(
+      'Replication is throttled by configs that this command did not set. Use --remove-throttle with ' +
+        '"odradek topics reassign" to delete them.',
+    );
+}
+
+/** The controller reverts its throttles just after the last reassignment, and brokers learn of that later. */
+async function staysThrottled(session: Session): Promise<boolean> {
+  const { admin } = session;
+  try {
+    for (let polls = 0; (await throttledBrokers(admin)).length > 0; polls++) {
+      if ((await listOngoingReassignments(admin)).length > 0) return false;
+      if (polls === MAX_PROPAGATION_POLLS) return true;
+      await pollDelay(session);
+    }
+  } catch (error) {
+    // Reassigning does not require DescribeConfigs.
+    if (!(error instanceof ClientError && error.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
+      throw error;
+  }
+  return false;
 }
 
 /** Implements `--remove-throttle`, which deletes the throttle configs of all topics and live brokers. */

@@ -1,22 +1,25 @@
 import { describeBrokers } from '../../client/admin/cluster-description.ts';
-import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
-import type { PartitionPlacement } from '../../placement/placement.ts';
+import {
+  placementsOf,
+  planReassignments,
+  type PlanningState,
+  warningsOf,
+} from '../../client/admin/reassignment-plan.ts';
+import { countMachines, formatMachineCount, machineNoun } from '../../client/machines.ts';
+import { alterReassignments, type OngoingReassignment } from '../../client/admin/reassignments.ts';
+import type { PartitionPlacement, PartitionState } from '../../placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
 import { type ConnectionFlags, UsageError, parseBytes, parseInteger } from '../command-options.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
-import { fetchAssignments, type Selection, selectedReassignments } from '../reassignment/assignments.ts';
-import { executePlan, submitReassignments } from '../reassignment/execution.ts';
+import { fetchAssignments, type Selection, selectedReassignments } from '../../client/admin/assignments.ts';
+import { executePlan, findDeadDestinations, reportRejections } from '../reassignment/execution.ts';
 import { moveToLogDirs } from '../reassignment/log-dir-moves.ts';
-import {
-  type BrokerSelection,
-  fetchUsageForPlan,
-  parseBrokerIds,
-  planForBrokers,
-} from '../reassignment/planning.ts';
+import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
 import { readReassignmentFile, type ReassignmentFile } from '../reassignment/reassignment-file.ts';
+import { ThrottleJournal } from '../reassignment/throttle-journal.ts';
 import { revertThrottleIfIdle, removeThrottle } from '../reassignment/throttle.ts';
 import { withSession, type Session } from '../session.ts';
 import { findUndersizedInternalTopics } from '../../client/admin/internal-replicas.ts';
@@ -78,10 +81,11 @@ export async function reassignTopics(args: readonly string[], flags: ReassignFla
   const topicArgs = file?.topicArguments ?? args;
   return await withSession(flags, async (session) => {
     const selected = topicArgs.length === 0 ? null : await resolveTopicArguments(session, topicArgs);
-    if (status) printReassignments(session, await selectedReassignments(session, selected));
+    if (status) await showStatus(session, selected);
     else if (cancel) await cancelReassignments(session, selected, dryRun);
     else await executeReassignment(session, selected, flags, file);
-    if ((status || cancel) && !dryRun) await revertThrottleIfIdle(session);
+    if ((status || cancel) && !dryRun)
+      await revertThrottleIfIdle(session, await ThrottleJournal.open(session));
   });
 }
 
@@ -93,6 +97,12 @@ function readFile(path: string, { brokers, awayFrom, replicationFactor }: Reassi
       `${path} lists the replicas, so it cannot be combined with --brokers, --away-from or --replication-factor`,
     );
   return file;
+}
+
+async function showStatus(session: Session, selected: Selection): Promise<void> {
+  const reassignments = await selectedReassignments(session.admin, selected);
+  printReassignments(session, reassignments);
+  for (const warning of (await findDeadDestinations(session, reassignments)).values()) session.note(warning);
 }
 
 function printReassignments(session: Session, reassignments: readonly OngoingReassignment[]): void {
@@ -110,17 +120,16 @@ function printReassignments(session: Session, reassignments: readonly OngoingRea
 }
 
 async function cancelReassignments(session: Session, selected: Selection, isDryRun: boolean): Promise<void> {
-  const reassignments = (await selectedReassignments(session, selected)).map(({ topic, partition }) => ({
-    topic,
-    partition,
-  }));
+  const reassignments = (await selectedReassignments(session.admin, selected)).map(
+    ({ topic, partition }) => ({
+      topic,
+      partition,
+    }),
+  );
+  const cancellations = reassignments.map((entry) => ({ ...entry, replicas: null }));
   const canceled = isDryRun
     ? reassignments
-    : await submitReassignments(
-        session,
-        // A null replica list cancels the reassignment.
-        reassignments.map((entry) => ({ ...entry, replicas: null })),
-      );
+    : reportRejections(session, await alterReassignments(session.admin, cancellations));
   if (session.json) session.out(JSON.stringify(canceled, null, 2));
   else if (canceled.length > 0)
     session.out(
@@ -139,7 +148,7 @@ async function executeReassignment(
   const plan = file?.placements ?? (await buildPlan(session, selected, flags));
   await warnAboutRisks(session, { kind: 'reassign', placements: plan });
   if (flags.dryRun !== true) {
-    const earlier = (await selectedReassignments(session, selected)).filter(
+    const earlier = (await selectedReassignments(session.admin, selected)).filter(
       ({ topic }) => flags.internal !== true || INTERNAL_REPLICATION_FACTORS.has(topic),
     );
     // Set the directories first, so that new replicas are created in them and need no second copy.
@@ -155,7 +164,7 @@ async function executeReassignment(
   }
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
   if (plan.length === 0) {
-    const inProgress = (await selectedReassignments(session, selected)).length;
+    const inProgress = (await selectedReassignments(session.admin, selected)).length;
     if (inProgress === 0) return session.note('No reassignment needed.');
     return session.note(
       `No new reassignment needed; still in progress: ${pluralize(inProgress, 'partition')}. Use --status ` +
@@ -176,25 +185,43 @@ async function buildPlan(
   const factor =
     replicationFactor === undefined ? null : parseInteger('--replication-factor', replicationFactor);
   if (factor === 0) throw new UsageError('--replication-factor must be at least 1');
-  const brokers = await targetBrokers(session, flags);
-  const usage = await fetchUsageForPlan(session);
-  if (flags.internal === true)
-    return (await findUndersizedInternalTopics(session.admin)).flatMap(({ partitions, configured }) =>
-      planForBrokers(partitions, brokers, usage, configured),
-    );
-  return planForBrokers(await fetchAssignments(session, selected), brokers, usage, factor);
+  const state = await fetchPlanningState(session, await describeBrokers(session.admin));
+  const leaving = leavingBrokers(state, flags);
+  const targets = state.registered.filter(({ nodeId }) => !leaving.includes(nodeId));
+  const plan = (partitions: readonly PartitionState[], count: number | null) => {
+    const maxReplicas = count ?? maxReplicationFactor(partitions);
+    if (maxReplicas > countMachines(targets))
+      throw new UsageError(
+        `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${formatMachineCount(targets)}; ` +
+          `add target ${machineNoun(targets)}s or lower --replication-factor`,
+      );
+    const refillsDrained = flags.brokers !== undefined;
+    return planReassignments(state, partitions, {
+      scope: 'selection',
+      leaving,
+      refillsDrained,
+      replicationFactor: count,
+    });
+  };
+  const plans =
+    flags.internal === true
+      ? (await findUndersizedInternalTopics(session.admin)).map(({ partitions, configured }) =>
+          plan(partitions, configured),
+        )
+      : [plan(await fetchAssignments(session.admin, selected), factor)];
+  for (const warning of new Set(plans.flatMap(warningsOf))) session.note(warning);
+  return plans.flatMap(placementsOf);
 }
 
-async function targetBrokers(
-  session: Session,
+function leavingBrokers(
+  { registered, balancer }: PlanningState,
   { brokers, awayFrom }: ReassignFlags,
-): Promise<BrokerSelection> {
-  const registered = await describeBrokers(session.admin);
+): number[] {
   const included = brokers === undefined ? null : parseBrokerIds('--brokers', brokers, registered);
   const excluded = awayFrom === undefined ? [] : parseBrokerIds('--away-from', awayFrom, registered);
-  // A fenced broker cannot replicate, so exclude it unless --brokers lists it explicitly.
-  const targets = registered.filter(
-    ({ nodeId, isFenced }) => !excluded.includes(nodeId) && (included?.includes(nodeId) ?? !isFenced),
-  );
-  return { registered, targets };
+  return registered.flatMap(({ nodeId, isFenced }) => {
+    // A fenced broker cannot replicate, but one in maintenance is expected back.
+    const stays = included?.includes(nodeId) ?? (!isFenced || balancer?.maintenance.includes(nodeId));
+    return stays && !excluded.includes(nodeId) ? [] : nodeId;
+  });
 }

@@ -7,6 +7,10 @@ import { LIST_REASSIGNMENTS } from './reassignments.ts';
 
 const TIMEOUT_MS = 30_000;
 
+export const NO_BALANCER =
+  'the balancer is not available on Apache Kafka or earlier releases; use "odradek cluster rebalance" or ' +
+  '"odradek cluster decommission"';
+
 /**
  * Returns null if the active controller, or the broker that forwards the request, has no balancer.
  * @param checkPlacement starts a check, unless the last one is recent; `isChecking` is true until it ends

@@ -13,6 +13,7 @@ import { formatSomePartitions } from '../format-partitions.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
 import { checkAwaitedReplicas } from './awaited-replicas.ts';
+import { checkBalancer } from './balancer-findings.ts';
 import {
   type BrokerDescription,
   describeBrokers,
@@ -30,7 +31,7 @@ const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
 /** How long a failed connection is retried. A slow one has the full request timeout. */
 const CONNECT_RETRY_MS = 4_000;
-const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
+export const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
 
 /** Supplies the descriptions that the checks read, so that a caller can share them with other work. */
 export interface HealthSource {
@@ -96,7 +97,7 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
         'Start a majority of the controllers.',
       ),
     ),
-    brokerFindings,
+    brokerFindings.then(mergeIdentical),
     topics
       .then(async (all) => [
         ...(await checkPartitions(source, all)),
@@ -114,8 +115,19 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
         // The check of the broker that was asked reports a timeout or a failed connection.
         return error.retriable ? [] : [skippedInternalTopics(error)];
       }),
+    checkBalancer(source.admin),
   ]);
   return [...checkDuplicateAddresses(brokers), ...results.flat()];
+}
+
+/** Every broker reports a problem of the whole cluster. */
+function mergeIdentical(findings: readonly Finding[]): Finding[] {
+  const merged = new Map<string, Finding>();
+  for (const { brokers = [], ...finding } of findings) {
+    const key = JSON.stringify(finding);
+    merged.set(key, { ...finding, brokers: [...new Set([...(merged.get(key)?.brokers ?? []), ...brokers])] });
+  }
+  return [...merged.values()];
 }
 
 /** A fenced broker may have been replaced at the same address. */

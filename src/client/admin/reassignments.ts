@@ -29,6 +29,8 @@ export interface PartitionReassignment extends TopicPartition {
 /** The result of starting or canceling one reassignment. */
 export interface ReassignmentResult extends TopicPartition {
   readonly error: ClientError | null;
+  /** Set if a throttle was requested, but the controller does not support that. */
+  readonly isThrottleIgnored?: true;
 }
 
 export interface OngoingReassignment extends TopicPartition {
@@ -41,12 +43,14 @@ export interface OngoingReassignment extends TopicPartition {
 /**
  * Starts or cancels partition reassignments (KIP-455).
  * @param allowReplicationFactorChange has no effect on brokers that predate KIP-860
+ * @param throttleBytesPerSecond if positive, the controller throttles the reassignments until they end
  * @throws ClientError if an entire request is rejected.
  */
 export async function alterReassignments(
   admin: Admin,
   reassignments: readonly PartitionReassignment[],
   allowReplicationFactorChange = true,
+  throttleBytesPerSecond = 0,
 ): Promise<ReassignmentResult[]> {
   const results: ReassignmentResult[] = [];
   for (let start = 0; start < reassignments.length; start += MAX_REQUEST_PARTITIONS) {
@@ -55,6 +59,7 @@ export async function alterReassignments(
     ];
     const request = {
       timeoutMs: TIMEOUT_MS,
+      throttleBytesPerSecond,
       topics: topics.map(([name, partitions]) => ({
         name,
         partitions: partitions.map(({ partition, replicas }) => ({
@@ -63,7 +68,7 @@ export async function alterReassignments(
         })),
       })),
     };
-    const { responses } = await admin.requestController(
+    const { responses, acceptedThrottle } = await admin.requestController(
       ALTER_REASSIGNMENTS,
       (version) => ({
         ...request,
@@ -72,13 +77,14 @@ export async function alterReassignments(
       ({ errorCode, errorMessage }) =>
         errorCode === ErrorCode.NONE ? null : responseError('reassign partitions', errorCode, errorMessage),
     );
+    const isThrottleIgnored = throttleBytesPerSecond > 0 && !acceptedThrottle;
     for (const { name: topic, partitions } of responses)
       for (const { partitionIndex: partition, errorCode, errorMessage } of partitions) {
         const succeeded = errorCode === ErrorCode.NONE;
         const error = succeeded
           ? null
           : responseError(`reassign ${topic}:${partition}`, errorCode, errorMessage);
-        results.push({ topic, partition, error });
+        results.push({ topic, partition, error, ...(isThrottleIgnored && { isThrottleIgnored }) });
       }
   }
   return results;

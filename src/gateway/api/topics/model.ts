@@ -159,11 +159,16 @@ export const ReassignmentPlan = z.object({
   partitions: z
     .array(z.object({ partition: z.int(), current: BrokerIds, replicas: BrokerIds }))
     .describe('Only the partitions that change'),
+  warnings: z
+    .array(z.string())
+    .optional()
+    .describe('Unmet goals, and selected brokers that receive no replicas'),
 });
 export type ReassignmentPlan = z.infer<typeof ReassignmentPlan>;
 
 export const NewReassignment = z.strictObject({
   partitions: partitionList(z.object({ partition: Index, replicas: z.array(Index).min(1).max(MAX_BROKERS) })),
+  warnings: z.unknown().optional().describe('Ignored, so that a plan can be submitted as it is'),
 });
 export type NewReassignment = z.infer<typeof NewReassignment>;
 

@@ -1,11 +1,14 @@
 /** Routes that change the leaders and replicas of a topic's partitions. */
-import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { electLeaders } from '../../../client/admin/elections.ts';
 import { alterReassignments, listOngoingReassignments } from '../../../client/admin/reassignments.ts';
 import type { ClientError } from '../../../client/client-error.ts';
-import { DiskUsage } from '../../../client/admin/disk-usage.ts';
-import { planReassignments } from '../../../client/admin/reassignment-plan.ts';
+import {
+  describePlanningState,
+  PlacementError,
+  planReassignments,
+  warningsOf,
+} from '../../../client/admin/reassignment-plan.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
@@ -22,7 +25,7 @@ import { checkAnySucceeded, createBestEffortAdmin, toProblem } from './partial-r
 import { waitForTopic } from '../propagation.ts';
 import { describeTopic, requireTopic, selectPartitions } from './topic-state.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
-import { countMachines, machineNoun, machinesById } from '../../../client/machines.ts';
+import { countMachines, machineNoun } from '../../../client/machines.ts';
 
 /** The controller commits the elections of one request as one batch of limited size. */
 const MAX_ELECTIONS_PER_REQUEST = 1_000;
@@ -185,29 +188,39 @@ async function planReassignment(
       `A replication factor of ${factor} requires ${factor} ${machineNoun(targets)}s, ` +
         `but the selection has ${countMachines(targets)}`,
     );
-  const usage = await DiskUsage.fetch(caller.admin, caller.ports.clock);
-  const current = detail.partitions.map(({ partition, replicas, reassignment, sizeBytes }) => ({
+  const state = await describePlanningState(caller.admin, caller.ports.clock, registered);
+  const current = detail.partitions.map(({ partition, replicas, reassignment }) => ({
     topic,
     partition,
     replicas: reassignment?.target ?? replicas,
     adding: reassignment?.adding.filter(({ isInSync }) => !isInSync).map(({ broker }) => broker) ?? [],
-    sizeBytes: Number(sizeBytes ?? 0),
   }));
-  const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
+  // A broker that is down cannot be selected, but keeps its replicas during maintenance.
+  const leaving = registered
+    .filter(({ nodeId, isFenced }) => !(isFenced && state.balancer?.maintenance.includes(nodeId)))
+    .map(({ nodeId }) => nodeId)
+    .filter((id) => !goal.brokers.includes(id));
   try {
-    const plan = planReassignments(current, {
-      brokers,
-      machines: machinesById(registered),
+    const plan = planReassignments(state, current, {
+      scope: 'selection',
+      leaving,
       replicationFactor: goal.replicationFactor ?? null,
     });
+    const warnings = warningsOf(plan);
     return {
-      partitions: plan.map(({ partition, replicas }) => ({
+      ...(warnings.length > 0 && { warnings }),
+      partitions: plan.moves.map(({ partition, replicas }) => ({
         partition,
         current: current[partition]?.replicas ?? [],
         replicas: [...replicas],
       })),
     };
   } catch (error) {
-    throw error instanceof BrokerError ? new ApiError(409, 'INSUFFICIENT_DISK_SPACE', error.message) : error;
+    if (!(error instanceof PlacementError)) throw error;
+    throw new ApiError(
+      409,
+      error.obstacle === 'machines' ? 'NO_ELIGIBLE_BROKER' : 'INSUFFICIENT_DISK_SPACE',
+      error.message,
+    );
   }
 }
