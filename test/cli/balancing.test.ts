@@ -85,7 +85,7 @@ test('a cluster grows from one node to four and shrinks to three under load', as
 
   await cluster.start([4]);
   const plan = await cli.text(['cluster', 'rebalance', '--dry-run']);
-  assert.match(plan, /^orders +\d+ +[\d.]+ \w*B +\d,\d,\d +\d,\d,\d$/m);
+  assert.match(plan, /^orders +\d+ +[\d.]+ \w*B +\d,\d,\d +\d,\d,\d +evens out /m);
   assert.match(plan, /^ +4 +- +0 -> 15 +0 -> 5 /m);
   assert.match((await cli.failure(['cluster', 'rebalance'])).stderr, /copy 15 replicas .* use --yes/);
   await cli.text(['cluster', 'rebalance', '--yes', '--throttle', '100MB']);

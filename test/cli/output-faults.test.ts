@@ -89,6 +89,7 @@ const LINES = `--help
   cluster
   cluster health
   cluster upgrade group.version=0 --downgrade --dry-run --json
+  cluster balancer
   cluster rebalance --dry-run --json
   ! cluster decommission 1 -y
   ! cluster add-controller 2

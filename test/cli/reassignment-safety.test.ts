@@ -83,8 +83,7 @@ test('reassign fails if the reassignment it is waiting for is canceled', async (
     '5s',
   ];
   const pendingResult = cli.failure(reassignArgs);
-  // Without --dry-run, --status removes a throttle that is set but whose reassignment is not yet submitted.
-  const status = ['topics', 'reassign', '--status', '--dry-run'];
+  const status = ['topics', 'reassign', '--status'];
   await retryUntilPasses(async () => assert.match(await cli.text(status), /^orders/m));
   await cli.text(['topics', 'reassign', '--cancel']);
   const { code, stderr } = await pendingResult;

@@ -105,7 +105,7 @@ const DISK_COLUMNS: readonly Column<LogDir>[] = [
 
 export function BrokersCard({ query }: { readonly query: Query<ClusterSummary> }): VNode {
   return (
-    <Card title="Brokers" flush>
+    <Card title="Brokers" actions={<a href="balancer">Balancer and drains</a>} flush>
       <QueryView query={query}>
         {({ brokers }) => (
           <Table
@@ -170,7 +170,7 @@ export function DisksCard({ query }: { readonly query: Query<LogDirList> }): VNo
 }
 
 /** Adds the column only if the cluster has workers. */
-function withMachineColumn<Row extends BrokerSummary | LogDir>(
+export function withMachineColumn<Row extends BrokerSummary | LogDir>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],
 ): readonly Column<Row>[] {

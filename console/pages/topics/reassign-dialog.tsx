@@ -103,12 +103,12 @@ function Planner({
   const brokers = topic.brokers.map(({ id }) => id).filter((id) => !excluded.includes(id));
   const propose = useMutation(async () => {
     const goal = { brokers, ...(factor !== '' && { replicationFactor: Number(factor) }) };
-    const { partitions } = await api.post<ReassignmentPlan>(
+    const { partitions, warnings = [] } = await api.post<ReassignmentPlan>(
       `${topicPath(topic.name)}/reassignment/plan`,
       goal,
     );
     onPlan(new Map(partitions.map(({ partition, replicas }) => [partition, replicas.join(', ')])));
-    return partitions.length;
+    return { isBalanced: partitions.length + warnings.length === 0, warnings };
   });
   return (
     <>
@@ -132,7 +132,12 @@ function Planner({
         </Button>
       </div>
       {propose.error && <Notice tone="danger">{propose.error.message}</Notice>}
-      {propose.data === 0 && (
+      {propose.data?.warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          {warning}
+        </Notice>
+      ))}
+      {propose.data?.isBalanced && (
         <Notice tone="success">The topic is already balanced across these brokers.</Notice>
       )}
     </>

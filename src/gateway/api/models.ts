@@ -1,5 +1,6 @@
 /** The modules that define the API's types. Their export names are the names in the OpenAPI description. */
 import * as acls from './acls/model.ts';
+import * as balancer from './balancer/model.ts';
 import * as cluster from './cluster/model.ts';
 import * as common from './common.ts';
 import * as groups from './groups/model.ts';
@@ -18,6 +19,7 @@ import * as users from './users/model.ts';
 
 export const MODEL_MODULES: readonly object[] = [
   acls,
+  balancer,
   cluster,
   common,
   groups,

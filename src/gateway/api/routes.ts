@@ -2,6 +2,7 @@
 import type { Route } from '../http/route.ts';
 import { STOP_STREAM_ROUTE } from '../http/stream-stops.ts';
 import { ACL_ROUTES } from './acls/routes.ts';
+import { BALANCER_ROUTES } from './balancer/routes.ts';
 import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
 import { MIRROR_ROUTES } from './mirrors/routes.ts';
@@ -16,6 +17,7 @@ import { SCHEMA_ROUTES } from './schemas/routes.ts';
 
 export const ROUTES: readonly Route[] = [
   ...CLUSTER_ROUTES,
+  ...BALANCER_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
   STOP_STREAM_ROUTE,

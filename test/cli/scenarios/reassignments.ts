@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { Cli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
-import type { NodeProgram } from '../../harness/cluster/node-program.ts';
+import { type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 import { BackgroundProducer } from './background-producer.ts';
 
@@ -73,7 +73,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   const rejected = await cli.failure(['topics', 'reassign', 'orders', '--brokers', '2,9']);
   assert.match(rejected.stderr, /broker 9 not found; registered brokers: 2, 3, 4, 5/);
   await cluster.start([5]);
-  await throttleByCommand(cli);
+  await throttleByCommand(cli, program !== ODRADEK_NODE);
 
   // Consuming with a group creates the offsets topic with a single replica. --all must raise its replication
   // factor too.
@@ -87,6 +87,13 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   });
   assert.match(await cli.text(['groups', 'describe', 'billing']), / orders /);
 
+  const drained = await cli.call(['cluster', 'decommission', '5', '--yes', '--throttle', '1GB'], {
+    expectCodes: [0],
+  });
+  assert.match(drained.stderr, /^Broker 5 has no replicas/m);
+  await waitForReplicas(cli, [2, 3, 4]);
+  assert.match(await cli.text(['cluster', 'rebalance', '--yes']), /^ +5 +- +0 -> [1-9]/m);
+
   const written = await load.finish();
   const read = (await cli.text(['consume', 'orders'])).trimEnd().split('\n');
   assert.equal(read.length, written.length);
@@ -97,7 +104,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
  * Starts a throttled reassignment, raises the throttle, and checks that the throttle configs are removed
  * afterward.
  */
-async function throttleByCommand(cli: Cli): Promise<void> {
+async function throttleByCommand(cli: Cli, isJournaled: boolean): Promise<void> {
   await cli.text(['topics', 'create', 'heavy', '-p', '1', '-r', '1']);
   await cli.text(['topics', 'reassign', 'heavy', '--brokers', '2']);
   const lines = Array.from({ length: 20 }, (_, i) => String(i).padEnd(900_000, 'x'));
@@ -111,7 +118,7 @@ async function throttleByCommand(cli: Cli): Promise<void> {
 
   const reassignArgs = ['topics', 'reassign', 'heavy', '--brokers', '3', '--throttle'];
   const { stderr } = await cli.call([...reassignArgs, '1000', '--no-wait']);
-  assert.match(stderr, /^The throttle is still active\. .* --status" .* to remove it/m);
+  assert.equal(/^The throttle is still active\. .* --status" .* to remove it/m.test(stderr), isJournaled);
   await retryUntilPasses(async () =>
     assert.equal(await throttleConfigs('topic', 'heavy'), 'follower 0:3,leader 0:2'),
   );
@@ -135,7 +142,8 @@ async function throttleByCommand(cli: Cli): Promise<void> {
     },
     WAIT,
   );
-  assert.match(allStderr, /^No reassignments in progress; removed the throttle\.$/m);
+  assert.equal(/^No reassignments in progress; removed the throttle\.$/m.test(allStderr), isJournaled);
+  assert.doesNotMatch(allStderr, /did not set/);
   for (const id of ['2', '3'])
     await retryUntilPasses(async () => assert.equal(await throttleConfigs('broker', id), ''));
   await retryUntilPasses(async () => assert.equal(await throttleConfigs('topic', 'heavy'), ''));

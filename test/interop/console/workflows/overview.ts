@@ -5,6 +5,7 @@ import { eventually } from '../../../harness/wait.ts';
 
 export const OVERVIEW_WORKFLOWS: readonly Workflow[] = [
   { name: 'overview: shows health, throughput, brokers, disks and the quorum', run: healthyCluster },
+  { name: 'overview: a drain shows its obstacles, and can be stopped', only: 'plain', run: drainBroker },
   {
     name: 'overview: a user without cluster ACLs sees the other sections',
     only: 'secured',
@@ -76,4 +77,27 @@ async function restrictedUser({ openAs }: ConsoleFixture): Promise<void> {
   await page.getByText('3 of 3').waitFor();
   await page.getByText('Unknown', { exact: true }).waitFor();
   await checkPage('overview-restricted');
+}
+
+async function drainBroker({ page, goto, checkPage, cli }: ConsoleFixture): Promise<void> {
+  await cli(['topics', 'create', 'drain-wide', '-p', '1', '-r', '3']);
+  // With the other brokers in maintenance, the drain cannot move the topics of other workflows.
+  const setMaintenance = (ids: string) =>
+    cli(['configs', 'alter', 'broker', 'default', '-c', `odradek.maintenance.brokers=${ids}`]);
+  await setMaintenance('1,2');
+  await goto('');
+  await page.getByRole('link', { name: 'Balancer and drains' }).click();
+  await page.getByRole('row', { name: /Broker 2.*Maintenance/ }).waitFor();
+  await page.getByRole('button', { name: 'Drain broker 3' }).click();
+  await page.getByRole('dialog').getByText('The drain cannot complete').waitFor();
+  await checkPage('drain-dialog');
+  await page.getByRole('button', { name: 'Start drain' }).click();
+  await page.getByText(/Draining, \d+ replicas? left/).waitFor();
+  await page.getByText('no other machine is available').waitFor();
+  await checkPage('balancer');
+  await page.getByRole('button', { name: 'Stop draining broker 3' }).click();
+  await page.getByRole('button', { name: 'Stop drain', exact: true }).click();
+  await page.getByRole('button', { name: 'Drain broker 3' }).waitFor();
+  await setMaintenance('');
+  await cli(['topics', 'elect-leaders', '--all']);
 }
