@@ -1,6 +1,7 @@
 // Tests the planning that the CLI and the HTTP API share, and the balancer's health findings.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
 import { fetchAssignments } from '../../src/client/admin/assignments.ts';
 import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
@@ -11,6 +12,7 @@ import {
   planReassignments,
 } from '../../src/client/admin/reassignment-plan.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { responseError } from '../../src/client/client-error.ts';
 import { DRAIN_CONFIG, MAINTENANCE_CONFIG } from '../../src/placement/balancer-status.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
@@ -94,5 +96,15 @@ test('health warns about a repair that is only advised', async () => {
   assert.match(
     findings.find(({ code }) => code === 'placement_repair_advised')?.message ?? '',
     /t:0: broker 3 has been down/,
+  );
+});
+
+test('health lists a finding once if several brokers have it', async () => {
+  const cluster = await VirtualBrokers.start();
+  const logDirs = () => Promise.reject(responseError('describe', ErrorCode.CLUSTER_AUTHORIZATION_FAILED));
+  const findings = await cluster.wait(findHealthProblems({ ...uncachedSource(cluster.admin), logDirs }));
+  assert.deepEqual(
+    findings.map(({ brokers }) => brokers),
+    [[1, 2, 3]],
   );
 });

@@ -22,6 +22,7 @@ export type UnmetGoal = z.infer<typeof UnmetGoal>;
 
 export const Balancer = z.object({
   mode: z.enum(BALANCER_MODES),
+  limits: z.object({ toleranceShare: z.number(), toleranceBytes: z.number(), maxDiskShare: z.number() }),
   pause: z.string().nullable().describe('Why healthy replicas are not moved now'),
   isChecking: z.boolean(),
   checkedAgoMs: z

@@ -100,7 +100,7 @@ async function checkDrainable(admin: Admin, { brokers }: DrainSelection): Promis
   throw kafkaError(ErrorCode.INVALID_REQUEST, `Broker ${unknown} is not registered`);
 }
 
-function toModel({ limits: _, brokers, running, proposed, ...status }: BalancerStatus): Balancer {
+function toModel({ brokers, running, proposed, ...status }: BalancerStatus): Balancer {
   return {
     ...status,
     brokers: brokers.map(withInt64Size),
