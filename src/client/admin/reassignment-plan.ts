@@ -182,7 +182,7 @@ class Planner {
     const { leaving, refillsDrained, scope } = this.#request;
     if (leaving.includes(nodeId)) return { state: 'leaving', reason: 'is being removed' };
     const drain = balancer?.draining.find(({ id }) => id === nodeId);
-    // Not merely closed: an assignment that names a replica that the controller has just moved ends the drain.
+    // Not merely closed: naming a replica that the controller has just moved would end the drain.
     if (drain !== undefined && (refillsDrained !== true || drain.replicaCount > 0 || isFenced))
       return { state: 'leaving', reason: 'is being drained' };
     if (usage.cordoned.has(nodeId)) return { state: 'closed', reason: 'is cordoned' };

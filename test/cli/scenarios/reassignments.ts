@@ -75,6 +75,16 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   await cluster.start([5]);
   await throttleByCommand(cli, program !== ODRADEK_NODE);
 
+  await replicateAllTopics(cli);
+  await drainAndRefill(cli);
+
+  const written = await load.finish();
+  const read = (await cli.text(['consume', 'orders'])).trimEnd().split('\n');
+  assert.equal(read.length, written.length);
+  assert.deepEqual(read.sort(), [...written].sort(), 'no records are lost or duplicated');
+}
+
+async function replicateAllTopics(cli: Cli): Promise<void> {
   // Consuming with a group creates the offsets topic with a single replica. --all must raise its replication
   // factor too.
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
@@ -86,18 +96,15 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
       assert.deepEqual([replicas.length, isr.length], [3, 3]);
   });
   assert.match(await cli.text(['groups', 'describe', 'billing']), / orders /);
+}
 
+async function drainAndRefill(cli: Cli): Promise<void> {
   const drained = await cli.call(['cluster', 'decommission', '5', '--yes', '--throttle', '1GB'], {
     expectCodes: [0],
   });
   assert.match(drained.stderr, /^Broker 5 has no replicas/m);
   await waitForReplicas(cli, [2, 3, 4]);
   assert.match(await cli.text(['cluster', 'rebalance', '--yes']), /^ +5 +- +0 -> [1-9]/m);
-
-  const written = await load.finish();
-  const read = (await cli.text(['consume', 'orders'])).trimEnd().split('\n');
-  assert.equal(read.length, written.length);
-  assert.deepEqual(read.sort(), [...written].sort(), 'no records are lost or duplicated');
 }
 
 /**
