@@ -18,20 +18,9 @@ bool tls_handshake_define(napi_env env, napi_value exports);
 bool kerberos_define(napi_env env, napi_value exports);
 
 static bool (*const subsystems[])(napi_env env, napi_value exports) = {
-    crc32c_define,
-    memory_define,
-    scheduling_define,
-    records_define,
-    validator_define,
-    io_pool_define,
-    files_define,
-    copy_define,
-    listing_define,
-    file_threads_define,
-    network_define,
-    tls_context_define,
-    tls_handshake_define,
-    kerberos_define,
+    crc32c_define,  memory_define,      scheduling_define,    records_define,  validator_define,
+    io_pool_define, files_define,       copy_define,          listing_define,  file_threads_define,
+    network_define, tls_context_define, tls_handshake_define, kerberos_define,
 };
 
 NAPI_MODULE_INIT() {

@@ -22,7 +22,7 @@ static int binding_flag(void) {
 
 static void load(void) {
   void *library = dlopen("libgssapi_krb5.so.2", RTLD_NOW | RTLD_LOCAL | binding_flag());
-#define KERBEROS_RESOLVE(result, name, ...) &&(mit.name = (result(*)(__VA_ARGS__))dlsym(library, #name))
+#define KERBEROS_RESOLVE(result, name, ...) &&(mit.name = (result (*)(__VA_ARGS__))dlsym(library, #name))
   if (library KERBEROS_FUNCTIONS(KERBEROS_RESOLVE)) return;
   snprintf(load_problem, sizeof load_problem, "%s", dlerror());
 }

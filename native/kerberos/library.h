@@ -55,46 +55,44 @@ struct krb5_creds {
 };
 
 // Opaque handles are `void *`.
-#define KERBEROS_FUNCTIONS(X)                                                                             \
-  X(uint32_t, gss_import_name, uint32_t *, struct gss_buffer *, const struct gss_oid *, void **)          \
-  X(uint32_t, gss_display_name, uint32_t *, void *, struct gss_buffer *, void *)                          \
-  X(uint32_t, gss_display_status, uint32_t *, uint32_t, int, void *, uint32_t *, struct gss_buffer *)     \
-  X(uint32_t, gss_acquire_cred_from, uint32_t *, void *, uint32_t, const struct gss_oid_set *, int,       \
-    const struct gss_store *, void **, void *, uint32_t *)                                                \
-  X(uint32_t, gss_init_sec_context, uint32_t *, void *, void **, void *, const struct gss_oid *,          \
-    uint32_t, uint32_t, void *, struct gss_buffer *, void *, struct gss_buffer *, uint32_t *, uint32_t *) \
-  X(uint32_t, gss_accept_sec_context, uint32_t *, void **, void *, struct gss_buffer *, void *, void **,  \
-    void *, struct gss_buffer *, uint32_t *, uint32_t *, void **)                                         \
-  X(uint32_t, gss_export_sec_context, uint32_t *, void **, struct gss_buffer *)                           \
-  X(uint32_t, gss_import_sec_context, uint32_t *, struct gss_buffer *, void **)                           \
-  X(uint32_t, gss_delete_sec_context, uint32_t *, void **, struct gss_buffer *)                           \
-  X(uint32_t, gss_wrap, uint32_t *, void *, int, uint32_t, struct gss_buffer *, int *,                    \
-    struct gss_buffer *)                                                                                  \
-  X(uint32_t, gss_unwrap, uint32_t *, void *, struct gss_buffer *, struct gss_buffer *, int *,            \
-    uint32_t *)                                                                                           \
-  X(uint32_t, gss_release_buffer, uint32_t *, struct gss_buffer *)                                        \
-  X(uint32_t, gss_release_name, uint32_t *, void **)                                                      \
-  X(uint32_t, gss_release_cred, uint32_t *, void **)                                                      \
-  X(int32_t, krb5_init_context, void **)                                                                  \
-  X(void, krb5_free_context, void *)                                                                      \
-  X(const char *, krb5_get_error_message, void *, int32_t)                                                \
-  X(void, krb5_free_error_message, void *, const char *)                                                  \
-  X(int32_t, krb5_get_default_realm, void *, char **)                                                     \
-  X(void, krb5_free_default_realm, void *, char *)                                                        \
-  X(int32_t, krb5_parse_name, void *, const char *, void **)                                              \
-  X(int32_t, krb5_sname_to_principal, void *, const char *, const char *, int32_t, void **)               \
-  X(void, krb5_free_principal, void *, void *)                                                            \
-  X(int32_t, krb5_unparse_name, void *, void *, char **)                                                  \
-  X(void, krb5_free_unparsed_name, void *, char *)                                                        \
-  X(int32_t, krb5_kt_resolve, void *, const char *, void **)                                              \
-  X(int32_t, krb5_kt_close, void *, void *)                                                               \
-  X(int32_t, krb5_cc_resolve, void *, const char *, void **)                                              \
-  X(int32_t, krb5_cc_close, void *, void *)                                                               \
-  X(int32_t, krb5_get_init_creds_opt_alloc, void *, void **)                                              \
-  X(int32_t, krb5_get_init_creds_opt_set_out_ccache, void *, void *, void *)                              \
-  X(void, krb5_get_init_creds_opt_free, void *, void *)                                                   \
-  X(int32_t, krb5_get_init_creds_keytab, void *, struct krb5_creds *, void *, void *, int32_t,            \
-    const char *, void *)                                                                                 \
+#define KERBEROS_FUNCTIONS(X)                                                                                \
+  X(uint32_t, gss_import_name, uint32_t *, struct gss_buffer *, const struct gss_oid *, void **)             \
+  X(uint32_t, gss_display_name, uint32_t *, void *, struct gss_buffer *, void *)                             \
+  X(uint32_t, gss_display_status, uint32_t *, uint32_t, int, void *, uint32_t *, struct gss_buffer *)        \
+  X(uint32_t, gss_acquire_cred_from, uint32_t *, void *, uint32_t, const struct gss_oid_set *, int,          \
+    const struct gss_store *, void **, void *, uint32_t *)                                                   \
+  X(uint32_t, gss_init_sec_context, uint32_t *, void *, void **, void *, const struct gss_oid *, uint32_t,   \
+    uint32_t, void *, struct gss_buffer *, void *, struct gss_buffer *, uint32_t *, uint32_t *)              \
+  X(uint32_t, gss_accept_sec_context, uint32_t *, void **, void *, struct gss_buffer *, void *, void **,     \
+    void *, struct gss_buffer *, uint32_t *, uint32_t *, void **)                                            \
+  X(uint32_t, gss_export_sec_context, uint32_t *, void **, struct gss_buffer *)                              \
+  X(uint32_t, gss_import_sec_context, uint32_t *, struct gss_buffer *, void **)                              \
+  X(uint32_t, gss_delete_sec_context, uint32_t *, void **, struct gss_buffer *)                              \
+  X(uint32_t, gss_wrap, uint32_t *, void *, int, uint32_t, struct gss_buffer *, int *, struct gss_buffer *)  \
+  X(uint32_t, gss_unwrap, uint32_t *, void *, struct gss_buffer *, struct gss_buffer *, int *, uint32_t *)   \
+  X(uint32_t, gss_release_buffer, uint32_t *, struct gss_buffer *)                                           \
+  X(uint32_t, gss_release_name, uint32_t *, void **)                                                         \
+  X(uint32_t, gss_release_cred, uint32_t *, void **)                                                         \
+  X(int32_t, krb5_init_context, void **)                                                                     \
+  X(void, krb5_free_context, void *)                                                                         \
+  X(const char *, krb5_get_error_message, void *, int32_t)                                                   \
+  X(void, krb5_free_error_message, void *, const char *)                                                     \
+  X(int32_t, krb5_get_default_realm, void *, char **)                                                        \
+  X(void, krb5_free_default_realm, void *, char *)                                                           \
+  X(int32_t, krb5_parse_name, void *, const char *, void **)                                                 \
+  X(int32_t, krb5_sname_to_principal, void *, const char *, const char *, int32_t, void **)                  \
+  X(void, krb5_free_principal, void *, void *)                                                               \
+  X(int32_t, krb5_unparse_name, void *, void *, char **)                                                     \
+  X(void, krb5_free_unparsed_name, void *, char *)                                                           \
+  X(int32_t, krb5_kt_resolve, void *, const char *, void **)                                                 \
+  X(int32_t, krb5_kt_close, void *, void *)                                                                  \
+  X(int32_t, krb5_cc_resolve, void *, const char *, void **)                                                 \
+  X(int32_t, krb5_cc_close, void *, void *)                                                                  \
+  X(int32_t, krb5_get_init_creds_opt_alloc, void *, void **)                                                 \
+  X(int32_t, krb5_get_init_creds_opt_set_out_ccache, void *, void *, void *)                                 \
+  X(void, krb5_get_init_creds_opt_free, void *, void *)                                                      \
+  X(int32_t, krb5_get_init_creds_keytab, void *, struct krb5_creds *, void *, void *, int32_t, const char *, \
+    void *)                                                                                                  \
   X(void, krb5_free_cred_contents, void *, struct krb5_creds *)
 
 struct kerberos_library {

@@ -88,13 +88,12 @@ static bool accept_ticket(struct scope *s) {
 static bool log_in(struct scope *s) {
   void *krb5 = s->krb5, *keytab = NULL, *cache = NULL, *options = NULL;
   struct krb5_creds ticket = {0};
-  bool ok =
-      krb5_ok(s, mit.krb5_parse_name(krb5, s->request->principal, &s->principal)) &&
-      (!s->request->keytab[0] || krb5_ok(s, mit.krb5_kt_resolve(krb5, s->request->keytab, &keytab))) &&
-      krb5_ok(s, mit.krb5_cc_resolve(krb5, s->request->cache, &cache)) &&
-      krb5_ok(s, mit.krb5_get_init_creds_opt_alloc(krb5, &options)) &&
-      krb5_ok(s, mit.krb5_get_init_creds_opt_set_out_ccache(krb5, options, cache)) &&
-      krb5_ok(s, mit.krb5_get_init_creds_keytab(krb5, &ticket, s->principal, keytab, 0, NULL, options));
+  bool ok = krb5_ok(s, mit.krb5_parse_name(krb5, s->request->principal, &s->principal)) &&
+            (!s->request->keytab[0] || krb5_ok(s, mit.krb5_kt_resolve(krb5, s->request->keytab, &keytab))) &&
+            krb5_ok(s, mit.krb5_cc_resolve(krb5, s->request->cache, &cache)) &&
+            krb5_ok(s, mit.krb5_get_init_creds_opt_alloc(krb5, &options)) &&
+            krb5_ok(s, mit.krb5_get_init_creds_opt_set_out_ccache(krb5, options, cache)) &&
+            krb5_ok(s, mit.krb5_get_init_creds_keytab(krb5, &ticket, s->principal, keytab, 0, NULL, options));
   s->result->lifetime_seconds = ticket.endtime - ticket.authtime;
   mit.krb5_free_cred_contents(krb5, &ticket);
   if (options) mit.krb5_get_init_creds_opt_free(krb5, options);
