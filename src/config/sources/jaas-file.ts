@@ -24,11 +24,9 @@ export interface JaasFile {
 export function jaasFileOf(sources: ProviderSources): JaasFile | null {
   const { environment, readFile } = sources;
   const properties = javaSystemProperties(environment);
-  // The value may be a `file:` URL. It may also start with a second equals sign, which tells Java to read no
-  // other JAAS file.
-  const path =
-    properties.get(JAAS_FILE_PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '') ??
-    bitnamiFile(sources, 'kafka_jaas.conf');
+  // A second equals sign tells Java to read no other JAAS file.
+  const location = properties.get(JAAS_FILE_PROPERTY)?.replace(/^=/, '');
+  const path = location === undefined ? bitnamiFile(sources, 'kafka_jaas.conf') : pathOf(location, sources);
   if (!path) return null;
   // As in Java, `${name}` in an option value refers to a system property.
   const expand = (value: string): string =>
@@ -75,4 +73,14 @@ export function clientEntryFor(section: readonly JaasEntry[], mechanism: string)
       ? undefined
       : section.find(({ options }) => options.has('username'));
   return withUsername ?? entryForMechanism(section, mechanism);
+}
+
+/** `KAFKA_OPTS` is split at whitespace, so only a percent-encoded `file:` URL can name a path with spaces. */
+function pathOf(location: string, { kindOf }: ProviderSources): string {
+  const path = location.replace(/^file:(\/\/)?/, '');
+  if (path === location) return path;
+  const decoded = path.replace(/(%[\da-f]{2})+/gi, (hex) =>
+    Buffer.from(hex.replaceAll('%', ''), 'hex').toString(),
+  );
+  return decoded !== path && kindOf(path) === 'missing' ? decoded : path;
 }

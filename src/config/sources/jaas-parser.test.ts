@@ -43,3 +43,13 @@ test('syntax errors do not reveal option values', () => {
       text,
     );
 });
+
+test('a comment ends at its first terminator', () => {
+  for (const before of ['/* first */', '// keytabs/*\n', `${'/'.repeat(100)}\n`])
+    assert.equal(parseJaasEntry(`${before} M required; /* last */`).module, 'M', before);
+});
+
+test('as in Java, # does not start a comment', () => {
+  assert.throws(() => parseJaasEntry('M required\n # a=b\n c=d;'), /line 2: # does not start a comment/);
+  assert.equal(parseJaasEntry('M required a="b #c"; // #').options.get('a'), 'b #c');
+});

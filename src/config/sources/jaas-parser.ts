@@ -17,10 +17,10 @@ export class JaasError extends Error {
 
 const CONTROL_FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 
-/** Skips comments and whitespace, then matches one word, quoted string or punctuation character. */
-const TOKEN =
-  /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*(?:([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.))/y;
-const END_OF_INPUT = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*$/y;
+/** Whitespace and comments. They are matched on their own, because backtracking would move a comment's end. */
+const SEPARATOR = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
+/** One word, quoted string or punctuation character. */
+const TOKEN = /([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.)/y;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\u0007',
@@ -104,9 +104,14 @@ function consumeEntry(tokens: Token[]): JaasEntry {
 function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
   for (let position = 0; ; position = TOKEN.lastIndex) {
-    END_OF_INPUT.lastIndex = position;
-    if (END_OF_INPUT.test(text)) return tokens;
-    TOKEN.lastIndex = position;
+    SEPARATOR.lastIndex = position;
+    const start = position + (SEPARATOR.exec(text)?.[0].length ?? 0);
+    if (start === text.length) return tokens;
+    if (text[start] === '#' && (start > position || start === 0)) {
+      const line = text.slice(0, start).split(/\r\n?|\n/).length;
+      throw new JaasError(`line ${line}: # does not start a comment in JAAS; use // instead`);
+    }
+    TOKEN.lastIndex = start;
     const [, word, double, single, punctuation = ''] = TOKEN.exec(text) ?? [];
     const quoted = double ?? single;
     if (punctuation === '"' || punctuation === "'") throw new JaasError('a quote is not closed');

@@ -63,3 +63,16 @@ test('the error for a malformed file names the file but no passwords', () => {
     },
   );
 });
+
+test('a file URL is percent-decoded, unless the file exists as written', () => {
+  const pathOf = (location: string): string | undefined =>
+    jaasFileOf({
+      environment: { KAFKA_OPTS: `-Djava.security.auth.login.config=${location}` },
+      readFile: (path) => assert.fail(path),
+      kindOf: (path) => (path === '/as%20written' ? 'file' : 'missing'),
+    })?.path;
+  assert.equal(pathOf('file:/a%20b/%C3%A4%'), '/a b/ä%');
+  assert.equal(pathOf('=file:///a%20b'), '/a b');
+  assert.equal(pathOf('/a%20b'), '/a%20b');
+  assert.equal(pathOf('file:/as%20written'), '/as%20written');
+});
