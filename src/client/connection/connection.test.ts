@@ -6,6 +6,7 @@ import {
   MOCK_PORT,
 } from '../../../test/harness/mocks/client-fixture.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
+import { type SaslClient, UNSECURED } from '../../security/peer-security.ts';
 import { INIT_PRODUCER_ID, METADATA, PRODUCE } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
 import { Connection } from './connection.ts';
@@ -13,6 +14,7 @@ import { Connection } from './connection.ts';
 function connect(
   fixture: ClientFixture,
   port = MOCK_PORT,
+  security = UNSECURED,
 ): { connection: Connection; closed: ClientError[] } {
   const closed: ClientError[] = [];
   const connection = new Connection(
@@ -21,6 +23,7 @@ function connect(
       clock: fixture.clock,
       host: 'model',
       port,
+      security,
       clientId: 'test',
       software: { name: 'odradek', version: '1.0' },
       requestTimeoutMs: 1_000,
@@ -214,4 +217,25 @@ test('close fails each pending request once and then calls onClosed', () => {
   assert.equal(closed.length, 1);
   fixture.clock.runUntilIdle();
   assert.equal(closed.length, 1);
+});
+
+test('sends nothing if SASL credentials arrive after the connection has closed', (t) => {
+  const fixture = createClientFixture();
+  let deliverCredentials: (error: null) => void = () => assert.fail('no credentials were requested');
+  const createSaslClient = (): SaslClient => ({
+    mechanism: 'GSSAPI',
+    prepare: (done) => {
+      deliverCredentials = done;
+    },
+    initialResponse: () => Buffer.from('ticket'),
+    evaluateChallenge: (_, done) => done(null),
+  });
+  const { connection, closed } = connect(fixture, MOCK_PORT, { tls: null, createSaslClient });
+  connection.send(INIT_PRODUCER_ID, initProducerId, {}, () => undefined);
+  fixture.clock.runUntilIdle();
+  assert.match(String(closed[0]), /timed out while obtaining SASL credentials/);
+  const send = t.mock.method(fixture.network, 'send');
+  deliverCredentials(null);
+  assert.equal(send.mock.callCount(), 0);
+  assert.equal(connection.pendingRequestCount, 0);
 });

@@ -78,6 +78,8 @@ const SUPPORTED_APIS: readonly number[] = [
   ApiKey.API_VERSIONS,
   ApiKey.INIT_PRODUCER_ID,
   ApiKey.UPDATE_FEATURES,
+  ApiKey.SASL_HANDSHAKE,
+  ApiKey.SASL_AUTHENTICATE,
 ];
 
 /**
@@ -177,6 +179,8 @@ export class MockBroker {
     if (apiKey === ApiKey.INIT_PRODUCER_ID)
       return { throttleTimeMs: 0, errorCode, producerId: this.#nextProducerId++, producerEpoch: 0 };
     if (apiKey === ApiKey.UPDATE_FEATURES) return { errorCode, errorMessage: null, results: [] };
+    if (apiKey === ApiKey.SASL_HANDSHAKE) return { errorCode, mechanisms: [] };
+    if (apiKey === ApiKey.SASL_AUTHENTICATE) return { errorCode, authBytes: Buffer.alloc(0) };
     if (apiKey === ApiKey.METADATA) return this.#metadata(body as MetadataRequest);
     if (apiKey === ApiKey.LIST_OFFSETS) return this.#listOffsets(body as ListOffsetsRequest);
     if (apiKey === ApiKey.FETCH) return this.#fetch(body as FetchRequest, errorCode);
