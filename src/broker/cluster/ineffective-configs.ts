@@ -34,9 +34,9 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
   #check(name: string): void {
     if (this.#warned.has(name)) return;
     const baseName = name.replace(LISTENER_PREFIX, '');
-    const isStatic =
-      RESTART_REQUIRED_CONFIGS.has(baseName) || brokerConfigDefinition(name)?.updateMode === 'read-only';
-    const reason = isStatic ? 'this config cannot be updated dynamically' : ignoredReason('broker', baseName);
+    const reason = isStaticOnly(name)
+      ? 'this config cannot be updated dynamically; change the static configuration and restart the broker'
+      : ignoredReason('broker', baseName);
     if (reason === null) return;
     this.#warned.add(name);
     this.#logger.warn('Ignoring a dynamic broker config that is set in the cluster metadata', {
@@ -45,4 +45,12 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
       reason,
     });
   }
+}
+
+/** Whether the broker uses the static value even if the metadata has another. */
+export function isStaticOnly(name: string): boolean {
+  return (
+    RESTART_REQUIRED_CONFIGS.has(name.replace(LISTENER_PREFIX, '')) ||
+    brokerConfigDefinition(name)?.updateMode === 'read-only'
+  );
 }

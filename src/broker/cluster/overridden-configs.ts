@@ -9,6 +9,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { remoteStorageConfig } from '../../config/remote-storage.ts';
+import { isStaticOnly } from './ineffective-configs.ts';
 
 const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
 
@@ -63,7 +64,7 @@ export class OverriddenConfigWarner implements MetadataPublisher {
   #checkBrokerConfig(name: string, stored: string, resource: string): void {
     const definition = brokerConfigDefinition(name);
     const setting = synonymsOf(name).find((synonym) => this.#config.settingText(synonym) !== undefined);
-    if (definition === undefined || setting === undefined) return;
+    if (definition === undefined || setting === undefined || isStaticOnly(name)) return;
     // All passwords render as the same placeholder, so they are never compared or logged.
     const effective = parseConfigValue(definition, stored).typed?.text;
     const configured = parseConfigValue(definition, this.#config.settingText(setting) ?? '').typed?.text;

@@ -172,7 +172,9 @@ export function dynamicConfigProblem(scope: ConfigScope, name: string, text: str
   const definition = brokerConfigByName(baseName ?? name);
   if (baseName === undefined) {
     if (definition?.updateMode === 'read-only') return `Cannot update these configs dynamically: ${name}`;
-    if (RESTART_REQUIRED_CONFIGS.has(name)) return restartRequiredMessage(name);
+    // Released versions accept the Kerberos configs, so the broker only warns that it ignores them.
+    if (RESTART_REQUIRED_CONFIGS.has(name) && !name.startsWith('sasl.kerberos.'))
+      return restartRequiredMessage(name);
     if (scope === 'one-broker' && Object.hasOwn(balancerConfigs, name))
       return `${name} can be set only as a cluster default`;
     if (KEYSTORE_CONFIGS.has(name)) {

@@ -5,7 +5,9 @@ import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
+import { isEvent } from '../../harness/logged-events.ts';
 import { BROKER_PRINCIPAL, Kdc } from '../../harness/security/kdc.ts';
+import { certificateFor, testCa } from '../../harness/security/tls.ts';
 import { freePort } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
 import { prepareNode, saslOptions, WAIT } from './kerberos-node.ts';
@@ -147,4 +149,54 @@ test('the schema registry stores schemas with Kerberos, and signs users in on an
   const body = JSON.stringify({ schema: '"string"' });
   const response = await fetch(`${url}/orders-value/versions`, { method: 'POST', headers, body });
   assert.match(await response.text(), /"id":1\b/);
+});
+
+test('a cluster on SASL_SSL', async (t) => {
+  const kdc = await Kdc.startOrSkip(t);
+  if (kdc === null) return;
+  const { key, certificate } = certificateFor('broker');
+  const caFile = kdc.write('ca.pem', testCa.certificate);
+  const cluster = await NodeCluster.prepare(t, {
+    voters: 'configured',
+    nodes: [
+      { id: 1, roles: 'controller', program: ODRADEK_NODE },
+      { id: 2, roles: 'broker', program: ODRADEK_NODE },
+    ],
+    settings: {
+      ...kdc.nodeSettings(),
+      'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.location': kdc.write('broker.pem', `${key}\n${certificate}`),
+      'ssl.truststore.type': 'PEM',
+      'ssl.truststore.location': caFile,
+    },
+  });
+  await cluster.format();
+  await Promise.all(cluster.nodes.map(({ process }) => process.start()));
+  const broker = cluster.node(2).process;
+  const cli = new Cli(broker.bootstrap);
+  const anna = ['--command-config', kdc.clientConfig('anna'), '-X', `ssl.ca.location=${caFile}`];
+
+  await t.test('authenticates its nodes and clients', async () => {
+    await cli.text(['topics', 'create', 'orders', ...anna]);
+  });
+
+  await t.test('accepts dynamic Kerberos configs, and warns that it ignores them', async () => {
+    const updates = [
+      'min.time.before.relogin=1',
+      'principal.to.local.rules=RULE:[1:$1](nobody)',
+      'service.name=other',
+      'ticket.renew.jitter=0.1',
+      'ticket.renew.window.factor=0.5',
+    ];
+    const flags = updates.flatMap((update) => ['-c', `sasl.kerberos.${update}`]);
+    await cli.text(['configs', 'alter', 'broker', '2', ...flags, ...anna]);
+    const isLogged = (): boolean =>
+      broker.lines.filter(isEvent('config.dynamic_ignored')).length === updates.length;
+    await eventually('the broker warns about each config', isLogged, WAIT);
+    await broker.stop();
+    await broker.start();
+    assert.match(await cli.text(['topics', 'list', ...anna]), /orders/);
+    assert.deepEqual(broker.lines.filter(isEvent('config.static_overridden')), []);
+  });
 });
