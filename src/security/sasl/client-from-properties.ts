@@ -32,6 +32,8 @@ export function saslClientFromProperties(
 
 /** As in librdkafka, a client that selects Kerberos without naming credentials uses the ticket cache. */
 function defaultLogin(mechanism: string, properties: ReadonlyMap<string, string>): string {
+  if (!CLIENT_MECHANISMS.includes(mechanism))
+    throw configError([`unsupported SASL mechanism ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`]);
   if (mechanism !== 'GSSAPI') throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
   if (properties.has('sasl.mechanism') || properties.has('sasl.kerberos.service.name'))
     return `${KERBEROS_LOGIN_MODULE} required useTicketCache=true;`;

@@ -153,3 +153,11 @@ test('Kerberos settings are not validated unless GSSAPI is enabled', () => {
   const sasl = saslOf({ ...rules, 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' });
   assert.equal(sasl?.mechanisms.size, 1);
 });
+
+test('a misspelled mechanism is reported before its missing login module', () => {
+  const properties = new Map([['sasl.mechanism', 'gssapi']]);
+  assert.match(
+    configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, properties)),
+    /unsupported SASL mechanism gssapi; allowed: .*GSSAPI/,
+  );
+});

@@ -1,7 +1,10 @@
 // Checks the errors for broken Kerberos setups, and the behavior while the KDC is unavailable.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { nodeKerberos } from '../../../src/io/node/kerberos/node-kerberos.ts';
 import { ODRADEK_PROGRAM } from '../../harness/brokers/odradek-broker.ts';
 import { Cli } from '../../harness/clients/cli.ts';
@@ -25,6 +28,7 @@ test('startup and --check name an unusable library or keytab', async (t) => {
     [valid, { LD_LIBRARY_PATH: kdc.path('') }, /libgssapi_krb5\.so\.2.*install libgssapi-krb5-2/],
     [valid, { ODRADEK_ADDON: 'off' }, /Kerberos requires the native addon/],
     [valid, { KRB5_CONFIG: kdc.write('broken.conf', '[realms') }, /format of Kerberos configuration file/],
+    [valid, { KRB5RCACHEDIR: kdc.path('missing') }, /replay cache directory .*missing is not writable/],
     [kdc.path('missing'), {}, /cannot read keytab .*missing: ENOENT/],
     [kdc.path(''), {}, /cannot read keytab .*not a regular file/],
     [kdc.path('krb5.conf'), {}, /cannot use keytab .*krb5\.conf: Unsupported key table format/],
@@ -55,6 +59,11 @@ test('the CLI names the cause of a failed authentication', async (t) => {
   const errorOf = async (args: readonly string[]): Promise<string> => (await cli.failure(args)).stderr;
 
   assert.match(await errorOf(withCache), /No Kerberos credentials available.*run kinit/);
+  const withBoth = kdc.jaas('anna', kdc.path('missing')).replace(';', ' useTicketCache=true;');
+  assert.match(
+    await errorOf([...withCache, '-X', `sasl.jaas.config=${withBoth}`]),
+    /run kinit.*cannot read keytab .*missing/,
+  );
   assert.match(
     await errorOf([...withKeytab, '-X', 'sasl.kerberos.service.name=other']),
     /other\/localhost@TEST not found in Kerberos database/,
@@ -120,4 +129,39 @@ test('an acceptor rejects truncated tokens and tickets for another key in its ke
   const codes = Array.from({ length: 40 }, () => accept(large).catch(({ code }: { code: string }) => code));
   assert.deepEqual(new Set(await Promise.all(codes)), new Set(['other', 'transient']));
   assert.equal((await accept(token)).client, 'anna@TEST');
+});
+
+test('a worker thread', async (t) => {
+  const kdc = await Kdc.startOrSkip(t);
+  if (kdc === null) return;
+  const source = `
+    const { parentPort, workerData: { url, keytab, renewal } } = require('node:worker_threads');
+    import(url).then(({ nodeKerberos }) => {
+      nodeKerberos.keytabInitiator(keytab, renewal)('kafka', 'localhost');
+      setInterval(() => parentPort.postMessage('logging in'), 10);
+    });`;
+  const workerData = {
+    url: import.meta.resolve('../../../src/io/node/kerberos/node-kerberos.ts'),
+    keytab: { principal: 'anna', path: kdc.keytab('anna') },
+    renewal: RENEWAL,
+  };
+  const terminateDuringLogin = async (env = process.env): Promise<void> => {
+    const worker = new Worker(source, { eval: true, execArgv: [], workerData, env });
+    await once(worker, 'message');
+    await worker.terminate();
+  };
+
+  await t.test('rejects a krb5.conf that it cannot apply', async () => {
+    const env = { ...process.env, KAFKA_OPTS: `-Djava.security.krb5.conf=${kdc.write('other.conf', '')}` };
+    await assert.rejects(terminateDuringLogin(env), /start the process with KRB5_CONFIG=.*other\.conf/);
+  });
+
+  await t.test('can exit while its call waits for the KDC', async () => {
+    kdc.freeze();
+    await terminateDuringLogin();
+    const threadCount = (): number => readdirSync('/proc/self/task').length;
+    const whileWaiting = threadCount();
+    await kdc.stop();
+    await eventually("the call's thread exits", () => threadCount() < whileWaiting, WAIT);
+  });
 });

@@ -11,15 +11,23 @@ const KDC_BACKOFF_MS = 1000;
 
 /** Runs calls one at a time, so that a queue occupies at most one thread. */
 export class CallQueue {
+  readonly #maxWaitMs: number;
   #last: Promise<unknown> = Promise.resolve();
   #queuedBytes = 0;
 
+  constructor(maxWaitMs = Number.POSITIVE_INFINITY) {
+    this.#maxWaitMs = maxWaitMs;
+  }
+
   async run<Result>(call: () => Promise<Result>, inputBytes = 0): Promise<Result> {
     const sizeBytes = CALL_OVERHEAD_BYTES + inputBytes;
-    if (this.#queuedBytes + sizeBytes > MAX_QUEUED_BYTES)
-      throw new KerberosError('transient', 'too many Kerberos authentications are in progress');
+    if (this.#queuedBytes + sizeBytes > MAX_QUEUED_BYTES) throw overloadError();
     this.#queuedBytes += sizeBytes;
-    const result = this.#last.then(call);
+    const deadlineMs = monotonicMs() + this.#maxWaitMs;
+    const result = this.#last.then(() => {
+      if (monotonicMs() > deadlineMs) throw overloadError();
+      return call();
+    });
     const release = (): void => {
       this.#queuedBytes -= sizeBytes;
     };
@@ -54,4 +62,8 @@ export class KdcQueue {
       }
     });
   }
+}
+
+function overloadError(): KerberosError {
+  return new KerberosError('transient', 'too many Kerberos authentications are in progress');
 }

@@ -67,18 +67,36 @@ export function callLibrarySync(action: string, request: KerberosRequest): Kerbe
   return checkResult(action, loadLibrary().kerberosRun(request));
 }
 
-/** The library takes its configuration only from the environment. */
+/** Without a replay cache, the library rejects every ticket. Requires a loaded library. */
+export function checkReplayCache(): void {
+  const { environment: env, isWritable } = providerSources();
+  if (env['KRB5RCACHENAME'] !== undefined || env['KRB5RCACHETYPE'] === 'none') return;
+  const directory = env['KRB5RCACHEDIR'] ?? env['TMPDIR'] ?? '/var/tmp';
+  if (!isWritable(directory))
+    throw new KerberosError(
+      'other',
+      `the replay cache directory ${directory} is not writable; set KRB5RCACHEDIR to one that is`,
+    );
+}
+
+/** The library takes its configuration only from the environment, of which a worker thread has only a copy. */
 function configureEnvironment(): void {
   const { env } = process;
   const { kindOf, isWritable } = providerSources();
+  const { isMainThread } = process.getBuiltinModule('node:worker_threads');
   const path = javaSystemProperties(env).get('java.security.krb5.conf');
   if (path) {
     if (kindOf(path) === 'missing')
       throw new KerberosError('other', `${path} (java.security.krb5.conf in KAFKA_OPTS) does not exist`);
+    if (!isMainThread && path !== (env['KRB5_CONFIG'] ?? '/etc/krb5.conf'))
+      throw new KerberosError(
+        'other',
+        `a worker thread cannot apply java.security.krb5.conf; start the process with KRB5_CONFIG=${path}`,
+      );
     env['KRB5_CONFIG'] = path;
   }
   // The replay cache defaults to /var/tmp, which a container with a read-only root rarely mounts.
-  if (env['TMPDIR'] === undefined && !isWritable('/var/tmp')) env['KRB5RCACHEDIR'] ??= '/tmp';
+  if (isMainThread && env['TMPDIR'] === undefined && !isWritable('/var/tmp')) env['KRB5RCACHEDIR'] ??= '/tmp';
 }
 
 function checkRequest(request: KerberosRequest): void {

@@ -5,8 +5,11 @@ import { type Kerberos, type KerberosContext, KerberosError, type Keytab } from 
 import type { KerberosResult } from '../addon/binding.ts';
 import { CallQueue } from './call-queue.ts';
 import { KeytabLogin } from './keytab-login.ts';
-import { callLibrary, callLibrarySync, loadLibrary } from './library.ts';
+import { callLibrary, callLibrarySync, checkReplayCache, loadLibrary } from './library.ts';
 import { ServiceTickets } from './service-tickets.ts';
+
+/** Otherwise an overloaded listener would verify only the tickets of clients that have already timed out. */
+const MAX_ACCEPT_WAIT_MS = 5000;
 
 /** Process-wide, like the library's in-memory caches. Only a key that exists in a keytab gets a login. */
 const logins = new Map<string, KeytabLogin>();
@@ -15,8 +18,9 @@ const serviceTickets = new ServiceTickets();
 export const nodeKerberos: Kerberos = {
   acceptor({ principal, path }) {
     const keytab = checkKeytab({ principal, path });
+    checkReplayCache();
     const action = `accept the ticket as ${principal} with keytab ${keytab || '(default)'}`;
-    const accepts = new CallQueue();
+    const accepts = new CallQueue(MAX_ACCEPT_WAIT_MS);
     // Exchanges with a verified ticket do not wait behind new ones.
     const messages = new CallQueue();
     return async (input) => {

@@ -60,6 +60,8 @@ export function gssapiClientFactory(
 function initiatorOf(kerberos: Kerberos, settings: SettingsReader, login: JaasEntry): KerberosInitiator {
   const principal = login.options.get('principal') || null;
   const usesCache = isEnabled(login, 'useTicketCache');
+  const fromCache = (): KerberosInitiator =>
+    kerberos.cacheInitiator({ principal, path: pathOption(login, 'ticketCache') });
   // If both are enabled they give the same principal, and the keytab is preferred because it never expires.
   if (isEnabled(login, 'useKeyTab') && (principal !== null || !usesCache)) {
     try {
@@ -70,11 +72,20 @@ function initiatorOf(kerberos: Kerberos, settings: SettingsReader, login: JaasEn
       });
     } catch (error) {
       if (!usesCache || !(error instanceof KerberosError)) throw error;
+      return withKeytabProblem(fromCache(), error.message);
     }
   }
   if (!usesCache)
     throw new Error('Krb5LoginModule requires the option useKeyTab=true or useTicketCache=true');
-  return kerberos.cacheInitiator({ principal, path: pathOption(login, 'ticketCache') });
+  return fromCache();
+}
+
+/** If the ticket cache fails too, the keytab is probably what needs fixing. */
+function withKeytabProblem(initiate: KerberosInitiator, problem: string): KerberosInitiator {
+  return (service, host) =>
+    initiate(service, host).catch(({ code, message }: KerberosError) => {
+      throw new KerberosError(code, `${message} (${problem})`);
+    });
 }
 
 function withKerberos<Result>({ kerberos }: SecurityPorts, use: (kerberos: Kerberos) => Result): Result {
