@@ -6,6 +6,8 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { printable } from '../../base/printable.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatEndpoint, isWildcard } from '../../config/endpoints.ts';
+import { signInProblem } from '../../gateway/host/cluster-access.ts';
+import { callerAccess } from '../../gateway/host/node-gateway-config.ts';
 import { isLocalHost } from '../../io/process/host-info.ts';
 import { createPorts } from '../../io/node/ports.ts';
 import { ReloadingContext } from '../../io/node/tls/reloading-context.ts';
@@ -49,6 +51,9 @@ export async function checkConfig(
   const prediction = predictStartup(first, { ...ports, loadTls });
   const store = await checkStore(first, (disk) => nodeStoreToCreate(disk, first));
   const problems = [...prediction.problems, ...store.problems];
+  const gatewayProblem =
+    config.hasGateway && problems.length === 0 ? signInProblem(callerAccess(config, [])) : null;
+  if (gatewayProblem !== null) problems.push(gatewayProblem);
   for (const line of [...warnings, ...prediction.warnings, ...(await addressWarnings(config)), ...problems])
     err(`odradek: ${line}`);
   if (problems.length > 0) await exitAfterOutput(EXIT_USAGE);

@@ -14,7 +14,7 @@ import { ScramClient } from '../../security/sasl/scram-client.ts';
 import { SCRAM_MECHANISMS } from '../../security/sasl/scram.ts';
 import type { Credentials, SessionInfo } from '../api/session-model.ts';
 import type { ClusterAccess, ClusterListener } from '../config.ts';
-import { PASSWORD_MECHANISMS } from '../host/cluster-access.ts';
+import { PASSWORD_MECHANISMS, signInProblem } from '../host/cluster-access.ts';
 import { ApiError } from '../http/api-error.ts';
 import { Caller, type GatewayPorts } from './caller.ts';
 
@@ -57,12 +57,8 @@ export class Authenticator {
       ...(this.#mechanisms.includes('OAUTHBEARER') ? (['token'] as const) : []),
       ...(this.#ssl === null ? [] : (['certificate'] as const)),
     ];
-    if (this.anonymous === null && this.methods.length === 0)
-      throw new BrokerError(
-        'CONFIG_INVALID',
-        `Users cannot sign in with SASL mechanism ${this.#mechanisms.join(', ')}; supported: ` +
-          `${PASSWORD_MECHANISMS.join(', ')}, OAUTHBEARER`,
-      );
+    const problem = signInProblem(access);
+    if (problem !== null) throw new BrokerError('CONFIG_INVALID', problem);
   }
 
   /**

@@ -30,6 +30,18 @@ export function accessFromProperties(listener: ClusterListener): ClusterAccess {
   return { anonymous: withoutIdentity(listener) };
 }
 
+/** Returns why no user could sign in, or null. */
+export function signInProblem(access: ClusterAccess): string | null {
+  if ('anonymous' in access || access.ssl !== null) return null;
+  const offered = access.sasl?.mechanisms ?? [];
+  const supported = [...PASSWORD_MECHANISMS, 'OAUTHBEARER'];
+  if (offered.some((name) => supported.includes(name))) return null;
+  return (
+    `Users cannot sign in with SASL mechanism ${offered.join(', ')}; the console and the schema registry ` +
+    `support ${supported.join(', ')}`
+  );
+}
+
 function filterProperties(listener: ClusterListener, keep: (name: string) => boolean): ClusterListener {
   return { ...listener, properties: new Map([...listener.properties].filter(([name]) => keep(name))) };
 }

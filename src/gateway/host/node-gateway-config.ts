@@ -55,7 +55,7 @@ export function nodeGatewayConfig(config: BrokerConfig, nodes: readonly HostNode
  * If any listener authenticates its clients, callers must use one that does. Otherwise they could reach an
  * internal plaintext listener, on which the anonymous principal is typically a super user.
  */
-function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): ClusterAccess {
+export function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): ClusterAccess {
   const { broker, interBrokerName } = config.listeners;
   const chosen = config.get('odradek.gateway.listener.name')?.toUpperCase();
   const candidates = broker

@@ -131,6 +131,19 @@ isolatedTest('a tool container is healthy, and has the locked dependencies', [],
     assert.partialDeepStrictEqual(locked.get(path), { version }, path);
 });
 
+isolatedTest('the Kerberos library loads', [], async (t) => {
+  const tools = createContainers(t, [{ hostName }])[0] ?? assert.fail();
+  const properties = [
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.kerberos.keytab=/opt/kafka/config/server.properties',
+    'sasl.kerberos.principal=anna@TEST',
+  ];
+  tools.start({ hostName, args: ['topics', 'list', ...properties.flatMap((property) => ['-X', property])] });
+  assert.equal(await tools.exited, 2);
+  // The message comes from the library.
+  assert.match(tools.output, /Unsupported key table format/);
+});
+
 isolatedTest("mounted files and Kafka's own startup commands work", [], async (t) => {
   const node = createContainers(t, [{ hostName }])[0] ?? assert.fail();
   const file = '/opt/kafka/config/server.properties';

@@ -47,6 +47,16 @@ test('startup and --check name an unusable library or keytab', async (t) => {
   }
 });
 
+test('--check rejects a console that no user could sign in to', async (t) => {
+  const kdc = await Kdc.startOrSkip(t);
+  if (kdc === null) return;
+  const node = await prepareNode(t, { ...kdc.nodeSettings(), 'odradek.console.enable': 'true' });
+  const args = [ODRADEK_PROGRAM, 'start', '--config', node.propertiesFile, '--check'];
+  await assert.rejects(run(process.execPath, args, WAIT), /cannot sign in with SASL mechanism GSSAPI/);
+  node.amend({ 'sasl.enabled.mechanisms': 'GSSAPI,SCRAM-SHA-512' });
+  await run(process.execPath, args, WAIT);
+});
+
 test('the CLI names the cause of a failed authentication', async (t) => {
   const kdc = await Kdc.startOrSkip(t);
   const faketime = toolOrSkip(t, 'faketime');
