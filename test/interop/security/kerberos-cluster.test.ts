@@ -172,8 +172,14 @@ test('a cluster on SASL_SSL', async (t) => {
     },
   });
   await cluster.format();
-  await Promise.all(cluster.nodes.map(({ process }) => process.start()));
   const broker = cluster.node(2).process;
+  // `start` probes the port without TLS.
+  const startBroker = async (): Promise<void> => {
+    broker.launch();
+    await eventually('the broker is ready', () => broker.lines.some(isEvent('node.ready')), WAIT);
+  };
+  cluster.node(1).process.launch();
+  await startBroker();
   const cli = new Cli(broker.bootstrap);
   const anna = ['--command-config', kdc.clientConfig('anna'), '-X', `ssl.ca.location=${caFile}`];
 
@@ -195,7 +201,7 @@ test('a cluster on SASL_SSL', async (t) => {
       broker.lines.filter(isEvent('config.dynamic_ignored')).length === updates.length;
     await eventually('the broker warns about each config', isLogged, WAIT);
     await broker.stop();
-    await broker.start();
+    await startBroker();
     assert.match(await cli.text(['topics', 'list', ...anna]), /orders/);
     assert.deepEqual(broker.lines.filter(isEvent('config.static_overridden')), []);
   });
