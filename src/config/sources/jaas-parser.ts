@@ -17,7 +17,7 @@ export class JaasError extends Error {
 
 const CONTROL_FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 
-/** Whitespace and comments. They are matched on their own, because backtracking would move a comment's end. */
+/** Whitespace and comments. They are matched separately, as backtracking would move a comment's end. */
 const SEPARATOR = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
 /** One word, quoted string or punctuation character. */
 const TOKEN = /([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.)/y;

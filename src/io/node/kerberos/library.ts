@@ -79,7 +79,7 @@ export function checkReplayCache(): void {
     );
 }
 
-/** The library takes its configuration only from the environment, of which a worker thread has only a copy. */
+/** The library is configured through the environment, of which a worker thread has only a copy. */
 function configureEnvironment(): void {
   const { env } = process;
   const { kindOf, isWritable } = providerSources();
