@@ -21,6 +21,7 @@ const CONTROL_FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 const SEPARATOR = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
 /** One word, quoted string or punctuation character. */
 const TOKEN = /([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.)/y;
+const ENDS_WITH_BLOCK_COMMENT = /\*\/(?:\s|\/\/.*(?!.))*$/;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\u0007',
@@ -43,7 +44,10 @@ interface Token {
  * @throws JaasError
  */
 export function parseJaasEntry(text: string): JaasEntry {
-  const tokens = tokenize(text);
+  return parse(text, consumeOnlyEntry);
+}
+
+function consumeOnlyEntry(tokens: Token[]): JaasEntry {
   const entry = consumeEntry(tokens);
   if (tokens.length > 0) throw new JaasError('expected exactly one login module');
   return entry;
@@ -54,7 +58,10 @@ export function parseJaasEntry(text: string): JaasEntry {
  * @throws JaasError
  */
 export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
-  const tokens = tokenize(text);
+  return parse(text, consumeSections);
+}
+
+function consumeSections(tokens: Token[]): Map<string, JaasEntry[]> {
   const sections = new Map<string, JaasEntry[]>();
   while (tokens.length > 0) {
     const name = tokens.shift()?.text ?? null;
@@ -101,12 +108,27 @@ function consumeEntry(tokens: Token[]): JaasEntry {
   return { module, options };
 }
 
-function tokenize(text: string): Token[] {
+/** Unlike Java, released versions accept nested block comments at the end of the text. */
+function parse<Result>(text: string, consume: (tokens: Token[]) => Result): Result {
+  try {
+    return consume(tokenize(text, 'end'));
+  } catch (error) {
+    if (!ENDS_WITH_BLOCK_COMMENT.test(text)) throw error;
+    try {
+      return consume(tokenize(text, 'block-comment'));
+    } catch {
+      throw error;
+    }
+  }
+}
+
+function tokenize(text: string, until: 'end' | 'block-comment'): Token[] {
   const tokens: Token[] = [];
   for (let position = 0; ; position = TOKEN.lastIndex) {
     SEPARATOR.lastIndex = position;
     const start = position + (SEPARATOR.exec(text)?.[0].length ?? 0);
     if (start === text.length) return tokens;
+    if (until === 'block-comment' && text.slice(position, start).includes('/*')) return tokens;
     if (text[start] === '#' && (start > position || start === 0)) {
       const line = text.slice(0, start).split(/\r\n?|\n/).length;
       throw new JaasError(`line ${line}: # does not start a comment in JAAS; use // instead`);
