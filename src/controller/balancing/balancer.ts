@@ -10,6 +10,7 @@
 import { type Steps, stepsWhile } from '../../base/steps.ts';
 import { BALANCER_MARKER } from '../../metadata/features/supported-features.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
 import { type BalancerStatus, DRAIN_CONFIG } from '../../placement/balancer-status.ts';
 import type { DiskReport } from '../../protocol/extensions/balancer-messages.ts';
 import type { BalancerSettings } from '../configs/config-rules.ts';
@@ -43,6 +44,8 @@ export class Balancer {
   readonly #context: ControllerContext;
   readonly #onChecked: CheckListener | undefined;
   readonly #watch: BrokerWatch;
+  /** The next plan avoids these brokers, since it would otherwise repeat the canceled moves. */
+  readonly #failedDestinations = new Set<number>();
   #phase: Phase = { name: 'idle' };
   #nextCheckMs = Infinity;
   #reports = new DiskReports();
@@ -221,11 +224,19 @@ export class Balancer {
     const phase: Phase = { name: 'planning', startedMs: nowMs, result: null };
     this.#phase = phase;
     this.#reports = reports;
-    const isUrgentOnly = index.hasReassignments || this.#plan !== null || this.#blocker(nowMs) !== null;
+    // A move without a leader may never end. It is not canceled, because its copy may be all that is left.
+    const isReassigning =
+      hasOperatorReassignment(this.#context.state) ||
+      ownedMoves(image).some(({ running }) => running !== undefined && running.leader !== NO_LEADER);
+    if (isReassigning) this.#disturbedMs = nowMs;
+    const brokers = this.#brokers(nowMs);
+    const open = new Set([...brokers.open].filter((id) => !this.#failedDestinations.has(id)));
+    this.#failedDestinations.clear();
+    const isUrgentOnly = isReassigning || this.#plan !== null || this.#blocker(nowMs) !== null;
     const input = {
       image,
       settings: this.#settings,
-      brokers: this.#brokers(nowMs),
+      brokers: { ...brokers, open },
       reports,
       isUrgentOnly,
       replicaCount: index.totalReplicaCount,
@@ -274,12 +285,13 @@ export class Balancer {
     const plan = this.#plan;
     const mover = new Mover(this.#context, this.#settings, this.#brokers(nowMs));
     const released = mover.releaseEnded();
+    if (released !== null) this.#disturbedMs = nowMs;
     // The plan is complete, and the next group or stage need not wait for the interval.
     if (plan === null && released?.records.length === ownedMoveEntries(image).size) this.#nextCheckMs = nowMs;
     const isHealing = plan !== null && isUrgent(plan.stage);
     const result =
       released ??
-      mover.cancelOne(isHealing) ??
+      mover.cancelOne(isHealing, this.#reports, this.#failedDestinations) ??
       (plan && mover.startNext(plan.queue, isHealing, this.#reports));
     this.#waitingAt = result === null ? image.topics : null;
     return result;

@@ -16,6 +16,8 @@ export interface BrokerStates {
   readonly down: readonly number[];
   /** Host replicas, and have been down for longer. Like `down`, excludes the two lists. */
   readonly lost: readonly number[];
+  /** Have been down for the heal delay, even if for maintenance. */
+  readonly absent: readonly number[];
   /** The running brokers that have had the same log directories for the heal delay. */
   readonly withStableDirectories: ReadonlySet<number>;
   /** Whether over a third of the machines are down, which suggests an outage that copying would worsen. */
@@ -41,7 +43,7 @@ export class BrokerWatch {
     for (const id of ids) {
       const directories = image.cluster.broker(id)?.logDirs ?? [];
       let state = isActive(this.#context, id) ? `up ${directories.join()}` : 'down';
-      if (maintenance.includes(id)) state = 'maintenance';
+      if (maintenance.includes(id)) state = state === 'down' ? 'stopped' : 'maintenance';
       if (this.#states.get(id)?.state === state) continue;
       this.#states.set(id, { state, sinceMs: nowMs });
       hasChanged = true;
@@ -63,13 +65,15 @@ export class BrokerWatch {
     const draining = drainingBrokers(image);
     const [open, withStableDirectories] = [new Set<number>(), new Set<number>()];
     const [down, lost, maintenance, members]: [number[], number[], number[], number[]] = [[], [], [], []];
+    const stopped: number[] = [];
     for (const [id, { state, sinceMs }] of this.#states) {
       // An empty broker that is down has most likely been retired.
       if (draining.includes(id) || (state === 'down' && !index.hostsAny(id))) continue;
       members.push(id);
       const isOverdue = nowMs >= sinceMs + healDelayMs;
       const broker = image.cluster.broker(id);
-      if (state === 'maintenance') maintenance.push(id);
+      if (state === 'stopped' && isOverdue) stopped.push(id);
+      if (state === 'maintenance' || state === 'stopped') maintenance.push(id);
       else if (state === 'down' || broker === undefined) (isOverdue ? lost : down).push(id);
       else {
         if (!isCordoned(broker)) open.add(id);
@@ -78,7 +82,8 @@ export class BrokerWatch {
     }
     const isOutage =
       3 * countMachines(image.cluster, [...down, ...lost]) > countMachines(image.cluster, members);
-    return { open, maintenance, draining, down, lost, withStableDirectories, isOutage };
+    const absent = [...lost, ...stopped];
+    return { open, maintenance, draining, down, lost, absent, withStableDirectories, isOutage };
   }
 }
 

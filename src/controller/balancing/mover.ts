@@ -27,6 +27,12 @@ import type { MoveQueue, QueuedMove } from './move-queue.ts';
 import { isOwnedMove, type OwnedMove, ownedMoves, ownershipRecord } from './owned-moves.ts';
 import { throttleRecords } from './throttles.ts';
 
+/**
+ * A destination is full if its free space is below this share of the partition's size. The planner leaves
+ * twice as much, so a move that goes as planned is not canceled.
+ */
+const MIN_FREE_SHARE = 0.05;
+
 interface Replacement {
   readonly removed: number;
   readonly added: number;
@@ -68,19 +74,25 @@ export class Mover {
   /**
    * Cancels one move that cannot complete. Returns null if there is none.
    * @param isHealing whether moves of healthy replicas must make way
+   * @param failedDestinations receives the move's destination if that is at fault
    */
-  cancelOne(isHealing: boolean): ControllerResult<null> | null {
+  cancelOne(
+    isHealing: boolean,
+    reports: DiskReports,
+    failedDestinations: Set<number>,
+  ): ControllerResult<null> | null {
     for (const move of this.#owned) {
       const { running: partition, status } = move;
       const [added] = partition?.addingReplicas ?? [];
       if (partition === undefined || added === undefined) continue;
       if (!isActive(this.#context, partition.leader) || partition.isr.includes(added)) continue;
-      let reason = isHealing && status.goal !== 'replication' ? 'replacing replicas takes precedence' : null;
-      if (this.#brokers.lost.includes(added)) reason = `broker ${added} is down`;
-      else if (this.#brokers.draining.includes(added)) reason = `broker ${added} is being drained`;
-      else if (!isDirectoryOnline(this.#context, partition, added))
-        reason = `the replica on broker ${added} is offline`;
+      const failure = this.#destinationFailure(move, partition, added, reports);
+      const isUrgent =
+        status.goal === 'replication' ||
+        partition.removingReplicas.some((id) => this.#mustLeave(partition, id));
+      const reason = failure ?? (isHealing && !isUrgent ? 'replacing replicas takes precedence' : null);
       if (reason === null) continue;
+      if (failure !== null) failedDestinations.add(added);
       const revert = revertReassignment(partition, topicRules(this.#context, status.topic).minIsr);
       return result(
         [this.#change(move, status.topic, partition, revert), ownershipRecord(move, null)],
@@ -88,6 +100,21 @@ export class Mover {
       );
     }
     return null;
+  }
+
+  #destinationFailure(
+    move: OwnedMove,
+    partition: PartitionRegistration,
+    id: number,
+    reports: DiskReports,
+  ): string | null {
+    if (this.#brokers.absent.includes(id)) return `broker ${id} is down`;
+    if (this.#brokers.draining.includes(id)) return `broker ${id} is being drained`;
+    if (!isDirectoryOnline(this.#context, partition, id)) return `the replica on broker ${id} is offline`;
+    const minFreeBytes = MIN_FREE_SHARE * (reports.sizeBytes(move, partition.isr) ?? 0);
+    return (reports.disk(id)?.freeBytes ?? Infinity) < minFreeBytes
+      ? `broker ${id} is out of disk space`
+      : null;
   }
 
   /**

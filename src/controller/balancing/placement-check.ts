@@ -77,8 +77,8 @@ export class PlacementCheck {
   readonly #groups: TopicImage[][] = [];
   /** The partitions whose replicas cannot be replaced, by the reason. */
   readonly #blocked = new Map<string, PartitionSample>();
-  /** The reassignments that wait for a broker that is down, by that broker. */
-  readonly #stalled = new Map<number, PartitionSample>();
+  /** The reassignments that cannot proceed, by what they wait for. */
+  readonly #stalled = new Map<string, PartitionSample>();
   readonly #catchingUp = new PartitionSample();
   readonly #needed = new Set<Stage>();
 
@@ -152,7 +152,9 @@ export class PlacementCheck {
     for (const stage of ['drain', 'heal'] as const)
       if (this.#departing(stage, state, partition).length > 0) this.#needed.add(stage);
     for (const id of state.adding ?? [])
-      if (!image.cluster.isUnfenced(id)) sampleOf(this.#stalled, id).add(state);
+      if (!image.cluster.isUnfenced(id)) sampleOf(this.#stalled, `broker ${id}, which is down`).add(state);
+    if (partition.leader === NO_LEADER && isReassigning(partition))
+      sampleOf(this.#stalled, 'a leader to copy from').add(state);
     const isCatchingUp = (id: number): boolean =>
       !partition.isr.includes(id) &&
       brokers.open.has(id) &&
@@ -280,7 +282,7 @@ export class PlacementCheck {
       ),
       ...Array.from(
         this.#stalled,
-        ([id, sample]) => `The reassignment of ${sample.format()} waits for broker ${id}, which is down.`,
+        ([awaited, sample]) => `The reassignment of ${sample.format()} waits for ${awaited}.`,
       ),
     ].map((message) => ({ goal: 'replication', message }));
   }

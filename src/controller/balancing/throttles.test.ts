@@ -43,3 +43,27 @@ test("the balancer leaves an operator's throttles alone, and applies a new rate 
   cluster.runMinutes(1);
   assert.deepEqual(cluster.leftovers, MANUAL);
 });
+
+test("a move of the balancer stays throttled when an operator's throttled reassignment ends", () => {
+  const cluster = manuallyThrottled();
+  cluster.start(3);
+  cluster.setConfig(DRAIN_CONFIG, '2');
+  const before = leaderThrottles(cluster);
+  assert.ok(before.includes(`4:3 ${RATE}=104857600`));
+  cluster.createTopic('other', [[1]]);
+  cluster.reassign('other', 0, [3], 100);
+  cluster.reassign('other', 0, null);
+  assert.deepEqual(leaderThrottles(cluster), before);
+});
+
+test("a default rate that an operator sets during a move replaces the balancer's", () => {
+  const cluster = manuallyThrottled();
+  cluster.setConfig(DRAIN_CONFIG, '1');
+  cluster.runMinutes(1);
+  cluster.setConfig(RATE, '7');
+  assert.deepEqual(leaderThrottles(cluster), [...MANUAL, `4: ${RATE}=7`].sort());
+});
+
+test('a client cannot write the records of moves and throttles', () => {
+  for (const id of [-1, -2]) assert.throws(() => manuallyThrottled().setConfig('x', '{', id), /broker|node/i);
+});

@@ -121,8 +121,10 @@ export class ThrottleSweeper {
       const topic = state.image.topics.byName(config.resourceName);
       return topic !== undefined && state.index.hasReassignmentIn(topic.id) ? [] : config.revert();
     }
-    if (config.owner === 'operator') return hasOperatorReassignment(state) ? [] : config.revert();
-    // An operator may have set the very same rate, so it stays until every reassignment has ended.
+    if (config.owner === 'operator' && hasOperatorReassignment(state)) return [];
+    if (config.original !== null || clusterDefaults(state.image).has(config.name)) return config.revert();
+    // An operator may have set the very same rate, so it stays until every reassignment has ended. The
+    // balancer also inherits the rates of an operator's reassignment, which may have replaced its own.
     const { bytesPerSecond } = configRules.balancer(state.image.configs);
     return state.index.hasReassignments && bytesPerSecond !== null
       ? config.set('balancer', String(bytesPerSecond))
@@ -134,12 +136,12 @@ export class ThrottleSweeper {
 class ThrottleConfig {
   readonly resourceType: number;
   readonly resourceName: string;
+  readonly name: string;
   readonly value: string | null;
   /** Null unless the controller set the current value. */
   readonly owner: Owner | null;
   /** The last value that a client set. */
   readonly original: string | null;
-  readonly #name: string;
   readonly #path: string;
   readonly #journal: ConfigEntries;
 
@@ -148,7 +150,7 @@ class ThrottleConfig {
     const [type, resourceName, name] = path.split('/') as [string, string, string];
     this.resourceType = Number(type);
     this.resourceName = resourceName;
-    this.#name = name;
+    this.name = name;
     this.#path = path;
     this.#journal = journalOf(image);
     this.value = image.configs.of(this.resourceType, resourceName).get(name) ?? null;
@@ -166,7 +168,7 @@ class ThrottleConfig {
 
   #records(value: string | null, entries: Readonly<Record<string, string | null>>): MetadataRecord[] {
     const { resourceType, resourceName } = this;
-    const changes = value === this.value ? [] : [{ resourceType, resourceName, name: this.#name, value }];
+    const changes = value === this.value ? [] : [{ resourceType, resourceName, name: this.name, value }];
     for (const kind of [...OWNERS, 'original']) {
       const [name, entry] = [`${kind}/${this.#path}`, entries[kind] ?? null];
       if (entry !== (this.#journal.get(name) ?? null))
