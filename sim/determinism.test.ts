@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { IS_FULL } from '../test/harness/rounds.ts';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
+import { BALANCER_SCENARIO } from './balancer/balancer-scenario.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import { MIRRORING_SCENARIO } from './mirroring/mirroring-scenario.ts';
@@ -29,6 +30,7 @@ const scenarios: AnyScenarioName[] = [
   SHARE_SCENARIO,
   TIERING_SCENARIO,
   MIRRORING_SCENARIO,
+  BALANCER_SCENARIO,
   AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !(SUBSET_SCENARIOS.test(scenario) || SLOW_SCENARIOS.test(scenario)));
 

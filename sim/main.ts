@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
 import { RACK_LOSS_BROKERS, RACK_LOSS_SCENARIO } from './availability/rack-loss-scenario.ts';
+import { BALANCER_SCENARIO } from './balancer/balancer-scenario.ts';
 import { LIMITS_SCENARIO } from './limits/limits-scenario.ts';
 import { MIRRORING_SCENARIO } from './mirroring/mirroring-scenario.ts';
 import { crashTasks, countOperations, type Shard } from './runner/exhaustive.ts';
@@ -37,6 +38,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${GROUP_SCENARIOS.join(', ')}: consumer groups ("groups" picks one of the others);
                   ${CLUSTER_SCENARIOS.join(', ')}: cluster metadata;
                   ${LIMITS_SCENARIO}: three brokers with corrupt, lost and hung storage, and total outages;
+                  ${BALANCER_SCENARIO}: healing, balancing and maintenance across controller failovers (ignores --nodes and --events);
                   ${MIRRORING_SCENARIO}: one cluster mirrors another, until a promotion or failover (ignores --nodes);
                   ${REPLICATION_SCENARIO}: producers and consumers on replicated partitions;
                   ${REASSIGNMENT_SCENARIO}: replication with partition reassignments;
@@ -118,6 +120,7 @@ function parseScenario(text: string | undefined): AnyScenarioName | undefined {
     ...GROUP_SCENARIOS,
     ...CLUSTER_SCENARIOS,
     LIMITS_SCENARIO,
+    BALANCER_SCENARIO,
     MIRRORING_SCENARIO,
     ...SCENARIOS_WITH_REPLICATION,
   ] as const;

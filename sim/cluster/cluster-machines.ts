@@ -59,6 +59,8 @@ export class ClusterMachines {
   readonly #nodeFaults = new Map<ClusterNode, () => void>();
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
+  /** Nodes that a healthy cluster does not need. */
+  readonly #removed = new Set<ClusterNode>();
   readonly #faultSteps = new Set<() => void>();
   /** Restart the schedules that healing has ended. */
   readonly #endedSchedules: (() => void)[] = [];
@@ -226,6 +228,19 @@ export class ClusterMachines {
     };
   }
 
+  /**
+   * Powers a node off, or keeps it from starting. The cluster counts as healthy without it.
+   * @returns a callback that adds the node
+   */
+  remove(node: ClusterNode): () => void {
+    this.#removed.add(node);
+    const start = this.takeDown(node, 'power');
+    return () => {
+      this.#removed.delete(node);
+      start();
+    };
+  }
+
   /** Deletes a directory while the broker is running. */
   removeDirectory(node: ClusterNode, path: string): void {
     const { tree } = node.machine.disk;
@@ -358,12 +373,11 @@ export class ClusterMachines {
 
   /** Returns the reason the cluster is unhealthy, or null if it is healthy. */
   findHealthProblem(): string | null {
-    const down = this.nodes.find(({ machine }) => machine.state !== 'up');
+    const nodes = this.nodes.filter((node) => !this.#removed.has(node));
+    const down = nodes.find(({ machine }) => machine.state !== 'up');
     if (down !== undefined) return `${down.host} is not up`;
-    for (const { host, image } of this.nodes) {
-      const fenced = this.nodes.find(
-        ({ id, plan }) => plan.isBroker && image?.cluster.isUnfenced(id) !== true,
-      );
+    for (const { host, image } of nodes) {
+      const fenced = nodes.find(({ id, plan }) => plan.isBroker && image?.cluster.isUnfenced(id) !== true);
       if (fenced !== undefined) return `${fenced.host} is fenced in the metadata of ${host}`;
     }
     return null;

@@ -99,6 +99,13 @@ export class ReplicaLog {
     return retained;
   }
 
+  bytesOf(index: number): Buffer {
+    const { file, position, endPosition } = this.#locations[index] as BatchLocation;
+    const bytes = Buffer.alloc(endPosition - position);
+    file.content.read(position, bytes, 0, bytes.length);
+    return bytes;
+  }
+
   /** Corrupts one byte of the records in the batch at `index`. */
   corrupt(index: number, random: Random, nowMs: number): void {
     const { file, position, endPosition } = this.#locations[index] as BatchLocation;

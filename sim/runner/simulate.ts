@@ -1,4 +1,6 @@
 import { Random } from '../../src/base/random.ts';
+import { BalancerRun } from '../balancer/balancer-run.ts';
+import { BALANCER_SCENARIO, drawBalancerScenario } from '../balancer/balancer-scenario.ts';
 import { BrokerRun, type CrashPoint } from '../broker/broker-run.ts';
 import { CompactionRun } from '../broker/compaction-run.ts';
 import { clusterCheckers } from '../checkers/cluster/cluster-checkers.ts';
@@ -56,6 +58,7 @@ export type AnyScenarioName =
   | GroupScenarioName
   | ClusterScenarioName
   | ReplicatedScenarioName
+  | typeof BALANCER_SCENARIO
   | typeof LIMITS_SCENARIO
   | typeof MIRRORING_SCENARIO
   | typeof SHARE_SCENARIO
@@ -134,6 +137,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   if (name === SHARE_SCENARIO) return simulateShareGroup(options, random);
   if (name === TIERING_SCENARIO) return simulateTiering(options, random);
   if (name === MIRRORING_SCENARIO) return simulateMirroring(options, random);
+  if (name === BALANCER_SCENARIO) return simulateBalancer(options, random);
   if (name === LIMITS_SCENARIO) return simulateLimits(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
@@ -340,6 +344,30 @@ async function simulateMirroring(options: SimulationOptions, random: Random): Pr
     ...commonResult(world, options.seed, MIRRORING_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.coverage['copied record'] ?? 0,
+    operations: [],
+  };
+}
+
+async function simulateBalancer(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const scenario = drawBalancerScenario(random.fork());
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: replicationCheckers({
+      isIdempotent: () => true,
+      isLossless: () => true,
+      areOffsetsLossless: true,
+      hasElr: scenario.hasElr,
+    }),
+  });
+  world.note(`scenario ${JSON.stringify(scenario)}`);
+  await world.run(() => new BalancerRun(world, scenario).run());
+  return {
+    ...commonResult(world, options.seed, BALANCER_SCENARIO),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('observed') ?? 0,
     operations: [],
   };
 }

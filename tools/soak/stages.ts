@@ -25,6 +25,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   'share-groups': 1000,
   tiering: 1000,
   mirroring: 1000,
+  balancer: 1000,
   availability: 500,
   'default-timeouts': 250,
   'rack-loss': 40,
