@@ -1,6 +1,11 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
-import { alterConfigsPerResource, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
+import {
+  alterConfigsPerResource,
+  ConfigOperation,
+  type ResourceChanges,
+  ResourceType,
+} from '../../src/client/admin/configs.ts';
 import { unregisterBroker } from '../../src/client/admin/quorum-admin.ts';
 import { ALTER_REASSIGNMENTS } from '../../src/client/admin/reassignments.ts';
 import { ClientError, responseError } from '../../src/client/client-error.ts';
@@ -86,7 +91,7 @@ export class BalancerOperator {
     );
   }
 
-  #set(type: ResourceType, resource: string, names: readonly string[], value: string): void {
+  #set(type: ResourceChanges['type'], resource: string, names: readonly string[], value: string): void {
     const changes = names.map((name) => ({ name, operation: ConfigOperation.SET, value }));
     const request = alterConfigsPerResource(this.#admin, [{ type, name: resource, changes }]);
     void this.#track(`sets ${names.join()} of '${resource}' to '${value}'`, request);

@@ -153,7 +153,7 @@ export class BalancerRun {
     this.#world.cover('move inherited by a new controller', this.#monitor.moves.balancerMoves.size);
   }
 
-  /** No other node stops until the broker is fenced, so it never has the only complete copy of a partition. */
+  /** No other node stops until the broker is fenced, so it never has the only complete replica. */
   async #destroyBroker(): Promise<void> {
     const [machines, monitor] = [this.#machines, this.#monitor];
     const isDegraded = ({ isr, target }: PartitionView): boolean => isr.length < target.length;
@@ -233,7 +233,11 @@ export class BalancerRun {
 
   #findMisplacement(): string | null {
     const node = this.#withSmallDisk;
-    const small = node && { id: node.id, usedShare: 1 - node.machine.disk.freeBytes('/') / SMALL_DISK_BYTES };
+    const small = node && {
+      id: node.id,
+      totalBytes: SMALL_DISK_BYTES,
+      usedShare: 1 - node.machine.disk.freeBytes('/') / SMALL_DISK_BYTES,
+    };
     const sizeBytes = ({ name, leader }: PartitionView): number => {
       const { disk } = (this.#machines.nodes.find(({ id }) => id === leader) as ClusterNode).machine;
       const segment = disk.tree.find(`${DATA_DIRECTORY}/${name}/${'0'.repeat(20)}.log`);

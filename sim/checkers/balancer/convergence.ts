@@ -6,14 +6,15 @@ export const LEADS_LAST = 'a broker in maintenance leads nothing that another br
 
 /** The balancer's default. */
 export const MAX_DISK_SHARE = 0.8;
-/** A smaller replica need not be moved to relieve a disk. */
-const MIN_RELIEF_BYTES = 50_000;
+const RELIEVED_DISK_SHARE = 0.7;
+/** A replica that is a smaller share of the excess need not be moved to relieve a disk. */
+const MIN_RELIEF_SHARE = 0.11;
 
 /** Measured on the disks. */
 export interface DiskFacts {
   readonly sizeBytes: (partition: PartitionView) => number;
   /** The only broker whose disk is limited, if any. */
-  readonly small: { readonly id: number; readonly usedShare: number } | null;
+  readonly small: { readonly id: number; readonly usedShare: number; readonly totalBytes: number } | null;
 }
 
 export function findMaintenanceLeader(view: ClusterView): string | null {
@@ -38,6 +39,10 @@ export function findMisplacement(
   if (!view.isAuto) return null;
   const { small, sizeBytes } = disks;
   const roomy = open.filter((id) => id !== small?.id);
+  const minReliefBytes =
+    small !== null && small.usedShare > MAX_DISK_SHARE
+      ? MIN_RELIEF_SHARE * (small.usedShare - RELIEVED_DISK_SHARE) * small.totalBytes
+      : Infinity;
   const bytesOf = (id: number): number =>
     view.partitions.reduce((sum, each) => sum + (each.replicas.includes(id) ? sizeBytes(each) : 0), 0);
   const meanBytes = open.reduce((sum, id) => sum + bytesOf(id), 0) / open.length;
@@ -54,8 +59,7 @@ export function findMisplacement(
     if (peers(to) > peers(from)) return null;
     if (peers(to) === 0 && peers(from) > 0) return 'add a rack';
     const size = sizeBytes(partition);
-    if (from === small?.id && small.usedShare > MAX_DISK_SHARE && size > MIN_RELIEF_BYTES)
-      return 'relieve a disk';
+    if (from === small?.id && size > minReliefBytes) return 'relieve a disk';
     if (size > tolerance && bytesOf(from) - bytesOf(to) > size + tolerance) return 'even out the bytes';
     return toleranceBytes === null && countOf(from) - countOf(to) > 2 ? 'even out the replicas' : null;
   };
