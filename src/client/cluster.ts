@@ -144,9 +144,8 @@ export class Cluster {
       done(new ClientError('CLOSED', 'the client is closed'));
     } else if (target === 'any') {
       const timeoutMs = options.timeoutMs ?? this.requestTimeoutMs;
-      const deadlineMs = this.ports.clock.monotonicMs() + timeoutMs;
       this.#sendToAny(
-        new AddressSearch(this.#candidateAddresses(), deadlineMs),
+        new AddressSearch(this.#candidateAddresses(), this.ports.clock.monotonicMs(), timeoutMs),
         call,
         buildRequest,
         options,
@@ -308,8 +307,12 @@ export class Cluster {
   #verifierFor(address: Address): PeerVerifier | undefined {
     if (this.#bootstrap.map(keyOf).includes(keyOf(address))) return undefined;
     const sendToBootstrap: Send = (call, buildRequest, done) => {
-      const deadlineMs = this.ports.clock.monotonicMs() + this.requestTimeoutMs;
-      this.#sendToAny(new AddressSearch([...this.#bootstrap], deadlineMs), call, buildRequest, {}, done);
+      const search = new AddressSearch(
+        [...this.#bootstrap],
+        this.ports.clock.monotonicMs(),
+        this.requestTimeoutMs,
+      );
+      this.#sendToAny(search, call, buildRequest, {}, done);
     };
     return (send, done) =>
       this.#fetchClusterId(send, (actual) => {
@@ -348,12 +351,14 @@ class AddressSearch {
   readonly deadlineMs: number;
   #currentRound: Address[];
   #nextRound: Address[] = [];
-  #readyTimeoutMs = INITIAL_READY_TIMEOUT_MS;
+  #readyTimeoutMs: number;
 
   /** @param addresses must not be empty. */
-  constructor(addresses: Address[], deadlineMs: number) {
+  constructor(addresses: Address[], nowMs: number, timeoutMs: number) {
     this.#currentRound = addresses;
-    this.deadlineMs = deadlineMs;
+    this.deadlineMs = nowMs + timeoutMs;
+    // A silent address must not use up a short timeout.
+    this.#readyTimeoutMs = Math.min(INITIAL_READY_TIMEOUT_MS, Math.ceil(timeoutMs / 2));
   }
 
   get isExhausted(): boolean {

@@ -137,7 +137,8 @@ export class PlacementSurvey {
     );
     const usage = full.map(({ id, diskPercent }) => `broker ${id} (${diskPercent}%)`).join(', ');
     return (
-      full.length > 0 && `Disk usage is too high on ${usage}. No move relieves it; add space or brokers.`
+      full.length > 0 &&
+      `Disk usage is too high on ${usage}. No large replica can move; add space or brokers.`
     );
   }
 

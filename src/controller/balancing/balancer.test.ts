@@ -3,6 +3,10 @@ import { test } from 'node:test';
 import { DRAIN_CONFIG, MAINTENANCE_CONFIG } from '../../placement/balancer-status.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { BalancerHarness, striped } from '../testing/balancer-harness.ts';
+import { workerOf } from '../testing/controller-harness.ts';
+import { UNASSIGNED_DIRECTORY } from '../../metadata/cluster/directory-id.ts';
+import { metadataRecord } from '../../metadata/metadata-record.ts';
+import { NO_PARTITION_CHANGE } from '../../metadata/topics/partition-registration.ts';
 
 const BALANCED = '123 234 134 124';
 
@@ -189,4 +193,34 @@ test('canceling a move ends the drain instead of starting a fight', () => {
   cluster.reassign('t', 0, null);
   cluster.runMinutes(2);
   assert.deepEqual([cluster.replicasOf('t'), cluster.status.draining, cluster.leftovers], ['2', [], []]);
+});
+
+test('one lost worker does not count as a lost machine, and its replicas stay on its machine', () => {
+  const cluster = new BalancerHarness('auto', []);
+  for (const id of [1, 2, 101, 102]) cluster.start(id, { worker: workerOf(id, 2) });
+  cluster.createTopic('t', [[1, 102]]);
+  cluster.running.delete(102);
+  cluster.runMinutes(17);
+  assert.equal(cluster.replicasOf('t'), '12');
+});
+
+test('replicas that another controller placed on one machine are separated', () => {
+  const cluster = new BalancerHarness('auto', []);
+  for (const id of [1, 101, 2]) cluster.start(id, { worker: workerOf(id, 2) });
+  cluster.createTopic('t', [[1, 2]]);
+  const topicId = cluster.controller.image.topics.byName('t')?.id ?? '';
+  const directories = [UNASSIGNED_DIRECTORY, UNASSIGNED_DIRECTORY];
+  const change = {
+    ...NO_PARTITION_CHANGE,
+    topicId,
+    partitionId: 0,
+    replicas: [1, 101],
+    isr: [1, 101],
+    directories,
+  };
+  cluster.append([metadataRecord('PartitionChangeRecord', change, 2)]);
+  cluster.runMinutes(2);
+  assert.equal(cluster.status.proposed[0]?.reason, 'two replicas share a machine');
+  cluster.runMinutes(5);
+  assert.equal(cluster.replicasOf('t'), '12');
 });

@@ -80,8 +80,7 @@ export class BrokerWatch {
         if (isOverdue) withStableDirectories.add(id);
       }
     }
-    const isOutage =
-      3 * countMachines(image.cluster, [...down, ...lost]) > countMachines(image.cluster, members);
+    const isOutage = downShare(image.cluster, members, [...down, ...lost]) > 1 / 3;
     const absent = [...lost, ...stopped];
     return { open, maintenance, draining, down, lost, absent, withStableDirectories, isOutage };
   }
@@ -106,6 +105,9 @@ export function isInLostDirectory(
   );
 }
 
-function countMachines(cluster: ClusterImage, brokerIds: readonly number[]): number {
-  return new Set(brokerIds.map((id) => machineOf(cluster, id))).size;
+/** Every machine has the same weight, which its workers share. */
+function downShare(cluster: ClusterImage, members: readonly number[], down: readonly number[]): number {
+  const machines = [...Map.groupBy(members, (id) => machineOf(cluster, id)).values()];
+  const shares = machines.map((workers) => workers.filter((id) => down.includes(id)).length / workers.length);
+  return shares.reduce((sum, share) => sum + share, 0) / machines.length;
 }

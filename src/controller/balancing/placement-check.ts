@@ -44,7 +44,7 @@ const STAGE_GOALS: Readonly<Record<'repair' | 'balance', readonly Goal[]>> = {
 };
 
 const OBSTACLES = {
-  machines: 'no other machine is available; add a broker',
+  machines: 'no other machine is available; add or start a broker, or end a cordon or maintenance',
   'disk-space': 'no other broker has enough free disk space',
   leaderless: 'there is no leader to copy from',
   operator: "an operator's reassignment is in progress",
