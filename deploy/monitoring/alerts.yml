@@ -208,6 +208,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} leads partitions that may have lost records which their backup still has. Run odradek cluster health.'
+      - alert: OdradekLongMaintenance
+        expr: max by (job) (odradek_maintenance_broker_count) > 0
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: 'A node is still in maintenance, which blocks balancing and other restarts. Run odradek cluster maintenance status.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

@@ -8,6 +8,10 @@ import {
   NodeMaintenance,
 } from '../../src/client/admin/maintenance/node-maintenance.ts';
 import { brokersInMaintenance } from '../../src/controller/balancing/broker-lists.ts';
+import {
+  ControllerRegistrationRequest,
+  ControllerRegistrationResponse,
+} from '../../src/protocol/messages/controller-registration.ts';
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
@@ -144,4 +148,63 @@ test("a broker without the client's listener does not pass for a dedicated contr
   cluster.clientOptions.bootstrap = ['n1:9095'];
   const { obstacles } = await cluster.wait(node(cluster, 2).enter(BRIEF));
   assert.match(obstacles[0]?.message ?? '', /lacks this listener/);
+});
+
+test('a node that waits for a broken one does not block its restart', async () => {
+  const cluster = await VirtualBrokers.start(SETTINGS);
+  await cluster.createTopic('t', STRIPED);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+  const waiting = node(cluster, 2).enter(PATIENT);
+  await cluster.waitUntil('node 2 is queued', () => brokersInMaintenance(cluster.image).includes(2));
+  await cluster.stopNode(1);
+  await cluster.wait(node(cluster, 1).leaveImmediately());
+  assert.equal(await codes(cluster, node(cluster, 1).enter({ waitMs: 15_000 })), '');
+  await cluster.wait(node(cluster, 1).leaveImmediately());
+  await cluster.runFor(3_000);
+  assert.deepEqual(brokersInMaintenance(cluster.image), [], 'node 2 must not queue again yet');
+  await cluster.startNode(1);
+  assert.equal(await codes(cluster, waiting), '');
+});
+
+test('an interrupted entry fails even if its last check passes', async () => {
+  const cluster = await VirtualBrokers.start(SETTINGS);
+  const interrupt = new AbortController();
+  const entered = node(cluster, 1).enter({ ...PATIENT, signal: interrupt.signal });
+  await cluster.waitUntil('node 1 is listed', () => brokersInMaintenance(cluster.image).includes(1));
+  interrupt.abort();
+  assert.equal(await codes(cluster, entered), 'interrupted');
+  assert.deepEqual(brokersInMaintenance(cluster.image), []);
+});
+
+test('topics that are deleted during the check do not fail it', async () => {
+  const cluster = await VirtualBrokers.start(SETTINGS);
+  const names = Array.from({ length: 15 }, (_, i) => `t${i}`);
+  for (const name of names) await cluster.createTopic(name, [[2, 3, 1]]);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+  const admin = new Admin(cluster.clientPorts, cluster.clientOptions);
+  const contact = admin.contact.bind(admin);
+  admin.contact = async (...request) => {
+    const response = await contact(...request);
+    await cluster.admin.deleteTopics([names.pop() ?? assert.fail()]);
+    await new Promise<void>((resolve) => cluster.clock.schedule(cluster.nowMs + 100, resolve));
+    return response;
+  };
+  const client = { admin, clock: cluster.clock, bootstrapsFromControllers: false };
+  assert.equal(await codes(cluster, new NodeMaintenance(client, 1).check()), '');
+});
+
+test('a voter that registers like a Kafka controller causes a warning', async () => {
+  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [7, 8, 9] });
+  assert.deepEqual((await cluster.wait(node(cluster, 1).enter(PATIENT))).warnings, []);
+  const { id } = await cluster.activeController();
+  const controllerId = id === 7 ? 8 : 7;
+  await cluster.stopNode(controllerId);
+  const client = await cluster.connect(id, 9093);
+  const api = { request: ControllerRegistrationRequest, response: ControllerRegistrationResponse };
+  const features = [{ name: 'metadata.version', minSupportedVersion: 7, maxSupportedVersion: 100 }];
+  const identity = { controllerId, incarnationId: 'a2Fma2EtY29udHJvbGxlcg' };
+  await cluster.wait(client.call(api, 0, { ...identity, features, listeners: [], zkMigrationReady: false }));
+  assert.deepEqual((await cluster.wait(node(cluster, 1).check())).warnings, [
+    `voter ${controllerId} runs Kafka or an earlier release, and ignores maintenance if it becomes active`,
+  ]);
 });

@@ -128,7 +128,7 @@ resources:
 updateStrategy: RollingUpdate
 
 # How long a terminating pod waits until it is safe to stop; see "Restarts" in the Kubernetes guide. It is
-# added to the grace period. With 0, pods do not use maintenance.
+# added to the grace period. With 0, pods do not use maintenance, and upgrades do not require ready pods.
 maintenanceWaitSeconds: 120
 # Covers a controlled shutdown, which can take 5 minutes, and flushing the logs.
 terminationGracePeriodSeconds: 360

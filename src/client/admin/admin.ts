@@ -197,9 +197,10 @@ export class Admin {
     call: Call<Request, Response>,
     buildRequest: (version: number) => Request,
     target: Target = 'any',
+    { retries = true }: { readonly retries?: boolean } = {},
   ): Promise<Response> {
     const cluster = this.#cluster;
-    return this.#withRetries((done: Done<Response>) => {
+    return withRetries(cluster, retries ? this.#timeoutMs : 0, (done: Done<Response>) => {
       const send = () => cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, done);
       // An unknown broker's address must be looked up first.
       if (target === 'any' || cluster.metadata.brokers.has(target)) send();

@@ -44,7 +44,8 @@ export async function describeBrokers(
     includeFencedBrokers: version >= 2,
     includeWorkers: true,
   });
-  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest, target);
+  // A target may be stopping, in which case the caller picks another.
+  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest, target, { retries: target === 'any' });
   const { errorCode, errorMessage, brokers } = response;
   if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode, errorMessage);
   const described = brokers

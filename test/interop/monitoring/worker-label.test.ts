@@ -77,6 +77,7 @@ const SERIES: readonly [name: string, labelSets: readonly string[], values: stri
   ['odradek_backup_interval_seconds', [TWO_1], '600x240'],
   ['odradek_backup_kept_versions', [ONE], '0x240'],
   ['odradek_backup_kept_versions', [TWO_1], '1x240'],
+  ['odradek_maintenance_broker_count', [ONE], '1x1500'],
   ['odradek_remote_cache_used_bytes', BROKERS, '7x240'],
   [
     'kafka_server_brokertopicmetrics_remotecopylagbytes',
@@ -140,6 +141,10 @@ test("alerts and panels report a node's shared resources once, and a worker's ow
         'count by (alertname, instance, worker, path, mirror) (ALERTS{alertstate="firing"})',
         Object.fromEntries(firing),
       ),
+      {
+        ...expectation('count(ALERTS{alertname="OdradekLongMaintenance",alertstate="firing"})', { '': 1 }),
+        eval_time: '125m',
+      },
       ...Object.entries(PANELS).map(([title, samples]) =>
         expectation(queries.find(([each]) => each === title)?.[1] ?? assert.fail(title), samples),
       ),

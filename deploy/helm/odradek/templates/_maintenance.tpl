@@ -3,6 +3,28 @@
 {{ dig "maintenanceWaitSeconds" 120 .Values.AsMap | int }}
 {{- end -}}
 
+{{/* An upgrade that keeps this checksum starts no rollout. */}}
+{{- define "odradek.rolloutChecksum" -}}
+{{ list .Chart.Version (omit .Values.AsMap "replicas") | toJson | sha256sum }}
+{{- end -}}
+
+{{/*
+Rejects a rollout while a pod is down, because Kubernetes would terminate a healthy pod first, and its hook can
+only delay that. A rollout that is stuck on its first pod may be replaced, since the next starts with that pod.
+*/}}
+{{- define "odradek.validateRollout" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "odradek.name" .) -}}
+  {{- $isChanged := ne (dig "annotations" "checksum/rollout" "" .metadata) (include "odradek.rolloutChecksum" $) -}}
+  {{- $ready := int .status.readyReplicas -}}
+  {{- $down := sub .spec.replicas $ready -}}
+  {{- $isRolling := and (eq .spec.updateStrategy.type "RollingUpdate") (ne (toString .status.currentRevision) (toString .status.updateRevision)) -}}
+  {{- $isStuckOnFirst := and $isRolling (eq (int .status.updatedReplicas) 1) (eq $down 1) -}}
+  {{- if and $isChanged (eq $.Values.updateStrategy "RollingUpdate") (gt $ready 0) (gt $down 0) (not $isStuckOnFirst) -}}
+    {{- fail (printf "only %d of %d pods are ready, so a rollout could take partitions below min.insync.replicas. If this upgrade repairs the others, add `--set updateStrategy=OnDelete`, delete those pods, and once they are ready, upgrade with `--set updateStrategy=RollingUpdate`" $ready (int .spec.replicas)) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The client properties with which a node connects to the others, except for its password, as YAML. */}}
 {{- define "odradek.clientSecurity" -}}
 security.protocol: {{ include "odradek.protocol" . }}
@@ -58,7 +80,9 @@ END
 {{- end }}
 odradek start "$@" &
 node=$!
-trap 'kill $node' TERM INT HUP
+trap 'kill $node' TERM INT
+# The node ignores SIGHUP too.
+trap '' HUP
 : > /tmp/leave.pid
 if [ -e $marker ]; then
   # Job control gives the loop a process group, which the hook can signal.

@@ -3,12 +3,17 @@
 {{- include "odradek.validateUpgrade" . }}
 {{- $prepares := include "odradek.prepareSettings" . }}
 {{- $maintenanceWait := include "odradek.maintenanceWait" . | int }}
+{{- if $maintenanceWait }}{{ include "odradek.validateRollout" . }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "odradek.name" . }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "odradek.labels" . | nindent 4 }}
+  {{- if $maintenanceWait }}
+  annotations:
+    checksum/rollout: {{ include "odradek.rolloutChecksum" . | quote }}
+  {{- end }}
 spec:
   serviceName: {{ include "odradek.name" . }}-nodes
   replicas: {{ .Values.replicas }}

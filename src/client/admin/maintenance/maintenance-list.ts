@@ -114,6 +114,7 @@ async function alterList(
     ALTER_CONFIGS,
     () => ({ resources, validateOnly: false }),
     target,
+    { retries: false },
   );
   for (const { errorCode, errorMessage } of responses)
     if (errorCode !== ErrorCode.NONE)

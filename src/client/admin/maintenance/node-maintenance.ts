@@ -105,25 +105,34 @@ export class NodeMaintenance {
     );
   }
 
-  /** Waits until the node is safe to stop. Otherwise withdraws its entry, which would block others. */
+  /**
+   * Waits until the node is safe to stop. Otherwise withdraws its entry, which would block others. While it
+   * waits for another node to recover, it gives up its turn, because that node may need a restart.
+   */
   async enter(options: WaitOptions): Promise<MaintenanceReport> {
     let ownsEntry = false;
     const obstacles = await this.#poll(options, async () => {
       const wasListed = this.#inMaintenance;
       const state = await this.#refresh();
-      if (!this.#needsEntry(state)) return await this.#stopObstacles(state);
+      if (!this.#needsEntry(state)) {
+        const remaining = await this.#stopObstacles(state);
+        const isLast = state.queue.at(-1)?.nodeId === this.#node.nodeId;
+        if (ownsEntry && this.#inMaintenance && !isLast && remaining.some(awaitsRecovery))
+          ownsEntry = (await this.#remove()).length > 0;
+        return remaining;
+      }
       if (wasListed && !this.#inMaintenance)
         throw new BrokerError('REFUSED', `another client took node ${this.#node.nodeId} out of maintenance`);
-      if (this.#allowsUnavailable) await this.#requireVisibleRoles();
-      else {
-        const permanent = permanentObstacles(this.#node, await this.#snapshot(state));
-        if (permanent.length > 0) return permanent;
-      }
+      const blocking = (await this.#stopObstacles(state)).filter(
+        (each) => isPermanent(each) || awaitsRecovery(each),
+      );
+      if (blocking.length > 0) return blocking;
       // A request that fails may still take effect.
       ownsEntry ||= !this.#inMaintenance;
       await addToList(this.#client.admin, state.list, this.#ids);
       return await this.#stopObstacles(await this.#refresh());
     });
+    if (options.signal?.aborted) obstacles.push({ code: 'interrupted', message: 'the wait was interrupted' });
     if (obstacles.length > 0 && ownsEntry) obstacles.push(...(await this.#remove()));
     return this.#report(obstacles);
   }
@@ -273,6 +282,10 @@ export class NodeMaintenance {
   #report(obstacles: readonly Obstacle[]): MaintenanceReport {
     return { ...this.#node, inMaintenance: this.#inMaintenance, obstacles, warnings: this.#warnings };
   }
+}
+
+function awaitsRecovery({ code }: Obstacle): boolean {
+  return code === 'min_isr' || code === 'quorum';
 }
 
 function nodeOf(id: number, brokers: readonly BrokerDescription[]): MaintenanceNode {

@@ -128,12 +128,14 @@ async function partitionsSeenBy(
   });
   // Each broker can have its own default, and any replica may become the leader.
   const minIsrs = await fetchMinIsrs(admin, source, [...new Set(hosted.map(({ topic }) => topic))]);
-  return hosted.map((partition) => ({
-    ...partition,
-    minIsr: partition.replicas.includes(source) ? (minIsrs.get(partition.topic) ?? Infinity) : 1,
-  }));
+  return hosted.flatMap((partition) => {
+    const minIsr = minIsrs.get(partition.topic);
+    if (minIsr === undefined) return [];
+    return { ...partition, minIsr: partition.replicas.includes(source) ? minIsr : 1 };
+  });
 }
 
+/** Omits the topics that have been deleted. */
 async function fetchMinIsrs(
   admin: Admin,
   source: number,
@@ -148,6 +150,7 @@ async function fetchMinIsrs(
     }));
     const { results } = await admin.contact(source, DESCRIBE_CONFIGS, { resources }, ONE_ATTEMPT);
     for (const { resourceName, errorCode, errorMessage, configs } of results) {
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
       if (errorCode !== ErrorCode.NONE)
         throw responseError(`describe configs of topic ${resourceName}`, errorCode, errorMessage);
       minIsrs.set(resourceName, Number(configs[0]?.value ?? Infinity));

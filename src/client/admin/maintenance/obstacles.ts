@@ -14,7 +14,8 @@ export interface Obstacle {
     | 'quorum'
     | 'not_running'
     | 'out_of_sync'
-    | 'check_failed';
+    | 'check_failed'
+    | 'interrupted';
   readonly message: string;
 }
 

@@ -47,6 +47,11 @@ export class PodRunner {
     this.container.start({ ...(await this.#containerSpec(pod, broker)), readinessPath });
     await this.container.waitUntilReady();
     assert.ok(await this.container.probe(broker.livenessProbe.httpGet.path));
+    await this.reportReady();
+  }
+
+  async reportReady(): Promise<void> {
+    await this.pod();
     const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     await this.#api.request('PATCH', `${this.#path}/status`, { status });
   }

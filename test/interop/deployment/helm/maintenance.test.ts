@@ -4,7 +4,7 @@ import { Cli, controllerCli } from '../../../harness/clients/cli.ts';
 import { AcknowledgedLoad } from '../../../harness/cluster/acknowledged-load.ts';
 import { retryUntilPasses } from '../../../harness/wait.ts';
 import { isolatedTest } from '../containers.ts';
-import { NAME, POD_DOMAIN } from './charts.ts';
+import { NAME, NAMESPACE, POD_DOMAIN } from './charts.ts';
 import { Cluster } from './cluster.ts';
 import { CONTROL_PLANE_TOOLS } from './control-plane.ts';
 
@@ -20,7 +20,9 @@ isolatedTest(
     await cluster.deploy({});
     await Promise.all(cluster.pods.slice(0, 3).map((pod) => pod.start()));
     const cli = new Cli(`${FIRST_HOST}:9092`);
+    await cluster.firstPod.container.exec(['bash', '-c', 'kill -HUP 1']);
     await rollDuringOutage(t, cluster, cli);
+    assert.ok(cluster.firstPod.container.isRunning, 'SIGHUP must not stop a node');
 
     await cli.text(['cluster', 'maintenance', 'enter', '1']);
     await cluster.api.request('DELETE', `pods/${NAME}-1`);
@@ -49,6 +51,38 @@ isolatedTest(
   },
 );
 
+isolatedTest('an upgrade during an outage restarts the broken pod first', CONTROL_PLANE_TOOLS, async (t) => {
+  const cluster = await Cluster.start(t);
+  const { api, pods } = cluster;
+  const [first = assert.fail(), broken = assert.fail(), last = assert.fail()] = pods;
+  const path = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${NAME}`;
+  const waitForStatus = (status: object): Promise<void> =>
+    retryUntilPasses(
+      async () => assert.partialDeepStrictEqual(await api.request('GET', path), { status }),
+      WAIT,
+    );
+  await cluster.deploy({});
+  await Promise.all([first.reportReady(), last.reportReady()]);
+  await waitForStatus({ readyReplicas: 2 });
+  const repair = { image: { tag: 'repaired' } };
+  await assert.rejects(cluster.deploy(repair), /only 2 of 3 pods are ready/);
+  for (const replicas of [4, 3]) await cluster.deploy({ replicas });
+
+  await cluster.deploy({ ...repair, updateStrategy: 'OnDelete' });
+  await api.request('DELETE', `pods/${NAME}-1?gracePeriodSeconds=0`);
+  assert.equal((await broken.pod()).spec.containers[0].image, 'odradek:repaired');
+  await assert.rejects(cluster.deploy({ updateStrategy: 'RollingUpdate' }), /only 2 of 3/);
+  await broken.reportReady();
+  await waitForStatus({ readyReplicas: 3 });
+  assert.equal((await last.pod()).metadata.deletionTimestamp, undefined);
+
+  await cluster.deploy({ image: { tag: 'typo' }, updateStrategy: 'RollingUpdate' });
+  await retryUntilPasses(async () => assert.ok((await last.pod()).metadata.deletionTimestamp), WAIT);
+  await api.request('DELETE', `pods/${NAME}-2?gracePeriodSeconds=0`);
+  await waitForStatus({ readyReplicas: 2, updatedReplicas: 1 });
+  await cluster.deploy(repair);
+});
+
 async function rollDuringOutage(t: TestContext, cluster: Cluster, cli: Cli): Promise<void> {
   const [, evicted = assert.fail(), rolled = assert.fail()] = cluster.pods;
   await cli.text(['topics', 'create', 'load', '--partitions', '3']);
@@ -56,9 +90,10 @@ async function rollDuringOutage(t: TestContext, cluster: Cluster, cli: Cli): Pro
   assert.match(await evicted.terminate(), /Node 1 is safe to stop/);
   assert.match(await cli.text(STATUS), /No node/, 'a pod that never returns must be healed');
 
-  await cluster.deploy({ podAnnotations: { revision: '2' } });
+  await cluster.api.run('kubectl', ['rollout', 'restart', `statefulset/${NAME}`]);
   const terminated = rolled.terminate();
-  await retryUntilPasses(async () => assert.match(await cli.text(STATUS), /Node 2/), WAIT);
+  await retryUntilPasses(() => rolled.container.exec(['test', '-e', '/var/lib/odradek/.maintenance']), WAIT);
+  await assert.rejects(cli.text([...STATUS, '2']), /not safe to stop/);
   const load = new AcknowledgedLoad({ bootstrap: cli.bootstrap, topic: 'load', partitions: 3 });
   t.after(() => load.close());
   await load.waitForMore(10);
