@@ -59,7 +59,10 @@ test('a drain reports a lost rack, lasts until a rebalance, and is optional for 
   const avoiding = await api.ok(ReassignmentPlan, 'POST /topics/t/reassignment/plan', { brokers: [1, 2, 3] });
   assert.deepEqual(avoiding.partitions, []);
   assert.match(String(avoiding.warnings), lostRack);
-  assert.match(await run('cluster rebalance --yes'), /Broker 3 was drained\. .* ends its drain/);
+  assert.match(
+    await run('cluster rebalance --yes'),
+    /Broker 3 was drained\. .* ends its drain\.\nEnded the drain of broker 3/,
+  );
   assert.deepEqual(await drains(), []);
 
   await api.fails(/^400 .*Broker 9 is not registered/, 'POST /cluster/drain', { brokers: [9] });
@@ -85,7 +88,7 @@ test('a drain reports a lost rack, lasts until a rebalance, and is optional for 
   assert.match(await run('topics reassign --status'), /t:0 waits for broker 3, which is down/);
 });
 
-test('a journaled throttle survives a concurrent --status, and a resumed command removes it without the journal', async (t) => {
+test('a journaled throttle survives a concurrent --status, and a command without the journal restores and reports it', async (t) => {
   const cluster = await NodeCluster.prepare(t, {
     voters: 'configured',
     nodes: [1, 2, 3].map((id) => ({ id, roles: 'broker,controller', program: ODRADEK_NODE })),
@@ -123,6 +126,11 @@ test('a journaled throttle survives a concurrent --status, and a resumed command
   assert.match(await run('configs describe broker 2'), /throttled/);
 
   const withoutHome = runner(cluster, { XDG_CONFIG_HOME: cluster.node(1).propertiesFile });
-  assert.match(await withoutHome('cluster rebalance --throttle 1GB'), /removed the throttle\./);
+  assert.match(
+    await withoutHome('cluster rebalance --throttle 1GB'),
+    /restored the previous throttle configs\.\nReplication is throttled by configs that this command did not set/,
+  );
+  assert.match(await run('configs describe broker 2'), /throttled\.rate +1 /);
+  assert.match(await run('topics reassign --status'), /removed the throttle\./);
   assert.equal(await run('topics reassign --remove-throttle --dry-run'), 'Replication is not throttled.\n');
 });

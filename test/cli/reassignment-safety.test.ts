@@ -58,6 +58,18 @@ test('reassign cancels nothing in a dry run, waits for an earlier reassignment, 
   await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));
 });
 
+test('canceling a decommission reports the end of its drain, and a rebalance elects no broker in maintenance', async (t) => {
+  const { cli } = await start(t);
+  const notes = async (line: string): Promise<string> =>
+    (await cli.call(line.split(' '), { expectCodes: [0] })).stderr;
+  await notes('cluster decommission 3 --yes --throttle 1 --no-wait');
+  assert.match(await cli.text(['cluster', 'balancer']), /The loads assume that 1 reassignment will complete/);
+  assert.match(await notes('topics reassign --cancel'), /^Ended the drain of broker 3/);
+  await notes('topics create wide -p 3 -r 3');
+  await notes('cluster maintenance enter 2');
+  assert.doesNotMatch(await notes('cluster rebalance --yes'), /Could not elect/);
+});
+
 test('unregistering the broker with the only replica of a partition requires --force', async (t) => {
   const { cluster, cli } = await start(t);
   await cluster.nodes[2]?.stop();

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { fetchAssignments } from '../../src/client/admin/assignments.ts';
+import { fetchStableAssignments } from '../../src/client/admin/assignments.ts';
+import { changeBrokerList } from '../../src/client/admin/balancer-admin.ts';
 import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
@@ -11,7 +12,7 @@ import {
   type PlanRequest,
   planReassignments,
 } from '../../src/client/admin/reassignment-plan.ts';
-import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { alterReassignments, listOngoingReassignments } from '../../src/client/admin/reassignments.ts';
 import { responseError } from '../../src/client/client-error.ts';
 import { DRAIN_CONFIG, MAINTENANCE_CONFIG } from '../../src/placement/balancer-status.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
@@ -21,7 +22,7 @@ async function plan(cluster: VirtualBrokers, request: Partial<PlanRequest> = {})
   const state = await cluster.wait(
     describePlanningState(admin, clock, await cluster.wait(describeBrokers(admin))),
   );
-  const partitions = await cluster.wait(fetchAssignments(admin, null));
+  const partitions = await cluster.wait(fetchStableAssignments(admin, clock, null));
   return planReassignments(state, partitions, { scope: 'cluster', leaving: [], ...request });
 }
 
@@ -85,6 +86,42 @@ test('a broker in maintenance or in an unfinished drain receives nothing, and he
     findings.map(({ severity, code }) => `${severity} ${code}`),
     ['warning broker_in_maintenance', 'warning placement_goal_unmet'],
   );
+});
+
+test('moves that start or complete while the assignments are read do not raise a replication factor', async () => {
+  const cluster = await VirtualBrokers.start();
+  const { admin, clock } = cluster;
+  await cluster.createTopic(
+    't',
+    Array.from({ length: 60 }, () => [1, 3]),
+  );
+  await cluster.wait(changeBrokerList(admin, DRAIN_CONFIG, 'add', [3]));
+  while ((await cluster.wait(listOngoingReassignments(admin))).length === 0) await cluster.runFor(5);
+  // Slow metadata requests let the drain advance between the listings.
+  const describe = admin.describeTopics.bind(admin);
+  const delay = () =>
+    new Promise<void>((resolve) => {
+      clock.schedule(clock.monotonicMs() + 30, resolve);
+    });
+  admin.describeTopics = (names) =>
+    delay()
+      .then(() => describe(names))
+      .finally(delay);
+  for (let isDraining = true; isDraining; ) {
+    const partitions = await cluster.wait(fetchStableAssignments(admin, clock, null));
+    assert.deepEqual(
+      partitions.filter(({ replicas }) => replicas.length !== 2),
+      [],
+    );
+    isDraining = partitions.some(({ replicas }) => replicas.includes(3));
+  }
+});
+
+test('health does not take a dedicated controller in maintenance for a broker', async () => {
+  const cluster = await VirtualBrokers.start();
+  await configure(cluster, MAINTENANCE_CONFIG, '9');
+  const [finding] = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.deepEqual([finding?.message, finding?.brokers], ['Node 9 is in maintenance.', undefined]);
 });
 
 test('health warns about a repair that is only advised', async () => {

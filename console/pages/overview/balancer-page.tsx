@@ -159,8 +159,11 @@ function Brokers({ status, onChange }: { readonly status: Balancer; readonly onC
       openDialog: () => setAction({ kind: drain ? 'stop' : 'start', nodeId, workers }),
     };
   });
+  const controllersInMaintenance = status.maintenance.filter((id) => !brokers.some((b) => b.nodeId === id));
   return (
     <>
+      {cluster.data &&
+        controllersInMaintenance.map((id) => <Notice key={id}>Node {id} is in maintenance.</Notice>)}
       <Card title="Brokers" flush>
         <QueryView query={cluster}>
           {() => (

@@ -57,7 +57,8 @@ export function ReassignmentProgress({ topic, onChange }: Omit<TopicDialogProps,
         >
           <p>
             Partitions that are still moving return to their original replicas, and the data copied so far is
-            discarded. Partitions that have finished keep their new replicas.
+            discarded. Partitions that have finished keep their new replicas. Canceling a move off a broker
+            that is being drained ends that drain.
           </p>
         </ConfirmDialog>
       )}

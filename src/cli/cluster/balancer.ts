@@ -4,6 +4,7 @@ import { formatBytes, pluralize } from '../../base/units.ts';
 import { changeBrokerList, describeBalancer, NO_BALANCER } from '../../client/admin/balancer-admin.ts';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../client/admin/configs.ts';
 import { formatUnmetGoal } from '../../client/admin/reassignment-plan.ts';
+import { listOngoingReassignments } from '../../client/admin/reassignments.ts';
 import {
   BALANCER_MODE_CONFIG,
   type BalancerMode,
@@ -27,7 +28,10 @@ export async function showBalancer(flags: BalancerFlags): Promise<void> {
     if ((flags.mode ?? flags.endDrain) !== undefined) await applyChanges(session, flags);
     const status = await checkPlacement(session);
     if (session.json) session.out(JSON.stringify(status, null, 2));
-    else for (const line of formatStatus(status)) session.out(line);
+    else {
+      const ongoing = await listOngoingReassignments(session.admin);
+      for (const line of formatStatus(status, ongoing.length)) session.out(line);
+    }
     for (const id of status.unsupportedVoters)
       session.note(
         `Warning: Controller ${id} has no balancer. While it is active, balancing, drains and maintenance have no effect.`,
@@ -81,7 +85,7 @@ async function requireStatus({ admin }: Session, startsCheck: boolean): Promise<
   return status;
 }
 
-function formatStatus(status: BalancerStatus): string[] {
+function formatStatus(status: BalancerStatus, reassignmentCount: number): string[] {
   const { mode, pause, checkedAgoMs, running, proposed, proposedCount, draining, maintenance } = status;
   const loads = status.brokers.map(({ id, replicaCount, leaderCount, sizeBytes, diskPercent }) => [
     id,
@@ -95,7 +99,10 @@ function formatStatus(status: BalancerStatus): string[] {
       `Mode: ${mode}`,
       ...(pause === null ? [] : [`Paused: ${pause}`]),
       `Checked: ${checkedAgoMs === null ? 'not yet' : `${Math.round(checkedAgoMs / 1000)} s ago`}`,
-      ...maintenance.map((id) => `Broker ${id} is in maintenance.`),
+      ...maintenance.map(
+        (id) =>
+          `${status.brokers.some((load) => load.id === id) ? 'Broker' : 'Node'} ${id} is in maintenance.`,
+      ),
       ...draining.map(({ id, replicaCount }) =>
         replicaCount === 0
           ? `Broker ${id} is drained.`
@@ -103,9 +110,14 @@ function formatStatus(status: BalancerStatus): string[] {
       ),
     ],
     loads.length === 0 ? [] : formatTable(['BROKER', 'REPLICAS', 'LEADERS', 'SIZE', 'DISK'], loads),
+    reassignmentCount === 0
+      ? []
+      : [
+          `The loads assume that ${pluralize(reassignmentCount, 'reassignment')} will complete; see "odradek topics reassign --status".`,
+        ],
     formatMoves('Running', running, running.length),
     formatMoves('Proposed', proposed, proposedCount),
-    running.length + proposedCount === 0 ? ['No moves are running or proposed.'] : [],
+    running.length + proposedCount === 0 ? ['The balancer has no running or proposed moves.'] : [],
     status.unmet.map(formatUnmetGoal),
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);

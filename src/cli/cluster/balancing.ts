@@ -19,7 +19,12 @@ import type { PartitionPlacement } from '../../placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { pluralize } from '../../base/units.ts';
-import { type Assignment, fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
+import {
+  type Assignment,
+  fetchAssignments,
+  fetchStableAssignments,
+  selectedReassignments,
+} from '../../client/admin/assignments.ts';
 import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
 import { PlanReport } from '../reassignment/plan-report.ts';
 import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
@@ -86,8 +91,9 @@ async function balance(
 ): Promise<readonly PartitionPlacement[] | null> {
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
   const state = await fetchPlanningState(session, registered);
+  const current = await fetchStableAssignments(session.admin, session.ports.clock, null);
+  // Listed last, to include every move of the balancer that the plan relies on.
   const earlier = await selectedReassignments(session.admin, null);
-  const current = await fetchAssignments(session.admin, null);
   checkTargets(state, leaving, current);
   if (leaving.length > 0) checkAllVisible(current, state.usage);
   const explained = planReassignments(state, current, {
@@ -208,7 +214,7 @@ async function electRemainingLeaders(session: Session, moved: readonly Partition
   const partitions = (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions: all }) =>
     all
       .filter(({ leader, replicas }) => leader !== replicas[0])
-      .map(({ partition }) => ({ topic, partition })),
+      .map(({ partition, replicas }) => ({ topic, partition, replicas })),
   );
   await electPreferredLeaders(
     session,

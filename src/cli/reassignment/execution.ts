@@ -1,6 +1,7 @@
 /** Starts reassignments and follows them until they complete. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { partitionKeyOf } from '../../base/partition-key.ts';
+import { describeBalancer } from '../../client/admin/balancer-admin.ts';
 import { electLeaders } from '../../client/admin/elections.ts';
 import {
   alterReassignments,
@@ -53,10 +54,12 @@ export async function executePlan(
 ): Promise<Outcome> {
   const { bytesPerSecond, wait, earlier, allowReplicationFactorChange } = options;
   const journal = await ThrottleJournal.open(session);
-  const results = await (bytesPerSecond === null
-    ? alterReassignments(session.admin, plan, allowReplicationFactorChange)
-    : submitThrottled(session, journal, { ...options, plan, bytesPerSecond }));
-  const accepted = new Set(reportRejections(session, results).map(partitionKeyOf));
+  const submitted = await submitAndReport(session, () =>
+    bytesPerSecond === null
+      ? alterReassignments(session.admin, plan, allowReplicationFactorChange)
+      : submitThrottled(session, journal, { ...options, plan, bytesPerSecond }),
+  );
+  const accepted = new Set(submitted.map(partitionKeyOf));
   if (accepted.size === plan.length) await options.onAccepted?.();
   const inProgress = [
     ...earlier.filter((entry) => !accepted.has(partitionKeyOf(entry))),
@@ -91,17 +94,37 @@ export async function findDeadDestinations(
   );
 }
 
-/** Fails the command for each rejected partition, and returns the accepted ones. */
-export function reportRejections(session: Session, results: readonly ReassignmentResult[]): TopicPartition[] {
+/**
+ * Submits reassignments or cancellations. Fails the command for each rejected partition, and names the drains
+ * that the controller ended because their brokers regained a replica.
+ * @returns the accepted partitions
+ */
+export async function submitAndReport(
+  session: Session,
+  submit: () => Promise<readonly ReassignmentResult[]>,
+): Promise<TopicPartition[]> {
+  const before = (await describeBalancer(session.admin))?.draining ?? [];
+  const results = await submit();
   for (const { error } of results) if (error !== null) session.fail(error);
+  const after = before.length === 0 ? null : await describeBalancer(session.admin);
+  for (const { id } of before)
+    if (after?.draining.every((drain) => drain.id !== id))
+      session.note(
+        `Ended the drain of broker ${id}, which is assigned replicas again. To empty it, run "odradek ` +
+          `cluster decommission ${id}".`,
+      );
   return results.filter(({ error }) => error === null).map(({ topic, partition }) => ({ topic, partition }));
 }
 
 /** A failed election is not an error, because the controller's periodic leader rebalance retries it. */
 export async function electPreferredLeaders(
   session: Session,
-  partitions: readonly TopicPartition[],
+  placements: readonly PartitionPlacement[],
 ): Promise<void> {
+  if (placements.length === 0) return;
+  // These brokers regain leadership when they leave maintenance.
+  const maintenance = (await describeBalancer(session.admin))?.maintenance ?? [];
+  const partitions = placements.filter(({ replicas }) => !maintenance.some((id) => id === replicas[0]));
   let failedCount = 0;
   for (let start = 0; start < partitions.length; start += MAX_ELECTIONS_PER_REQUEST) {
     const batch = partitions.slice(start, start + MAX_ELECTIONS_PER_REQUEST);

@@ -14,8 +14,12 @@ import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
-import { fetchAssignments, type Selection, selectedReassignments } from '../../client/admin/assignments.ts';
-import { executePlan, findDeadDestinations, reportRejections } from '../reassignment/execution.ts';
+import {
+  fetchStableAssignments,
+  type Selection,
+  selectedReassignments,
+} from '../../client/admin/assignments.ts';
+import { executePlan, findDeadDestinations, submitAndReport } from '../reassignment/execution.ts';
 import { moveToLogDirs } from '../reassignment/log-dir-moves.ts';
 import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
 import { readReassignmentFile, type ReassignmentFile } from '../reassignment/reassignment-file.ts';
@@ -129,7 +133,7 @@ async function cancelReassignments(session: Session, selected: Selection, isDryR
   const cancellations = reassignments.map((entry) => ({ ...entry, replicas: null }));
   const canceled = isDryRun
     ? reassignments
-    : reportRejections(session, await alterReassignments(session.admin, cancellations));
+    : await submitAndReport(session, () => alterReassignments(session.admin, cancellations));
   if (session.json) session.out(JSON.stringify(canceled, null, 2));
   else if (canceled.length > 0)
     session.out(
@@ -208,7 +212,7 @@ async function buildPlan(
       ? (await findUndersizedInternalTopics(session.admin)).map(({ partitions, configured }) =>
           plan(partitions, configured),
         )
-      : [plan(await fetchAssignments(session.admin, selected), factor)];
+      : [plan(await fetchStableAssignments(session.admin, session.ports.clock, selected), factor)];
   for (const warning of new Set(plans.flatMap(warningsOf))) session.note(warning);
   return plans.flatMap(placementsOf);
 }

@@ -4,12 +4,13 @@ import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import { ClientError } from '../client-error.ts';
 import type { Admin } from './admin.ts';
 import { describeBalancer } from './balancer-admin.ts';
+import type { BrokerDescription } from './cluster-description.ts';
 
 /** An uneven cluster is not unhealthy. */
 const SAFETY_GOALS: readonly Goal[] = ['replication', 'machines', 'racks', 'disk-space'];
 
 /** Reports maintenance and the result of the balancer's last check, without starting one. */
-export async function checkBalancer(admin: Admin): Promise<Finding[]> {
+export async function checkBalancer(admin: Admin, brokers: readonly BrokerDescription[]): Promise<Finding[]> {
   const status = await describeBalancer(admin).catch((error: unknown) => {
     // The quorum check needs the same controller and permission, and reports their absence.
     if (error instanceof ClientError) return null;
@@ -17,15 +18,7 @@ export async function checkBalancer(admin: Admin): Promise<Finding[]> {
   });
   if (status === null) return [];
   return [
-    ...status.maintenance.map(
-      (id): Finding => ({
-        severity: 'warning',
-        code: 'broker_in_maintenance',
-        message: `Broker ${id} is in maintenance, so its replicas are not replaced and balancing is paused.`,
-        action: 'When the work is done, run "odradek cluster maintenance leave" with its node ID.',
-        brokers: [id],
-      }),
-    ),
+    ...status.maintenance.map((id) => maintenanceFinding(id, brokers)),
     ...status.unmet
       .filter(({ goal }) => SAFETY_GOALS.includes(goal))
       .map(
@@ -38,6 +31,20 @@ export async function checkBalancer(admin: Admin): Promise<Finding[]> {
       ),
     ...advisedRepairs(status),
   ];
+}
+
+function maintenanceFinding(id: number, brokers: readonly BrokerDescription[]): Finding {
+  const broker = brokers.find(({ nodeId }) => nodeId === id);
+  return {
+    severity: 'warning',
+    code: 'broker_in_maintenance',
+    message:
+      broker === undefined
+        ? `Node ${id} is in maintenance.`
+        : `Broker ${id} is in maintenance, so its replicas are not replaced and balancing is paused.`,
+    action: `When the work is done, run "odradek cluster maintenance leave ${broker?.machineId ?? id}".`,
+    ...(broker && { brokers: [id] }),
+  };
 }
 
 function advisedRepairs({ mode, proposed, draining }: BalancerStatus): Finding[] {

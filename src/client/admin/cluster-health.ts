@@ -115,7 +115,7 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
         // The check of the broker that was asked reports a timeout or a failed connection.
         return error.retriable ? [] : [skippedInternalTopics(error)];
       }),
-    checkBalancer(source.admin),
+    checkBalancer(source.admin, brokers),
   ]);
   return [...checkDuplicateAddresses(brokers), ...results.flat()];
 }

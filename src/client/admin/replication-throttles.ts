@@ -89,7 +89,6 @@ export async function planThrottle(
     ),
   ];
   const current = await describeOverrides(admin, resourcesOf(desired));
-  const inherited = await findRunningThrottle(admin, current);
   const remaining = new Map(earlier.map((config) => [keyOf(config), config]));
   const changed = desired.map(({ resource, name, value }) => {
     const key = keyOf({ resource, name });
@@ -97,39 +96,11 @@ export async function planThrottle(
     const previous = remaining.get(key);
     remaining.delete(key);
     // If the current value is one that an earlier call set, keep the original value recorded by that call.
-    if (previous !== undefined && currentValue !== null && previous.values.includes(currentValue))
-      return { ...previous, values: [...new Set([value, ...previous.values])] };
-    return currentValue !== null && inherited.has(key)
-      ? { resource, name, original: null, values: [value, currentValue] }
+    return previous !== undefined && currentValue !== null && previous.values.includes(currentValue)
+      ? { ...previous, values: [...new Set([value, ...previous.values])] }
       : { resource, name, original: currentValue, values: [value] };
   });
   return { changed, unchanged: [...remaining.values()] };
-}
-
-/**
- * Returns the keys of the configs that a tool has evidently set for a running reassignment: its new replicas
- * are listed, and its brokers have one rate. Restoring these values would throttle the cluster indefinitely.
- */
-async function findRunningThrottle(
-  admin: Admin,
-  current: ReadonlyMap<string, string | null>,
-): Promise<Set<string>> {
-  const keysOf = (resource: ConfigResource): string[] =>
-    throttleConfigNames(resource).map((name) => keyOf({ resource, name }));
-  const keys = new Set<string>();
-  for (const [name, moves] of Map.groupBy(await listReplicaMoves(admin, []), ({ topic }) => topic)) {
-    const resource = { type: ResourceType.TOPIC, name };
-    const listed = new Set(current.get(keyOf({ resource, name: THROTTLED_REPLICAS_CONFIGS[1] }))?.split(','));
-    for (const { partition, from, to } of moves) {
-      const rates = [...from, ...to]
-        .flatMap((id) => keysOf({ type: ResourceType.BROKER, name: String(id) }))
-        .filter((key) => current.has(key));
-      const hasOneRate = new Set(rates.map((key) => current.get(key))).size === 1;
-      if (hasOneRate && to.every((id) => listed.has(`${partition}:${id}`)))
-        for (const key of [...keysOf(resource), ...rates]) keys.add(key);
-    }
-  }
-  return keys;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Routes that change the leaders and replicas of a topic's partitions. */
 import { ErrorCode } from '../../../base/errors.ts';
+import { fetchStableAssignments } from '../../../client/admin/assignments.ts';
 import { electLeaders } from '../../../client/admin/elections.ts';
 import { alterReassignments, listOngoingReassignments } from '../../../client/admin/reassignments.ts';
 import type { ClientError } from '../../../client/client-error.ts';
@@ -189,12 +190,17 @@ async function planReassignment(
         `but the selection has ${countMachines(targets)}`,
     );
   const state = await describePlanningState(caller.admin, caller.ports.clock, registered);
-  const current = detail.partitions.map(({ partition, replicas, reassignment }) => ({
+  const described = detail.partitions.map(({ partition, replicas, reassignment }) => ({
     topic,
     partition,
     replicas: reassignment?.target ?? replicas,
     adding: reassignment?.adding.filter(({ isInSync }) => !isInSync).map(({ broker }) => broker) ?? [],
   }));
+  // Listing the balancer's moves needs Describe on the cluster, which this route does not require.
+  const current =
+    state.balancer === null
+      ? described
+      : await fetchStableAssignments(caller.admin, caller.ports.clock, described);
   // A broker that is down cannot be selected, but keeps its replicas during maintenance.
   const leaving = registered
     .filter(({ nodeId, isFenced }) => !(isFenced && state.balancer?.maintenance.includes(nodeId)))
