@@ -72,6 +72,27 @@ test('no planned assignment names a cordoned broker', async () => {
     assert.ifError(error);
 });
 
+test('a running reassignment can be throttled after one of its brokers is cordoned', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [[1, 2]]);
+  await cluster.stopNode(3);
+  const submit = async (replicas: number[], rate: number) =>
+    (
+      await cluster.wait(
+        alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas }], false, rate),
+      )
+    )[0]?.error;
+  assert.equal(await submit([1, 3], 1000), null);
+  await configure(cluster, 'cordoned.log.dirs', '*', '1');
+  assert.equal(await submit([1, 3], 2000), null);
+  assert.equal(
+    cluster.image.configs.of(ResourceType.BROKER, '1').get('leader.replication.throttled.rate'),
+    '2000',
+  );
+  assert.match(String(await submit([1, 3], 0)), /cordoned/);
+  assert.match(String(await submit([3, 1], 2000)), /cordoned/);
+});
+
 test('a broker in maintenance or in an unfinished drain receives nothing, and health reports both', async () => {
   const cluster = await VirtualBrokers.start();
   await cluster.createTopic('wide', [[1, 2, 3]]);
@@ -93,7 +114,7 @@ test('moves that start or complete while the assignments are read do not raise a
   const { admin, clock } = cluster;
   await cluster.createTopic(
     't',
-    Array.from({ length: 60 }, () => [1, 3]),
+    Array.from({ length: 150 }, () => [1, 3]),
   );
   await cluster.wait(changeBrokerList(admin, DRAIN_CONFIG, 'add', [3]));
   while ((await cluster.wait(listOngoingReassignments(admin))).length === 0) await cluster.runFor(5);
@@ -101,7 +122,7 @@ test('moves that start or complete while the assignments are read do not raise a
   const describe = admin.describeTopics.bind(admin);
   const delay = () =>
     new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + 30, resolve);
+      clock.schedule(clock.monotonicMs() + 100, resolve);
     });
   admin.describeTopics = (names) =>
     delay()

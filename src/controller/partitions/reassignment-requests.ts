@@ -46,14 +46,7 @@ export function* alterReassignments(
       const key = partitionKey(name, partitionIndex);
       const outcome = seen.has(key)
         ? apiError(ErrorCode.INVALID_REQUEST, `Partition ${name}:${partitionIndex} is listed more than once.`)
-        : alterReassignment(
-            context,
-            name,
-            partitionIndex,
-            replicas,
-            request.allowReplicationFactorChange,
-            changes,
-          );
+        : alterReassignment(context, name, partitionIndex, replicas, request, changes);
       seen.add(key);
       partitionResponses.push({ partitionIndex, ...outcome });
       if (seen.size % PARTITIONS_PER_STEP === 0) yield;
@@ -79,7 +72,7 @@ function alterReassignment(
   name: string,
   partitionId: number,
   replicas: readonly number[] | null,
-  allowReplicationFactorChange: boolean,
+  options: Pick<AlterRequest, 'allowReplicationFactorChange' | 'throttleBytesPerSecond'>,
   changes: OperatorChanges,
 ): ApiError {
   const topic = context.state.image.topics.byName(name);
@@ -89,6 +82,16 @@ function alterReassignment(
   if (partition === undefined) {
     const message = `Unable to find partition ${name}:${partitionId}.`;
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
+  }
+  const { allowReplicationFactorChange, throttleBytesPerSecond = 0 } = options;
+  // Only the rate changes, so a cordon or policy that is newer than the reassignment does not apply.
+  if (
+    throttleBytesPerSecond > 0 &&
+    isReassigning(partition) &&
+    replicas?.join() === targetReplicas(partition).join()
+  ) {
+    changes.add(topic, partitionId, null);
+    return apiError(ErrorCode.NONE);
   }
   const target =
     replicas === null
