@@ -30,7 +30,7 @@ export async function fetchAssignments(admin: Admin, selected: Selection): Promi
 }
 
 /**
- * Like `fetchAssignments`, but safe to plan from while the balancer starts and completes moves. Metadata lists
+ * Like `fetchAssignments`, but safe to plan from while the balancer starts and ends moves. Metadata lists
  * both the old and the new replicas of a moving partition, which looks like a higher replication factor if
  * the move is too short to be listed. Such a move affects only one of two readings.
  */

@@ -217,7 +217,7 @@ async function planReassignment(
       ...(warnings.length > 0 && { warnings }),
       partitions: plan.moves.map(({ partition, replicas }) => ({
         partition,
-        current: current[partition]?.replicas ?? [],
+        current: [...(current[partition]?.replicas ?? [])],
         replicas: [...replicas],
       })),
     };
