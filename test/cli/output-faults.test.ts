@@ -90,6 +90,9 @@ const LINES = `--help
   cluster health
   cluster upgrade group.version=0 --downgrade --dry-run --json
   cluster balancer
+  cluster maintenance status
+  ! cluster maintenance enter 2
+  ! cluster maintenance leave 2
   cluster rebalance --dry-run --json
   ! cluster decommission 1 -y
   ! cluster add-controller 2

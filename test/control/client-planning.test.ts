@@ -124,10 +124,12 @@ test('moves that start or complete while the assignments are read do not raise a
     new Promise<void>((resolve) => {
       clock.schedule(clock.monotonicMs() + 100, resolve);
     });
-  admin.describeTopics = (names) =>
-    delay()
-      .then(() => describe(names))
-      .finally(delay);
+  admin.describeTopics = async (names) => {
+    await delay();
+    const topics = await describe(names);
+    await delay();
+    return topics;
+  };
   for (let isDraining = true; isDraining; ) {
     const partitions = await cluster.wait(fetchStableAssignments(admin, clock, null));
     assert.deepEqual(
