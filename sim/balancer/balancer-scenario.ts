@@ -61,7 +61,6 @@ export function drawBalancerScenario(random: Random): BalancerScenario {
     hasDynamicVoters: random.chance(0.5),
     features: { [ELR_FEATURE]: Number(hasElr) },
     losses: 'kills',
-    // A client spends up to a second of this on a bootstrap broker that has been destroyed.
     requestTimeoutMs: 2_000,
     checkStride: 3,
     topics: [

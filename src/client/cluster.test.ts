@@ -37,8 +37,8 @@ test('tries bootstrap addresses in order and reuses the established connection',
 test('skips an unresponsive address and retries it if no other address responds', async () => {
   const { ports, clock, network, broker } = createClientFixture();
   network.setHost(1, () => 'silence');
-  const refresh = async (bootstrap: readonly string[]) => {
-    const cluster = new Cluster(ports, { bootstrap });
+  const refresh = async (bootstrap: readonly string[], requestTimeoutMs = 30_000) => {
+    const cluster = new Cluster(ports, { bootstrap, requestTimeoutMs });
     const startedMs = clock.monotonicMs();
     const error = await clock.drive(
       new Promise((resolve) => {
@@ -51,6 +51,7 @@ test('skips an unresponsive address and retries it if no other address responds'
   const skipped = await refresh(['hangs:1', 'gone:2', ...MOCK_BOOTSTRAP]);
   assert.equal(skipped.error, null);
   assert.ok(skipped.elapsedMs < 1_100, `${skipped.elapsedMs} ms`);
+  assert.equal((await refresh(['hangs:1', ...MOCK_BOOTSTRAP], 1_000)).error, null);
 
   // The unresponsive host restarts after 5 seconds. The request fails with CONNECTION_CLOSED, which shows
   // that it was waiting on that address again.

@@ -34,8 +34,14 @@ export function explainMove(
       return 'two replicas share a rack';
     case 'disk-space':
       return `relieves a full disk (${list(involved, ({ diskPercent }) => `${diskPercent ?? '?'}%`)})`;
-    case 'disk-balance':
-      return `evens out bytes (${list(involved, ({ sizeBytes }) => (sizeBytes === null ? '?' : formatBytes(sizeBytes)))})`;
+    case 'disk-balance': {
+      const [source, destination] = [involved[0], involved.at(-1)].map((id) =>
+        loads.find((load) => load.id === id),
+      );
+      const isUphill = (source?.sizeBytes ?? 0) < (destination?.sizeBytes ?? 0);
+      const sizes = list(involved, ({ sizeBytes }) => (sizeBytes === null ? '?' : formatBytes(sizeBytes)));
+      return `evens out bytes${isUphill ? ' in exchange for other replicas' : ''} (${sizes})`;
+    }
     case 'replica-balance':
       return `evens out replicas per topic and in total (${list(involved, (load) => load.replicaCount)})`;
     case 'leader-balance': {

@@ -28,5 +28,7 @@ test('brokers report the sizes of their logs after a restart, and the balancer e
   assert.deepEqual(await kilobytes(), [100, 100, 100]);
   const started = cluster.node(9).log.filter(({ event }) => event === 'controller.reassignment_started');
   assert.equal(started.length, 4);
-  assert.match(String(started[0]?.reason), /^balancer: evens out bytes \(.*KiB on broker 1/);
+  const reasons = started.map(({ reason }) => reason).join('\n');
+  assert.match(reasons, /^balancer: evens out bytes \([\d.]+ KiB on broker 1, 0 B/m);
+  assert.match(reasons, /^balancer: evens out bytes in exchange for other replicas \(0 B/m);
 });
