@@ -31,7 +31,7 @@ export function balancerReport(): Promise<Report> {
     cells: [['Topics', 'Brokers', 'Moves', 'Duration', 'Longest stall', 'Longest GC pause'], ...rows],
     caption:
       `The worst of ${ROUNDS} new processes, from the first disk report to the status response. Partitions have ` +
-      'three replicas and skewed sizes. With many topics, a check surveys all and plans one group of them.',
+      'three replicas and skewed sizes. A check surveys all of them, and plans one of six groups.',
   });
 }
 

@@ -85,6 +85,7 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
       const counts = brokers.map(countOf);
       const maxCount = Math.max(...counts);
       if (maxCount - Math.min(...counts) <= 1) break;
+      yield* distribution.select(scope, this.#budget);
       const byLoad = brokers
         .map((id, i) => ({ id, count: counts[i] as number, total: distribution.count(null, id) }))
         .sort((a, b) => a.count - b.count || a.total - b.total);

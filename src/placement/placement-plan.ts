@@ -40,7 +40,7 @@ export function* planPlacement(partitions: readonly PartitionState[], goal: Plac
   const drafts: Draft[] = [];
   for (const before of partitions) {
     const { topic, sizeBytes = 0, replicas } = before;
-    drafts.push({ before, topic, sizeBytes, replicas: [...replicas], goal: 'leader-balance' });
+    drafts.push({ before, topic, sizeBytes, replicas, goal: 'leader-balance' });
     if (budget.shouldYield(1)) yield;
   }
   // Moving a partition that is being reassigned would discard what has been copied so far.
@@ -72,8 +72,8 @@ export function* planPlacement(partitions: readonly PartitionState[], goal: Plac
   for (const draft of drafts) {
     const { before, topic, replicas } = draft;
     if (!sameList(before.replicas, replicas)) {
-      const move = { topic, partition: before.partition, replicas, before };
-      moves.push({ ...move, goal: hasSameBrokers(draft) ? 'leader-balance' : draft.goal });
+      const served = hasSameBrokers(draft) ? 'leader-balance' : draft.goal;
+      moves.push({ topic, partition: before.partition, replicas, before, goal: served });
     }
     if (budget.shouldYield(1)) yield;
   }
@@ -100,9 +100,9 @@ function* balanceCountsAndBytes(
   limits: BalanceLimits,
   budget: WorkBudget,
 ): Steps<void> {
-  const repaired = new Map<Draft, number[]>();
+  const repaired = new Map<Draft, readonly number[]>();
   for (const draft of drafts) {
-    if (!hasSameBrokers(draft)) repaired.set(draft, [...draft.replicas]);
+    if (!hasSameBrokers(draft)) repaired.set(draft, draft.replicas);
     if (budget.shouldYield(1)) yield;
   }
   layout.space.raiseCeilingsForBalancing();
@@ -118,7 +118,7 @@ function* balanceCountsAndBytes(
   }
   if (isImprovement(before, after)) return;
   for (const draft of drafts) {
-    draft.replicas = repaired.get(draft) ?? [...draft.before.replicas];
+    draft.replicas = repaired.get(draft) ?? draft.before.replicas;
     if (budget.shouldYield(1)) yield;
   }
 }
@@ -152,21 +152,19 @@ function* balanceLeaders(
   brokers: readonly number[],
   budget: WorkBudget,
 ): Steps<void> {
-  const leaders = new Distribution<Draft>();
+  const leaders = new Distribution<Draft>(({ replicas }) => replicas.slice(0, 1));
   const isNewLeader = ({ before }: Draft, id: number): boolean => before.replicas[0] !== id;
-  const track = (draft: Draft, id: number): void => leaders.add(draft, id, isNewLeader(draft, id));
   for (const draft of drafts) {
-    track(draft, draft.replicas[0] as number);
+    leaders.load(draft, isNewLeader(draft, draft.replicas[0] as number));
     if (budget.shouldYield(1)) yield;
   }
   const rules: MoveRules<Draft> = {
     isAllowed: ({ replicas, before }, _from, to) => before.isPinned !== true && replicas.includes(to),
     isFree: isNewLeader,
     apply({ partition: draft, from, to }) {
-      draft.replicas[draft.replicas.indexOf(to)] = from;
-      draft.replicas[0] = to;
+      draft.replicas = draft.replicas.with(draft.replicas.indexOf(to), from).with(0, to);
       leaders.remove(draft, from);
-      track(draft, to);
+      leaders.add(draft, to, isNewLeader(draft, to));
     },
   };
   yield* new CountBalancer(leaders, brokers, rules, budget).run();

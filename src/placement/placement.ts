@@ -122,7 +122,8 @@ export interface Draft {
   readonly before: PartitionState;
   readonly topic: string;
   readonly sizeBytes: number;
-  replicas: number[];
+  /** Shared with `before` until it changes. */
+  replicas: readonly number[];
   goal: Goal;
 }
 

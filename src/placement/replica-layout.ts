@@ -14,7 +14,7 @@ import {
 export class ReplicaLayout implements MoveRules<Draft> {
   /** The open brokers, most free disk space first. */
   readonly brokers: readonly number[];
-  readonly distribution = new Distribution<Draft>();
+  readonly distribution = new Distribution<Draft>(({ replicas }) => replicas);
   readonly space: DiskSpace;
   /** The goal to which changes are attributed. */
   goal: Goal = 'replication';
@@ -33,7 +33,7 @@ export class ReplicaLayout implements MoveRules<Draft> {
 
   /** Adds a partition as it is before the plan. Those that are loaded first are moved first. */
   load(draft: Draft): void {
-    for (const id of draft.replicas) this.distribution.add(draft, id, false);
+    this.distribution.load(draft, false);
     for (const id of draft.before.adding ?? []) this.space.add(id, draft.sizeBytes, true);
   }
 
@@ -65,7 +65,7 @@ export class ReplicaLayout implements MoveRules<Draft> {
   }
 
   addReplica(draft: Draft, id: number, position: number): void {
-    draft.replicas.splice(position, 0, id);
+    draft.replicas = draft.replicas.toSpliced(position, 0, id);
     const isNew = isNewReplica(draft, id);
     this.distribution.add(draft, id, isNew || draft.replicas.length < draft.before.replicas.length);
     this.space.add(id, draft.sizeBytes, isNew);
@@ -73,7 +73,7 @@ export class ReplicaLayout implements MoveRules<Draft> {
   }
 
   removeReplica(draft: Draft, id: number): void {
-    draft.replicas.splice(draft.replicas.indexOf(id), 1);
+    draft.replicas = draft.replicas.toSpliced(draft.replicas.indexOf(id), 1);
     this.distribution.remove(draft, id);
     this.space.add(id, -draft.sizeBytes, isNewReplica(draft, id));
     this.#attribute(draft);

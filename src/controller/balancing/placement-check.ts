@@ -32,8 +32,12 @@ import type { DiskReports } from './disk-reports.ts';
 import { MoveQueue } from './move-queue.ts';
 import { isOwnedMove } from './owned-moves.ts';
 
-/** Bounds the planner's memory. A larger cluster is planned in groups of topics, each balanced by itself. */
-const REPLICAS_PER_GROUP = 100_000;
+/** Bounds memory and GC pauses. A larger cluster is planned in groups, each balanced by itself. */
+const REPLICAS_PER_GROUP = 50_000;
+/** A larger topic is divided among the groups. */
+const PARTITIONS_PER_SLICE = 4096;
+/** Shared, because a plan retains two such lists per partition. */
+const NO_BROKERS: readonly number[] = [];
 
 /** `heal` also drains. The last two stages move healthy replicas. */
 export type Stage = 'drain' | 'heal' | 'repair' | 'balance';
@@ -137,8 +141,9 @@ export class PlacementCheck {
     const groupCount = Math.ceil(this.#input.replicaCount / REPLICAS_PER_GROUP);
     for (let i = 0; i < groupCount; i++) this.#groups.push([]);
     for (const topic of topics.all()) {
-      // Topic IDs are random, and a topic stays in its group while others come and go.
-      this.#groups[Buffer.from(topic.id, 'base64url').readUInt32BE(12) % groupCount]?.push(topic);
+      const first = firstGroup(topic);
+      for (let slice = 0; slice < Math.min(groupCount, topic.partitionCount / PARTITIONS_PER_SLICE); slice++)
+        this.#groups[(first + slice) % groupCount]?.push(topic);
       for (const [index, partition] of topic.partitions) {
         this.#surveyPartition(this.#stateOf(topic, index, partition), partition);
         if (this.#budget.shouldYield(partition.replicas.length)) yield;
@@ -167,11 +172,15 @@ export class PlacementCheck {
     const { topics } = this.#input.image;
     for (const group of this.#groups) {
       const partitions: PartitionState[] = [];
-      for (const topic of group)
+      for (const topic of group) {
+        const first = firstGroup(topic);
         for (const [index, partition] of topic.partitions) {
-          partitions.push(this.#plannerInput(stage, topic, index, partition));
+          const slice = Math.floor(index / PARTITIONS_PER_SLICE);
+          if (this.#groups[(first + slice) % this.#groups.length] === group)
+            partitions.push(this.#plannerInput(stage, topic, index, partition));
           if (this.#budget.shouldYield(partition.replicas.length)) yield;
         }
+      }
       const { moves, unplaced } = yield* planPlacement(partitions, this.#goal(stage));
       for (const { partition, cause } of isUrgent(stage) ? unplaced : []) {
         sampleOf(this.#blocked, OBSTACLES[cause]).add(partition);
@@ -218,7 +227,9 @@ export class PlacementCheck {
       sampleOf(this.#blocked, OBSTACLES.leaderless).add(state);
     else if (lost.length > 0 && isBusy && !isOwnedMove(image, { topicId: topic.id, partitionId: index }))
       sampleOf(this.#blocked, OBSTACLES.operator).add(state);
-    return { ...state, lost, isPinned: isBusy || lost.length === 0 };
+    if (isBusy || lost.length === 0) return { ...state, isPinned: true };
+    // The result of `filter` has spare capacity.
+    return { ...state, lost: lost.slice() };
   }
 
   #stateOf(
@@ -232,7 +243,11 @@ export class PlacementCheck {
       partition: partitionId,
       replicas,
       sizeBytes: this.#input.reports.sizeBytes({ topicId, partitionId }, partition.isr),
-      adding: partition.addingReplicas.filter((id) => replicas.includes(id) && !partition.isr.includes(id)),
+      adding: isReassigning(partition)
+        ? partition.addingReplicas.filter((id) => replicas.includes(id) && !partition.isr.includes(id))
+        : NO_BROKERS,
+      lost: NO_BROKERS,
+      isPinned: false,
     };
   }
 
@@ -290,6 +305,11 @@ export class PlacementCheck {
 
 export function isUrgent(stage: Stage): boolean {
   return stage === 'drain' || stage === 'heal';
+}
+
+/** Topic IDs are random, and a topic stays in its group while others come and go. */
+function firstGroup({ id }: TopicImage): number {
+  return Buffer.from(id, 'base64url').readUInt16BE(14);
 }
 
 function sampleOf<K>(samples: Map<K, PartitionSample>, key: K): PartitionSample {
