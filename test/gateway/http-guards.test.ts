@@ -145,12 +145,14 @@ test('read-only mode rejects every route that is not declared read-only', async 
       if (body.error?.code !== 'READ_ONLY') allowed.push(operationId);
     }
   assert.deepEqual(allowed.sort(), [
+    'checkPlacement',
     'checkSchemaCompatibility',
     'checkTopicChange',
     'exportRecordsWithBody',
     'listCompatibilityLevels',
     'planReassignment',
     'previewCutover',
+    'previewDrain',
     'previewOffsetReset',
     'previewReplay',
     'previewSkip',

@@ -40,7 +40,11 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
     topic.sizeBytes === null
       ? ''
       : ` (${formatBytes(copies.reduce((sum, { sizeBytes }) => sum + Number(sizeBytes), 0))})`;
-  const partitions = moves.map(({ from, replicas }) => ({ partition: from.partition, replicas }));
+  const partitions = moves.map(({ from, replicas }) => ({
+    partition: from.partition,
+    current: replicasOf(from),
+    replicas,
+  }));
   const canSubmit = moves.length > 0 && moves.every(({ from }) => isValid(from));
   const risks = useRisks(topic.name, canSubmit ? { action: 'reassign', partitions } : null);
   const start = async (): Promise<void> => {

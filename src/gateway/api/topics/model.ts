@@ -167,7 +167,18 @@ export const ReassignmentPlan = z.object({
 export type ReassignmentPlan = z.infer<typeof ReassignmentPlan>;
 
 export const NewReassignment = z.strictObject({
-  partitions: partitionList(z.object({ partition: Index, replicas: z.array(Index).min(1).max(MAX_BROKERS) })),
+  partitions: partitionList(
+    z.object({
+      partition: Index,
+      replicas: z.array(Index).min(1).max(MAX_BROKERS),
+      current: z
+        .unknown()
+        .optional()
+        .describe(
+          'From the plan. If no partition differs from it in length, the replication factors must not change',
+        ),
+    }),
+  ),
   warnings: z.unknown().optional().describe('Ignored, so that a plan can be submitted as it is'),
 });
 export type NewReassignment = z.infer<typeof NewReassignment>;

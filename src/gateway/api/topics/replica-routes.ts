@@ -72,7 +72,11 @@ export const REPLICA_ROUTES: readonly Route[] = [
     response: PartitionResults,
     async handle({ caller, params: { topic }, body }) {
       const moves = body.partitions.map(({ partition, replicas }) => ({ topic, partition, replicas }));
-      const results = await alterReassignments(caller.admin, moves);
+      // A plan that was made during a short move may have mistaken its extra replica for a permanent one.
+      const keepsFactors = body.partitions.every(
+        ({ current, replicas }) => Array.isArray(current) && current.length === replicas.length,
+      );
+      const results = await alterReassignments(caller.admin, moves, !keepsFactors);
       const accepted = succeededPartitions(results);
       const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
       // The replica list starts with the target, both during the reassignment and after it.
