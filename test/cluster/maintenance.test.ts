@@ -14,6 +14,7 @@ import {
 } from '../../src/protocol/messages/controller-registration.ts';
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { alterReassignments } from '../../src/client/admin/reassignments.ts';
 
 const SETTINGS = { 'min.insync.replicas': '2' };
 const STRIPED = [
@@ -208,3 +209,27 @@ test('a voter that registers like a Kafka controller causes a warning', async ()
     `voter ${controllerId} runs Kafka or an earlier release, and ignores maintenance if it becomes active`,
   ]);
 });
+
+/** Returns a cluster in which replicas of `t` take minutes to copy. Broker 3 is down. */
+async function degradedCluster(): Promise<VirtualBrokers> {
+  const settings = { ...SETTINGS, 'replica.fetch.max.bytes': '100000' };
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3, 4], controllers: [9], settings });
+  await cluster.createTopic('t', [[1, 2, 3]]);
+  const producer = cluster.producer();
+  for (let i = 0; i < 20; i++) await cluster.wait(producer.send({ topic: 't', value: 'x'.repeat(90_000) }));
+  await cluster.stopNode(3);
+  return cluster;
+}
+
+for (const [target, expected] of [
+  [[1, 4, 3], 'min_isr'],
+  [[1, 4], 'no_spare_replica'],
+  [[1, 2, 4], ''],
+] as const)
+  test(`the destination of a move to ${target.join()} is judged as if the move had completed`, async () => {
+    const cluster = await degradedCluster();
+    const move = { topic: 't', partition: 0, replicas: target };
+    await cluster.wait(alterReassignments(cluster.admin, [move], true, 1000));
+    assert.equal(await codes(cluster, node(cluster, 4).enter(BRIEF)), expected);
+    assert.deepEqual([cluster.partition('t').isr, cluster.partition('t').addingReplicas], [[1, 2], [4]]);
+  });

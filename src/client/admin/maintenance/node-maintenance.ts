@@ -1,14 +1,12 @@
 /** Takes a node into maintenance and out again. The active controller's version may change meanwhile. */
 import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
-import { partitionKeyOf } from '../../../base/partition-key.ts';
 import { ClientError, responseError } from '../../client-error.ts';
 import { machineOf, machinesById } from '../../machines.ts';
 import { type BrokerDescription, describeBrokers } from '../cluster-description.ts';
 import { describeConfigs, ResourceType } from '../configs.ts';
 import { electLeaders } from '../elections.ts';
 import { describeQuorum } from '../quorum-admin.ts';
-import { listOngoingReassignments } from '../reassignments.ts';
 import { addToList, type MaintenanceList, readMaintenanceList, removeFromList } from './maintenance-list.ts';
 import {
   type HostedPartition,
@@ -146,9 +144,7 @@ export class NodeMaintenance {
       if (state.brokers.some((broker) => broker.nodeId === nodeId && broker.isFenced))
         return [{ code: 'not_running', message: `broker ${nodeId} is fenced` }];
       const snapshot = await this.#snapshot(state);
-      const moves = await listOngoingReassignments(admin);
-      const adding = new Map(moves.map((move) => [partitionKeyOf(move), move.adding]));
-      const lagging = syncObstacles(this.#node, snapshot, (each) => adding.get(partitionKeyOf(each)) ?? []);
+      const lagging = syncObstacles(this.#node, snapshot);
       if (lagging.length > 0) return lagging;
       const isElectedByController = state.list.isEnforced && this.#inMaintenance;
       const failures = await this.#remove();

@@ -12,6 +12,7 @@ import type { Admin } from '../admin.ts';
 import { type BrokerDescription, describeLogDirs } from '../cluster-description.ts';
 import { ResourceType } from '../configs.ts';
 import { describeQuorum, isSilent, leaderTimeMs, type QuorumReplica } from '../quorum-admin.ts';
+import { listOngoingReassignments } from '../reassignments.ts';
 
 /** Running nodes fetch metadata at least every 500 ms. */
 const QUORUM_POLL_MS = 200;
@@ -27,7 +28,7 @@ export interface MaintenanceClient {
 }
 
 /** The least favorable combination of what the brokers report. */
-export interface HostedPartition {
+interface ReportedPartition {
   readonly topic: string;
   readonly partition: number;
   /** Empty if the partition is offline, and several while the brokers disagree. */
@@ -36,6 +37,12 @@ export interface HostedPartition {
   readonly isr: readonly number[];
   /** Not capped at the replication factor. */
   readonly minIsr: number;
+}
+
+export interface HostedPartition extends ReportedPartition {
+  /** The replicas once a running reassignment completes. */
+  readonly target: readonly number[];
+  readonly adding: readonly number[];
 }
 
 export interface NodeSnapshot {
@@ -57,10 +64,12 @@ export async function takeSnapshot(
   brokerIds: readonly number[],
 ): Promise<NodeSnapshot> {
   const { admin } = client;
+  if (brokerIds.length === 0) return { ...(await observeQuorum(client)), unresponsive: [], partitions: [] };
+  // Listed first, so that the brokers' metadata shows the result of every earlier reassignment.
+  const moves = new Map((await listOngoingReassignments(admin)).map((move) => [partitionKeyOf(move), move]));
   const quorum = await observeQuorum(client);
-  if (brokerIds.length === 0) return { ...quorum, unresponsive: [], partitions: [] };
   const unfenced = brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
-  const merged = new Map<string, HostedPartition>();
+  const merged = new Map<string, ReportedPartition>();
   const responded: number[] = [];
   let failure = responseError('find a broker with current metadata', ErrorCode.LEADER_NOT_AVAILABLE);
   for (const id of unfenced.filter((each) => quorum.caughtUp.has(each))) {
@@ -73,8 +82,10 @@ export async function takeSnapshot(
     }
   }
   if (responded.length === 0) throw failure;
-  const partitions = Array.from(merged.values(), (partition) => ({
+  const partitions = Array.from(merged, ([key, partition]) => ({
     ...partition,
+    target: moves.get(key)?.replicas ?? partition.replicas,
+    adding: moves.get(key)?.adding ?? [],
     isr: partition.isr.filter((id) => responded.includes(id)),
   }));
   // A stopped broker cannot list its logs, but the other replicas can.
@@ -111,7 +122,7 @@ async function partitionsSeenBy(
   admin: Admin,
   source: number,
   brokerIds: readonly number[],
-): Promise<HostedPartition[]> {
+): Promise<ReportedPartition[]> {
   const request = { topics: null, allowAutoTopicCreation: false };
   const { topics } = await admin.contact(source, METADATA, request, ONE_ATTEMPT);
   const hosted = topics.flatMap(({ name, errorCode, partitions }) => {
@@ -159,7 +170,7 @@ async function fetchMinIsrs(
   return minIsrs;
 }
 
-function merge(merged: Map<string, HostedPartition>, seen: HostedPartition): void {
+function merge(merged: Map<string, ReportedPartition>, seen: ReportedPartition): void {
   const key = partitionKeyOf(seen);
   const { leaders, replicas, isr, minIsr } = merged.get(key) ?? seen;
   merged.set(key, {

@@ -33,7 +33,11 @@ export function permanentObstacles(
   const obstacles = partitionObstacle(
     'no_spare_replica',
     'would be offline or reject acks=all writes, with no replica beyond min.insync.replicas',
-    partitions.filter(({ replicas, minIsr }) => countExcept(replicas, brokerIds) < minIsr),
+    partitions.filter((partition) =>
+      statesOf(partition, brokerIds).some(
+        ({ replicas }) => countExcept(replicas, brokerIds) < partition.minIsr,
+      ),
+    ),
   );
   if (voters.includes(nodeId) && voters.length <= majorityOf(voters))
     obstacles.push({
@@ -48,9 +52,11 @@ export function replicationObstacles(
   { nodeId, brokerIds }: MaintenanceNode,
   { partitions, voters, caughtUp, unresponsive }: NodeSnapshot,
 ): Obstacle[] {
-  const atRisk = partitions.filter(
-    ({ replicas, isr, minIsr }) =>
-      countExcept(isr, brokerIds) < Math.min(minIsr, countExcept(replicas, brokerIds)),
+  const atRisk = partitions.filter((partition) =>
+    statesOf(partition, brokerIds).some(
+      ({ replicas, isr }) =>
+        countExcept(isr, brokerIds) < Math.min(partition.minIsr, countExcept(replicas, brokerIds)),
+    ),
   );
   const lagging = new Set(
     atRisk.flatMap(({ replicas, isr }) =>
@@ -109,17 +115,23 @@ export function queueObstacles(
 export function syncObstacles(
   { nodeId, brokerIds }: MaintenanceNode,
   { partitions, caughtUp }: NodeSnapshot,
-  addingReplicas: (partition: HostedPartition) => readonly number[],
 ): Obstacle[] {
   if (!caughtUp.has(nodeId))
     return [{ code: 'not_running', message: `node ${nodeId} is down or has stale metadata` }];
   const lagging = partitions.filter((partition) => {
     const own = partition.replicas.filter((id) => brokerIds.includes(id));
-    return (
-      partition.leaders.length > 0 && countExcept(own, [...partition.isr, ...addingReplicas(partition)]) > 0
-    );
+    return partition.leaders.length > 0 && countExcept(own, [...partition.isr, ...partition.adding]) > 0;
   });
   return partitionObstacle('out_of_sync', `not in sync on node ${nodeId}`, lagging);
+}
+
+/** A reassignment can complete before the node stops, and remove the replicas that made that safe. */
+function statesOf(
+  { replicas, isr, target, adding }: HostedPartition,
+  brokerIds: readonly number[],
+): Pick<HostedPartition, 'replicas' | 'isr'>[] {
+  const completed = { replicas: target, isr: target.filter((id) => isr.includes(id) || adding.includes(id)) };
+  return [{ replicas, isr }, ...(target.some((id) => brokerIds.includes(id)) ? [completed] : [])];
 }
 
 function partitionObstacle(
