@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { fetchStableAssignments } from '../../src/client/admin/assignments.ts';
+import { fetchAssignments } from '../../src/client/admin/assignments.ts';
 import { changeBrokerList } from '../../src/client/admin/balancer-admin.ts';
 import { describeBrokers } from '../../src/client/admin/cluster-description.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
@@ -22,7 +22,7 @@ async function plan(cluster: VirtualBrokers, request: Partial<PlanRequest> = {})
   const state = await cluster.wait(
     describePlanningState(admin, clock, await cluster.wait(describeBrokers(admin))),
   );
-  const partitions = await cluster.wait(fetchStableAssignments(admin, clock, null));
+  const partitions = await cluster.wait(fetchAssignments(admin, null));
   return planReassignments(state, partitions, { scope: 'cluster', leaving: [], ...request });
 }
 
@@ -131,13 +131,32 @@ test('moves that start or complete while the assignments are read do not raise a
     return topics;
   };
   for (let isDraining = true; isDraining; ) {
-    const partitions = await cluster.wait(fetchStableAssignments(admin, clock, null));
+    const partitions = await cluster.wait(fetchAssignments(admin, null));
     assert.deepEqual(
       partitions.filter(({ replicas }) => replicas.length !== 2),
       [],
     );
     isDraining = partitions.some(({ replicas }) => replicas.includes(3));
   }
+});
+
+test('the target of a move that is canceled while the assignments are read is not reported', async () => {
+  const cluster = await VirtualBrokers.start();
+  const { admin } = cluster;
+  await cluster.createTopic('t', [[1, 2]]);
+  await cluster.stopNode(3);
+  const reassign = (replicas: number[] | null) =>
+    alterReassignments(admin, [{ topic: 't', partition: 0, replicas }]);
+  await cluster.wait(reassign([1, 3]));
+  const describe = admin.describeTopics.bind(admin);
+  admin.describeTopics = async (names) => {
+    const topics = await describe(names);
+    await reassign(null);
+    return topics;
+  };
+  assert.deepEqual(await cluster.wait(fetchAssignments(admin, null)), [
+    { topic: 't', partition: 0, replicas: [1, 2], adding: [], hasLeader: true },
+  ]);
 });
 
 test('health does not take a dedicated controller in maintenance for a broker', async () => {

@@ -223,11 +223,13 @@ test('a user sees and changes only what the ACLs allow', async (t) => {
 });
 
 test('a plan that overcounts the current replicas does not raise the replication factor', async () => {
-  await create('miscounted', 1, 1);
-  const route = 'POST /topics/miscounted/reassignment';
-  const plan = (current: number[]) => ({ partitions: [{ partition: 0, current, replicas: [2, 3] }] });
-  await api.fails(/^400 INVALID_REPLICATION_FACTOR/, route, plan([1, 2]));
-  await api.ok(PartitionResults, route, plan([1]));
+  await create('miscounted', 2, 1);
+  const partitions = [[1, 2], [1]].map((current, partition) => ({ partition, current, replicas: [2, 3] }));
+  const { results } = await api.ok(PartitionResults, 'POST /topics/miscounted/reassignment', { partitions });
+  assert.deepEqual(
+    results.map(({ error }) => error?.code),
+    ['INVALID_REPLICATION_FACTOR', undefined],
+  );
 });
 
 test('a read-only gateway proposes a reassignment but does not start it', async (t) => {

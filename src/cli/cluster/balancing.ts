@@ -19,12 +19,7 @@ import type { PartitionPlacement } from '../../placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { pluralize } from '../../base/units.ts';
-import {
-  type Assignment,
-  fetchAssignments,
-  fetchStableAssignments,
-  selectedReassignments,
-} from '../../client/admin/assignments.ts';
+import { type Assignment, fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
 import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
 import { PlanReport } from '../reassignment/plan-report.ts';
 import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
@@ -91,7 +86,7 @@ async function balance(
 ): Promise<readonly PartitionPlacement[] | null> {
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
   const state = await fetchPlanningState(session, registered);
-  const current = await fetchStableAssignments(session.admin, session.ports.clock, null);
+  const current = await fetchAssignments(session.admin, null);
   // Listed last, to include every move of the balancer that the plan relies on.
   const earlier = await selectedReassignments(session.admin, null);
   checkTargets(state, leaving, current);

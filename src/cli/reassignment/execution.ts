@@ -15,7 +15,7 @@ import { showProgress } from '../output/progress.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
+import { describePartitions, selectedReassignments } from '../../client/admin/assignments.ts';
 import { pollDelay } from './poll-delay.ts';
 import { ThrottleJournal } from './throttle-journal.ts';
 import { revertThrottleIfIdle, submitThrottled } from './throttle.ts';
@@ -187,7 +187,7 @@ async function verifyReassignments(
   const { clock } = session.ports;
   const deadlineMs = clock.monotonicMs() + session.timeoutMs;
   for (;;) {
-    const mismatched = (await fetchAssignments(session.admin, reassignments)).filter(
+    const mismatched = (await describePartitions(session.admin, reassignments)).filter(
       (entry) => targets.get(partitionKeyOf(entry)) !== replicaSetKey(entry),
     );
     if (mismatched.length === 0) return;

@@ -14,11 +14,7 @@ import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
-import {
-  fetchStableAssignments,
-  type Selection,
-  selectedReassignments,
-} from '../../client/admin/assignments.ts';
+import { fetchAssignments, type Selection, selectedReassignments } from '../../client/admin/assignments.ts';
 import { executePlan, findDeadDestinations, submitAndReport } from '../reassignment/execution.ts';
 import { moveToLogDirs } from '../reassignment/log-dir-moves.ts';
 import { fetchPlanningState, maxReplicationFactor, parseBrokerIds } from '../reassignment/planning.ts';
@@ -212,7 +208,7 @@ async function buildPlan(
       ? (await findUndersizedInternalTopics(session.admin)).map(({ partitions, configured }) =>
           plan(partitions, configured),
         )
-      : [plan(await fetchStableAssignments(session.admin, session.ports.clock, selected), factor)];
+      : [plan(await fetchAssignments(session.admin, selected), factor)];
   for (const warning of new Set(plans.flatMap(warningsOf))) session.note(warning);
   return plans.flatMap(placementsOf);
 }

@@ -10,6 +10,7 @@ import {
   ThrottledReassignmentsResponse,
 } from '../../protocol/extensions/balancer-messages.ts';
 import type { ListPartitionReassignmentsResponse } from '../../protocol/messages/list-partition-reassignments.ts';
+import type { InputOf } from '../../protocol/schema.ts';
 
 export const ALTER_REASSIGNMENTS = defineCall(ThrottledReassignmentsRequest, ThrottledReassignmentsResponse);
 export const LIST_REASSIGNMENTS = defineCall(BalancerStatusRequest, BalancerStatusResponse);
@@ -20,6 +21,8 @@ const TIMEOUT_MS = 30_000;
  * size.
  */
 const MAX_REQUEST_PARTITIONS = 1_000;
+/** Bounds the time for which the controller encodes a response. */
+const MAX_LISTED_PARTITIONS = 10_000;
 
 export interface PartitionReassignment extends TopicPartition {
   /** The target broker IDs, preferred leader first. Null cancels the reassignment in progress. */
@@ -94,10 +97,36 @@ export async function alterReassignments(
  * Lists the reassignments in progress.
  * @throws ClientError
  */
-export async function listOngoingReassignments(admin: Admin): Promise<OngoingReassignment[]> {
+export function listOngoingReassignments(admin: Admin): Promise<OngoingReassignment[]> {
+  return list(admin, { topics: null });
+}
+
+/**
+ * Returns the controller's assignments. Kafka and earlier releases omit the partitions that are not moving.
+ * @throws ClientError
+ */
+export async function listAssignments(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+): Promise<OngoingReassignment[]> {
+  const pages: OngoingReassignment[][] = [];
+  for (let start = 0; start < partitions.length; start += MAX_LISTED_PARTITIONS) {
+    const topics = Array.from(
+      Map.groupBy(partitions.slice(start, start + MAX_LISTED_PARTITIONS), ({ topic }) => topic),
+      ([name, entries]) => ({ name, partitionIndexes: entries.map(({ partition }) => partition) }),
+    );
+    pages.push(await list(admin, { topics, includeSettled: true }));
+  }
+  return pages.flat();
+}
+
+async function list(
+  admin: Admin,
+  request: InputOf<typeof BalancerStatusRequest>,
+): Promise<OngoingReassignment[]> {
   const response = await admin.requestController(
     LIST_REASSIGNMENTS,
-    () => ({ timeoutMs: TIMEOUT_MS, topics: null }),
+    () => ({ ...request, timeoutMs: TIMEOUT_MS }),
     ({ errorCode, errorMessage }) =>
       errorCode === ErrorCode.NONE
         ? null

@@ -163,10 +163,11 @@ function cancellationTarget(
 /** Handles ListPartitionReassignments, which returns the reassignments in progress. */
 export function* listReassignments(
   context: ControllerContext,
-  { topics: requestedTopics }: ListRequest,
+  { topics: requestedTopics, includeSettled = false }: ListRequest,
 ): Steps<ControllerResult<ListResponse>> {
   const { topics } = context.state.image;
   const ongoing: NonNullable<ListResponse['topics']>[number][] = [];
+  const listsSettled = includeSettled && requestedTopics !== null;
   let count = 0;
   const candidates =
     requestedTopics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ??
@@ -178,7 +179,7 @@ export function* listReassignments(
     for (const partitionIndex of partitionIndexes) {
       if (++count % LISTED_PARTITIONS_PER_STEP === 0) yield;
       const partition = topic.partition(partitionIndex);
-      if (partition === undefined || !isReassigning(partition)) continue;
+      if (partition === undefined || !(listsSettled || isReassigning(partition))) continue;
       const { replicas, addingReplicas, removingReplicas } = partition;
       partitions.push({
         partitionIndex,

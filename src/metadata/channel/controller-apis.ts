@@ -111,7 +111,11 @@ export interface ControllerApis {
     response: InputOf<typeof ThrottledReassignmentsResponse>;
   };
   [ApiKey.LIST_PARTITION_REASSIGNMENTS]: {
-    request: ListPartitionReassignmentsRequest & { includeBalancer?: boolean; checkPlacement?: boolean };
+    request: ListPartitionReassignmentsRequest & {
+      includeBalancer?: boolean;
+      checkPlacement?: boolean;
+      includeSettled?: boolean;
+    };
     response: InputOf<typeof BalancerStatusResponse>;
   };
   [ApiKey.ALTER_CLIENT_QUOTAS]: {

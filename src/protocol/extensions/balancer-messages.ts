@@ -13,6 +13,7 @@ import { bool, bytes, int32, int64, message, type MessageOf, nested, structs, uu
 /** Far above the tags that Kafka assigns. Kafka and earlier releases ignore them. */
 const BALANCER_TAG = 16_000;
 const CHECK_TAG = 16_001;
+const SETTLED_TAG = 16_002;
 
 export const MAX_REPORTED_REPLICAS = 4096;
 
@@ -59,6 +60,8 @@ export const BalancerStatusRequest = message(ListPartitionReassignmentsRequest, 
   includeBalancer: bool('0+', { tag: BALANCER_TAG, default: false }),
   /** Starts a check of the placement, unless the last one is recent. */
   checkPlacement: bool('0+', { tag: CHECK_TAG, default: false }),
+  /** Also lists the named partitions that are not being reassigned. */
+  includeSettled: bool('0+', { tag: SETTLED_TAG, default: false }),
 }));
 
 export const BalancerStatusResponse = message(ListPartitionReassignmentsResponse, () => ({

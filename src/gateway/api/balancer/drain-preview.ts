@@ -1,5 +1,5 @@
 import { pluralize } from '../../../base/units.ts';
-import { fetchStableAssignments } from '../../../client/admin/assignments.ts';
+import { fetchAssignments } from '../../../client/admin/assignments.ts';
 import type { BrokerDescription } from '../../../client/admin/cluster-description.ts';
 import { describePlanningState, planReassignmentsInSteps } from '../../../client/admin/reassignment-plan.ts';
 import { formatSomePartitions } from '../../../client/format-partitions.ts';
@@ -13,7 +13,7 @@ export async function previewDrain(
   leaving: readonly number[],
 ): Promise<DrainPreview> {
   const state = await describePlanningState(admin, clock, registered);
-  const partitions = await fetchStableAssignments(admin, clock, null);
+  const partitions = await fetchAssignments(admin, null);
   const steps = planReassignmentsInSteps(state, partitions, { scope: 'drain', leaving });
   const pacer = new Pacer(clock);
   let step = steps.next();

@@ -175,7 +175,7 @@ export const NewReassignment = z.strictObject({
         .unknown()
         .optional()
         .describe(
-          'From the plan. If no partition differs from it in length, the replication factors must not change',
+          'From the plan. If it is as long as `replicas`, a change of the replication factor is rejected',
         ),
     }),
   ),

@@ -1,6 +1,6 @@
 /** Routes that change the leaders and replicas of a topic's partitions. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { fetchStableAssignments } from '../../../client/admin/assignments.ts';
+import { fetchAssignments } from '../../../client/admin/assignments.ts';
 import { electLeaders } from '../../../client/admin/elections.ts';
 import { alterReassignments, listOngoingReassignments } from '../../../client/admin/reassignments.ts';
 import type { ClientError } from '../../../client/client-error.ts';
@@ -71,12 +71,10 @@ export const REPLICA_ROUTES: readonly Route[] = [
     authorize: onCluster('ALTER'),
     response: PartitionResults,
     async handle({ caller, params: { topic }, body }) {
-      const moves = body.partitions.map(({ partition, replicas }) => ({ topic, partition, replicas }));
-      // A plan that was made during a short move may have mistaken its extra replica for a permanent one.
-      const keepsFactors = body.partitions.every(
-        ({ current, replicas }) => Array.isArray(current) && current.length === replicas.length,
-      );
-      const results = await alterReassignments(caller.admin, moves, !keepsFactors);
+      const moves = body.partitions.map((entry) => ({ ...entry, topic }));
+      const results: Result[] = [];
+      for (const [changesFactor, group] of Map.groupBy(moves, mayChangeFactor))
+        results.push(...(await alterReassignments(caller.admin, group, changesFactor)));
       const accepted = succeededPartitions(results);
       const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
       // The replica list starts with the target, both during the reassignment and after it.
@@ -111,6 +109,11 @@ export function toPartitionResults(results: readonly Result[]): PartitionResults
   checkAnySucceeded(results);
   const converted = results.map(({ partition, error }) => ({ partition, error: error && toProblem(error) }));
   return { results: converted.sort((a, b) => a.partition - b.partition) };
+}
+
+/** See `fetchAssignments` for how a plan could change a replication factor by accident. */
+function mayChangeFactor({ current, replicas }: { current?: unknown; replicas: readonly number[] }): boolean {
+  return !Array.isArray(current) || current.length !== replicas.length;
 }
 
 function succeededPartitions(results: readonly Result[]): Set<number> {
@@ -201,10 +204,7 @@ async function planReassignment(
     adding: reassignment?.adding.filter(({ isInSync }) => !isInSync).map(({ broker }) => broker) ?? [],
   }));
   // Listing the balancer's moves needs Describe on the cluster, which this route does not require.
-  const current =
-    state.balancer === null
-      ? described
-      : await fetchStableAssignments(caller.admin, caller.ports.clock, described);
+  const current = state.balancer === null ? described : await fetchAssignments(caller.admin, described);
   // A broker that is down cannot be selected, but keeps its replicas during maintenance.
   const leaving = registered
     .filter(({ nodeId, isFenced }) => !(isFenced && state.balancer?.maintenance.includes(nodeId)))
