@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import type { Report } from '../report.ts';
 import type { CheckCost, Shape } from './check.ts';
 
-const ROUNDS = 3;
 const SHAPES: readonly Shape[] = [
   { topics: 1, brokers: 4, change: 'added' },
   { topics: 1, brokers: 4, change: 'drained' },
@@ -16,28 +15,32 @@ const SHAPES: readonly Shape[] = [
 
 export function balancerReport(): Promise<Report> {
   const rows = SHAPES.map((shape) => {
-    const costs = Array.from({ length: ROUNDS }, () => check(shape));
+    const costs = check(shape);
     const worst = (field: keyof CheckCost): number => Math.max(...costs.map((cost) => cost[field]));
     return [
       shape.topics.toLocaleString('en'),
       `${shape.brokers}, one of them ${shape.change}`,
-      worst('moveCount').toLocaleString('en'),
+      String(costs.length),
+      costs.reduce((sum, { moveCount }) => sum + moveCount, 0).toLocaleString('en'),
       `${(worst('ms') / 1000).toFixed(1)} s`,
       `${worst('longestStallMs').toFixed(0)} ms`,
       `${worst('longestPauseMs').toFixed(0)} ms`,
     ];
   });
   return Promise.resolve({
-    cells: [['Topics', 'Brokers', 'Moves', 'Duration', 'Longest stall', 'Longest GC pause'], ...rows],
+    cells: [
+      ['Topics', 'Brokers', 'Checks', 'Moves', 'Longest check', 'Longest stall', 'Longest GC pause'],
+      ...rows,
+    ],
     caption:
-      `The worst of ${ROUNDS} new processes, from the first disk report to the status response. Partitions have ` +
-      'three replicas and skewed sizes. A check surveys all of them, and plans one of six groups.',
+      'Partitions have three replicas and skewed sizes. A check lasts from the first disk report to the status ' +
+      'response, and proposes moves for one of six groups. These are applied until every goal is met.',
   });
 }
 
-function check(shape: Shape): CheckCost {
+function check(shape: Shape): CheckCost[] {
   const args = ['--expose-gc', join(import.meta.dirname, 'check.ts'), JSON.stringify(shape)];
   return JSON.parse(
     execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 300_000 }),
-  ) as CheckCost;
+  ) as CheckCost[];
 }

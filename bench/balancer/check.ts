@@ -1,8 +1,9 @@
-// Runs one placement check in a controller with 100,000 partitions, and prints its cost as JSON.
+// Repeats the placement check in a controller with 100,000 partitions until no move remains, and prints the
+// cost of each check as JSON. The proposed moves are applied between the checks.
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { Random } from '../../src/base/random.ts';
 import { runSteps } from '../../src/base/steps.ts';
-import { randomUuid } from '../../src/base/uuid.ts';
+import { randomUuid, type Uuid } from '../../src/base/uuid.ts';
 import { BalancerHarness } from '../../src/controller/testing/balancer-harness.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { UNASSIGNED_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
@@ -25,6 +26,7 @@ export interface CheckCost extends WorkCost {
 }
 
 const PARTITIONS = 100_000;
+const MAX_CHECKS = 30;
 const NEW_PARTITION = {
   removingReplicas: [],
   addingReplicas: [],
@@ -40,34 +42,47 @@ tuneV8();
 const shape = JSON.parse(process.argv[2] ?? '') as Shape;
 const ids = Array.from({ length: shape.brokers }, (_, id) => id);
 const harness = new BalancerHarness('advise', ids);
-const { controller, nowMs } = harness;
+const { controller } = harness;
+const { clock } = createPorts();
+const random = new Random(1);
+const partitionSizes = Float64Array.from({ length: PARTITIONS }, () => 2 ** (10 + random.below(2000) / 100));
 
-/** Returns the disk report of each broker. */
-function createTopics(): DiskReport[] {
-  const random = new Random(1);
-  const hostCount = shape.brokers - Number(shape.change === 'added');
-  const sizes = ids.map((): DiskReport['replicas'] => []);
+/** Unlike the harness, does not retain the records. */
+function replay(records: Iterable<MetadataRecord>): void {
   let offset = controller.nextOffset;
-  const replay = (record: MetadataRecord): void => controller.replay(record, offset++);
-  for (let topic = 0; topic < shape.topics; topic++) {
-    const topicId = randomUuid(random);
-    replay(metadataRecord('TopicRecord', { name: `topic-${topic}`, topicId }));
-    for (let partitionId = 0; partitionId < PARTITIONS / shape.topics; partitionId++) {
-      const leader = random.below(hostCount);
-      const replicas = [0, 1, 2].map((i) => (leader + i) % hostCount);
-      replay(
-        metadataRecord(
-          'PartitionRecord',
-          { ...NEW_PARTITION, topicId, partitionId, replicas, isr: replicas, leader },
-          2,
-        ),
-      );
-      const sizeBytes = Math.round(2 ** (10 + random.below(2000) / 100));
-      for (const id of replicas) sizes[id]?.push({ topicId, partition: partitionId, sizeBytes });
-    }
-  }
+  for (const record of records) controller.replay(record, offset++);
   controller.completeBatch({ offset: offset - 1, epoch: 1, timestampMs: 0 });
   controller.release(offset - 1);
+}
+
+function partitionRecord(topicId: Uuid, partitionId: number, replicas: number[]): MetadataRecord {
+  const placement = { replicas, isr: replicas, leader: replicas[0] as number };
+  return metadataRecord('PartitionRecord', { ...NEW_PARTITION, topicId, partitionId, ...placement }, 2);
+}
+
+function* topicRecords(): Generator<MetadataRecord> {
+  const hostCount = shape.brokers - Number(shape.change === 'added');
+  for (let topic = 0; topic < shape.topics; topic++) {
+    const topicId = randomUuid(random);
+    yield metadataRecord('TopicRecord', { name: String(topic), topicId });
+    for (let partitionId = 0; partitionId < PARTITIONS / shape.topics; partitionId++) {
+      const leader = random.below(hostCount);
+      yield partitionRecord(
+        topicId,
+        partitionId,
+        [0, 1, 2].map((i) => (leader + i) % hostCount),
+      );
+    }
+  }
+}
+
+function diskReports(): DiskReport[] {
+  const sizes = ids.map((): DiskReport['replicas'] => []);
+  for (const { id: topicId, name, partitions, partitionCount } of controller.image.topics.all())
+    for (const [partition, { replicas }] of partitions) {
+      const sizeBytes = Math.round(partitionSizes[Number(name) * partitionCount + partition] as number);
+      for (const id of replicas) sizes[id]?.push({ topicId, partition, sizeBytes });
+    }
   return sizes.map((replicas) => {
     const unlisted = replicas.sort((a, b) => b.sizeBytes - a.sizeBytes).splice(MAX_REPORTED_REPLICAS);
     const unlistedBytes = unlisted.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -81,12 +96,8 @@ function requestStatus(): void {
   harness.send(ApiKey.LIST_PARTITION_REASSIGNMENTS, request);
 }
 
-if (shape.change === 'drained') harness.setConfig(DRAIN_CONFIG, String(shape.brokers - 1));
-const reports = createTopics();
-const { clock } = createPorts();
-requestStatus();
-harness.advance(0);
-const cost = await measureCost(async () => {
+async function check(reports: readonly DiskReport[]): Promise<void> {
+  const { nowMs } = harness;
   for (const [id, diskReport] of reports.entries()) {
     harness.heartbeat(id, { diskReport });
     await nextIteration();
@@ -100,6 +111,34 @@ const cost = await measureCost(async () => {
   controller.tick(nowMs, nowMs);
   await nextIteration();
   requestStatus();
-});
-console.log(JSON.stringify({ ...cost, moveCount: harness.status.proposedCount } satisfies CheckCost));
+}
+
+/** Returns the number of moves. */
+function applyProposal(): number {
+  const { topics } = controller.image;
+  const moves = controller.balancerStatus(harness.nowMs, Infinity)?.proposed ?? [];
+  if (moves.length > 0)
+    replay(
+      moves.map(({ topic, partition, replicas }) =>
+        partitionRecord(topics.byName(topic)?.id as Uuid, partition, [...replicas]),
+      ),
+    );
+  return moves.length;
+}
+
+if (shape.change === 'drained') harness.setConfig(DRAIN_CONFIG, String(shape.brokers - 1));
+replay(topicRecords());
+const costs: CheckCost[] = [];
+while (costs.at(-1)?.moveCount !== 0) {
+  if (costs.length === MAX_CHECKS) throw new Error(`the moves do not end: ${JSON.stringify(costs)}`);
+  // A new term lifts the limit on the frequency of checks.
+  harness.failOver();
+  requestStatus();
+  harness.advance(0);
+  const reports = diskReports();
+  costs.push({ ...(await measureCost(() => check(reports))), moveCount: applyProposal() });
+}
+const { unmet } = harness.status;
+if (unmet.length > 0) throw new Error(`goals remain unmet: ${JSON.stringify(unmet)}`);
+console.log(JSON.stringify(costs));
 process.exit(0);

@@ -221,9 +221,9 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     return this.#controller.timedOutHeartbeats;
   }
 
-  /** Null unless this controller is active. */
+  /** Null unless this controller is active. Proposed moves are counted, but not listed. */
   get balancerStatus(): ReturnType<Controller['balancerStatus']> {
-    return this.#controller.balancerStatus(this.#environment.clock.monotonicMs());
+    return this.#controller.balancerStatus(this.#environment.clock.monotonicMs(), 0);
   }
 
   /**

@@ -237,8 +237,8 @@ export class Controller {
   }
 
   /** Null unless this controller is active. */
-  balancerStatus(nowMs: number): BalancerStatus | null {
-    return this.#balancer?.status(nowMs) ?? null;
+  balancerStatus(nowMs: number, maxListedMoves?: number): BalancerStatus | null {
+    return this.#balancer?.status(nowMs, maxListedMoves) ?? null;
   }
 
   /** Handles a request. The state does not change until the returned records are replayed. */

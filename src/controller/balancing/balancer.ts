@@ -8,7 +8,7 @@
  *   planning    idle, when the background task has a result, or the settings change
  */
 import { type Steps, stepsWhile } from '../../base/steps.ts';
-import { BALANCER_MARKER } from '../../metadata/features/supported-features.ts';
+import { BALANCER_MARKER, hasMarker } from '../../metadata/features/supported-features.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
 import { type BalancerStatus, DRAIN_CONFIG } from '../../placement/balancer-status.ts';
@@ -116,7 +116,7 @@ export class Balancer {
       this.#nextCheckMs = nowMs;
   }
 
-  status(nowMs: number): BalancerStatus {
+  status(nowMs: number, maxListedMoves = MAX_LISTED_MOVES): BalancerStatus {
     if (this.#hasUnseenChange) this.#observe(nowMs);
     const { state, nodeId, voterIds } = this.#context;
     const { image, index } = state;
@@ -131,13 +131,13 @@ export class Balancer {
       checkedAgoMs: this.#checked && Math.round(nowMs - this.#checked.atMs),
       brokers: result?.loads ?? [],
       running: ownedMoves(image).flatMap(({ running, status }) => (running === undefined ? [] : status)),
-      proposed: queue?.list(MAX_LISTED_MOVES) ?? [],
+      proposed: queue?.list(maxListedMoves) ?? [],
       proposedCount: queue?.size ?? 0,
       unmet: result?.unmet ?? [],
       maintenance: brokersInMaintenance(image),
       draining: drainingBrokers(image).map((id) => ({ id, replicaCount: index.replicaCount(id) })),
       unsupportedVoters: voterIds().filter(
-        (id) => id !== nodeId && !hasMarker(image.cluster.controllers.get(id)),
+        (id) => id !== nodeId && !hasMarker(image.cluster.controllers.get(id), BALANCER_MARKER),
       ),
     };
   }
@@ -209,7 +209,10 @@ export class Balancer {
   }
 
   #reportsDisks(brokerId: number): boolean {
-    return isActive(this.#context, brokerId) && hasMarker(this.#context.state.image.cluster.broker(brokerId));
+    return (
+      isActive(this.#context, brokerId) &&
+      hasMarker(this.#context.state.image.cluster.broker(brokerId), BALANCER_MARKER)
+    );
   }
 
   #endCollectionIfComplete(): void {
@@ -313,8 +316,4 @@ export class Balancer {
     if (mode !== 'auto' || !isWaiting || remainingMs <= 0) return null;
     return `waiting ${Math.ceil(remainingMs / 1000)} s more for the cluster to settle`;
   }
-}
-
-function hasMarker(node: { readonly features: readonly { readonly name: string }[] } | undefined): boolean {
-  return node?.features.some(({ name }) => name === BALANCER_MARKER.name) === true;
 }

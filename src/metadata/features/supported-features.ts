@@ -77,6 +77,15 @@ export const MIRRORS_MARKER = { name: 'odradek.mirrors', minLevel: 0, maxLevel: 
 /** Marks the registration of a broker that reports its disks, or a controller with a balancer (ADR 71). */
 export const BALANCER_MARKER = { name: 'odradek.balancer', minLevel: 0, maxLevel: 0 } as const;
 
+/** The registration of a broker or controller. */
+export interface FeatureList {
+  readonly features: readonly { readonly name: string }[];
+}
+
+export function hasMarker(node: FeatureList | undefined, marker: { readonly name: string }): boolean {
+  return node?.features.some(({ name }) => name === marker.name) === true;
+}
+
 /** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);
