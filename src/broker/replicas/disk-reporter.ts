@@ -13,6 +13,8 @@ export interface DiskReporterOptions {
   readonly image: () => MetadataImage;
   /** Whether a call to the directory's disk would block the event loop. */
   readonly isStalled: (directory: LogDirectory) => boolean;
+  /** Defaults to the protocol's limit. */
+  readonly maxListedReplicas?: number;
 }
 
 type ReplicaSize = DiskReport['replicas'][number];
@@ -41,7 +43,7 @@ export class DiskReporter {
   }
 
   *#measure(): Steps<DiskReport> {
-    const { logs, image } = this.#options;
+    const { logs, image, maxListedReplicas = MAX_REPORTED_REPLICAS } = this.#options;
     const largest = new PriorityQueue<ReplicaSize>();
     let [unlistedCount, unlistedBytes] = [0, 0];
     // A lazy log that is loaded meanwhile may be seen twice, but is never missed.
@@ -53,7 +55,7 @@ export class DiskReporter {
         const sizeBytes = 'sizeBytes' in log ? log.sizeBytes : this.#lazyLogBytes(log);
         if (sizeBytes === 0) unlistedCount++;
         else largest.add({ topicId, partition: log.partition, sizeBytes }, sizeBytes);
-        if (largest.size <= MAX_REPORTED_REPLICAS) continue;
+        if (largest.size <= maxListedReplicas) continue;
         unlistedCount++;
         unlistedBytes += largest.minPriority;
         largest.takeUpTo(Infinity, 1);
