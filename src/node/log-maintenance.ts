@@ -3,6 +3,7 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { Clock } from '../io/clock.ts';
 import type { LogManager } from '../log/log-manager.ts';
+import { sleep } from '../io/sleep.ts';
 
 const LOAD_POLL_MS = 10;
 
@@ -79,9 +80,7 @@ export class LogMaintenance {
   /** Polls, because a shutdown abandons the loads without notifying their waiters. */
   async #waitForLoads(topic?: string): Promise<void> {
     do {
-      await new Promise<void>((resolve) => {
-        this.#clock.schedule(this.#clock.monotonicMs() + LOAD_POLL_MS, resolve);
-      });
+      await sleep(this.#clock, LOAD_POLL_MS);
       if (!this.#partitions.isStarted) throw new BrokerError('CLOSED', 'the broker is closed');
     } while (this.#isLoading(topic));
   }

@@ -1,4 +1,4 @@
-/** Waiting and time slicing for requests that run for a long time. */
+/** Time slicing for requests that run for a long time. */
 import type { Clock } from '../io/clock.ts';
 
 /** How long a request may occupy the event loop before it yields to the others. */
@@ -26,18 +26,4 @@ export class Pacer {
       });
     });
   }
-}
-
-/** Resolves after `durationMs`, or as soon as `signal` is aborted. */
-export function sleep(clock: Clock, durationMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      clock.cancel(timer);
-      signal.removeEventListener('abort', wake);
-      resolve();
-    };
-    const timer = clock.schedule(clock.monotonicMs() + durationMs, wake);
-    signal.addEventListener('abort', wake);
-  });
 }

@@ -5,6 +5,7 @@ import { machineOf } from '../../client/machines.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Session } from '../session.ts';
 import { PreconditionError } from './precondition-error.ts';
+import { sleep } from '../../io/sleep.ts';
 
 const POLL_INTERVAL_MS = 200;
 
@@ -62,6 +63,6 @@ export async function waitUntilEmpty(
       throw new PreconditionError(
         `broker ${brokerId} still has ${pluralize(count, 'replica')} on disk; run this command again`,
       );
-    await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve));
+    await sleep(clock, POLL_INTERVAL_MS);
   }
 }

@@ -12,6 +12,7 @@ import { type ConnectionFlags, parseInteger } from '../command-options.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { withSession, type Session } from '../session.ts';
 import { PreconditionError } from './precondition-error.ts';
+import { sleep } from '../../io/sleep.ts';
 
 export interface UnregisterFlags extends ConnectionFlags {
   readonly force?: boolean;
@@ -164,9 +165,7 @@ export async function isFetching(session: Session, id: number): Promise<boolean>
   let previous = await lastFetchTimeMs(session, id);
   for (let poll = 0; poll < POLL_COUNT; poll++) {
     if (previous === null) return false;
-    await new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-    });
+    await sleep(clock, POLL_INTERVAL_MS);
     const latest = await lastFetchTimeMs(session, id);
     if (latest === null || latest - previous < CLOCK_JITTER_MS) return false;
     previous = latest;

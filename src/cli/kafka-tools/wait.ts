@@ -1,4 +1,5 @@
 import type { Session } from '../session.ts';
+import { sleep } from '../../io/sleep.ts';
 
 const POLL_INTERVAL_MS = 100;
 
@@ -12,6 +13,6 @@ export async function waitForBrokers(
   for (;;) {
     const live = (await admin.describeCluster()).brokers.length;
     if (live >= count || clock.monotonicMs() >= deadlineMs) return live;
-    await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve));
+    await sleep(clock, POLL_INTERVAL_MS);
   }
 }

@@ -3,6 +3,7 @@ import { describeMirrors } from '../../client/admin/mirror-admin.ts';
 import type { MirrorDescription, MirrorTopicDescription } from '../../protocol/mirrors/mirror-status.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
+import { sleep } from '../../io/sleep.ts';
 
 export interface TopicFlags extends ConnectionFlags {
   /** Comma-separated names. */
@@ -60,7 +61,7 @@ export class Poller {
     const remainingMs = this.#session.timeoutMs - this.elapsedMs;
     if (remainingMs <= 0) return false;
     const delayMs = Math.min(remainingMs, MAX_POLL_MS, MIN_POLL_MS + this.elapsedMs / 10);
-    await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + delayMs, resolve));
+    await sleep(clock, delayMs);
     return true;
   }
 }

@@ -6,6 +6,7 @@ import type { Clock } from '../../io/clock.ts';
 import { START_ABANDONED } from '../../node/startup/startup-abort.ts';
 import { terminalInfo } from '../start/process-logger.ts';
 import { WORKER_KILLED, WorkerProcess } from './worker-process.ts';
+import { sleep } from '../../io/sleep.ts';
 
 const RESTART_DELAY_MS = 250;
 const MAX_RESTART_DELAY_MS = 10_000;
@@ -128,7 +129,7 @@ export class WorkerSupervisor {
       const wasStable = clock.monotonicMs() - startedMs >= STABLE_RUN_MS;
       delayMs = nextBackoffMs(wasStable ? 0 : delayMs, RESTART_DELAY_MS, MAX_RESTART_DELAY_MS);
       logger.error('Worker stopped unexpectedly; restarting it', { event: 'worker.exited', delayMs, error });
-      await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + delayMs, resolve));
+      await sleep(clock, delayMs);
     }
   }
 

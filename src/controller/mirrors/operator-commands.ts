@@ -5,7 +5,6 @@ import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
 import { alteredSettings, parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { parseConfigResourceKey } from '../../metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { supportsMirrors } from '../../metadata/mirrors/mirror-support.ts';
 import {
   MIRROR_RESOURCE_TYPE,
   mirrorEntries,
@@ -27,6 +26,7 @@ import {
   removeEntries,
   stateRecord,
 } from './mirror-changes.ts';
+import { hasMarker, MIRRORS_MARKER } from '../../metadata/features/supported-features.ts';
 
 type Settings = MirrorDefinition['settings'];
 
@@ -208,11 +208,11 @@ function validateSettings(settings: Settings): ApiError | null {
 function validateNodes({ state, nodeId, voterIds }: ControllerContext): ApiError | null {
   const { brokers, controllers } = state.image.cluster;
   const nodes = [...brokers.values()]
-    .filter((broker) => !supportsMirrors(broker))
+    .filter((broker) => !hasMarker(broker, MIRRORS_MARKER))
     .map(({ id }) => `broker ${id}`);
   // A removed voter stays registered, and AddRaftVoter checks it before it can be elected again.
   for (const id of voterIds())
-    if (id !== nodeId && !supportsMirrors(controllers.get(id))) nodes.push(`controller ${id}`);
+    if (id !== nodeId && !hasMarker(controllers.get(id), MIRRORS_MARKER)) nodes.push(`controller ${id}`);
   if (nodes.length === 0) return null;
   return apiError(
     ErrorCode.UNSUPPORTED_VERSION,

@@ -5,7 +5,7 @@
 import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { isOnlineDirectory } from '../../metadata/cluster/directory-id.ts';
-import { LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
+import { hasMarker, LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { ControllerState } from '../controller-state.ts';
 import {
@@ -217,7 +217,6 @@ export class UncleanRecovery {
   }
 
   #reportsLogs(brokerId: number): boolean {
-    const features = this.#state.image.cluster.broker(brokerId)?.features ?? [];
-    return features.some(({ name }) => name === LOG_REPORTS_MARKER.name);
+    return hasMarker(this.#state.image.cluster.broker(brokerId), LOG_REPORTS_MARKER);
   }
 }

@@ -8,6 +8,7 @@ import { METADATA } from '../../client/apis.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { Caller } from '../auth/caller.ts';
 import { createBestEffortAdmin } from './topics/partial-results.ts';
+import { sleep } from '../../io/sleep.ts';
 
 const MAX_PROPAGATION_WAIT_MS = 3_000;
 const POLL_INTERVAL_MS = 25;
@@ -17,10 +18,7 @@ export async function awaitPropagation(caller: Caller, isVisible: () => Promise<
   const { clock } = caller.ports;
   const deadlineMs = clock.monotonicMs() + MAX_PROPAGATION_WAIT_MS;
   try {
-    while (!(await isVisible()) && clock.monotonicMs() < deadlineMs)
-      await new Promise<void>((resolve) => {
-        clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-      });
+    while (!(await isVisible()) && clock.monotonicMs() < deadlineMs) await sleep(clock, POLL_INTERVAL_MS);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
   }

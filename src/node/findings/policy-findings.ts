@@ -1,10 +1,10 @@
 import { parsePolicies } from '../../config/policy/topic-policies.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { supportsMirrors } from '../../metadata/mirrors/mirror-support.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
+import { hasMarker, BALANCER_MARKER } from '../../metadata/features/supported-features.ts';
 
 /** Reports voters that would not enforce topic policies, and invalid policies that they have stored. */
 export function policyFindings({ quorumMember }: NodeParts, context: NodeContext): Finding[] {
@@ -33,6 +33,8 @@ function unawareVoters({ config, metadataCache }: NodeContext, { voterIds, quoru
   const { controllers } = metadataCache.image.cluster;
   // A broker that finds a static quorum through bootstrap servers does not learn its voters.
   const ids = new Set(voterIds.length > 0 ? voterIds : [quorum.leaderId, ...controllers.keys()]);
-  // Every controller that supports mirrors also enforces policies.
-  return [...ids].filter((id) => id >= 0 && id !== config.machineId && !supportsMirrors(controllers.get(id)));
+  // Every controller that has a balancer also enforces policies.
+  return [...ids].filter(
+    (id) => id >= 0 && id !== config.machineId && !hasMarker(controllers.get(id), BALANCER_MARKER),
+  );
 }

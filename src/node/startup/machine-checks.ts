@@ -6,6 +6,7 @@ import { MACHINES_MARKER } from '../../metadata/features/supported-features.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { QuorumMember } from '../quorum-member.ts';
 import { START_ABANDONED } from './startup-abort.ts';
+import { sleep } from '../../io/sleep.ts';
 
 const POLL_INTERVAL_MS = 50;
 
@@ -52,9 +53,7 @@ export async function checkMachinesEnforced(
         `several replicas of a partition could be placed on the workers of node ${config.machineId}, ` +
           `because ${problem}; upgrade it, set broker.rack on every broker, or run one worker`,
       );
-    await new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-    });
+    await sleep(clock, POLL_INTERVAL_MS);
   }
 }
 

@@ -15,7 +15,7 @@ import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { withRetries } from '../../client/retry.ts';
 import type { FetchResponse } from '../../protocol/messages/fetch.ts';
 import { TopicDataError } from '../topic-data-error.ts';
-import { sleep } from '../pacer.ts';
+import { sleep } from '../../io/sleep.ts';
 import { type Chunk, toChunk } from './chunk.ts';
 
 export interface ReaderOptions {
@@ -417,9 +417,7 @@ export async function describeTopic(cluster: Cluster, topic: string, retryMs: nu
   let info = await refresh(retryMs);
   const deadlineMs = clock.monotonicMs() + UNKNOWN_TOPIC_RETRY_MS;
   while (info?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && clock.monotonicMs() < deadlineMs) {
-    await new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + cluster.retryBackoffMs, resolve);
-    });
+    await sleep(clock, cluster.retryBackoffMs);
     info = await refresh(0);
   }
   if (info?.errorCode === ErrorCode.NONE && info.partitions.length > 0) return info;

@@ -11,6 +11,7 @@ import type { GroupDescription } from '../group-description.ts';
 import { fetchStoredOffsets, type StoredOffset } from './group-lag.ts';
 import { findNextRecords } from './next-record.ts';
 import { checkGroupInactive, storeOffsets } from './offset-reset.ts';
+import { sleep } from '../../../io/sleep.ts';
 
 export interface SkipTarget {
   readonly admin: BestEffortAdmin;
@@ -110,9 +111,7 @@ async function commit(target: SkipTarget, skip: Skip, signal: AbortSignal): Prom
 
 function pause({ admin }: SkipTarget): Promise<void> {
   const { clock } = admin.ports;
-  return new Promise((resolve) => {
-    clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
-  });
+  return sleep(clock, POLL_INTERVAL_MS);
 }
 
 async function planFrom(

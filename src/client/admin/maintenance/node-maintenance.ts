@@ -23,6 +23,7 @@ import {
   replicationObstacles,
   syncObstacles,
 } from './obstacles.ts';
+import { sleep } from '../../../io/sleep.ts';
 
 /** The pause after a check is as long as the check, within these bounds. */
 const MIN_POLL_MS = 300;
@@ -270,7 +271,7 @@ export class NodeMaintenance {
       if (obstacles.length === 0 || obstacles.some(isPermanent) || nowMs >= deadlineMs) return obstacles;
       onWait?.(obstacles);
       const pauseMs = Math.min(Math.max(MIN_POLL_MS, nowMs - startMs), MAX_POLL_MS, deadlineMs - nowMs);
-      await new Promise<void>((resolve) => clock.schedule(nowMs + pauseMs, resolve));
+      await sleep(clock, pauseMs);
       if (signal?.aborted) return obstacles;
     }
   }

@@ -13,6 +13,7 @@ import { type BrokerDescription, describeLogDirs } from '../cluster-description.
 import { ResourceType } from '../configs.ts';
 import { describeQuorum, isSilent, leaderTimeMs, type QuorumReplica } from '../quorum-admin.ts';
 import { listOngoingReassignments } from '../reassignments.ts';
+import { sleep } from '../../../io/sleep.ts';
 
 /** Running nodes fetch metadata at least every 500 ms. */
 const QUORUM_POLL_MS = 200;
@@ -103,7 +104,7 @@ async function observeQuorum({
   const isCaughtUp = ({ role, lastFetchMs, logEndOffset }: QuorumReplica): boolean =>
     role === 'leader' || ((lastFetchMs ?? -1) > startMs && logEndOffset >= start.highWatermark);
   for (let polls = 1; ; polls++) {
-    await new Promise<void>((resolve) => clock.schedule(clock.monotonicMs() + QUORUM_POLL_MS, resolve));
+    await sleep(clock, QUORUM_POLL_MS);
     const quorum = await describeQuorum(admin);
     if (quorum.leaderEpoch !== start.leaderEpoch || start.highWatermark < 0)
       throw responseError('describe the quorum', ErrorCode.NOT_CONTROLLER, 'the active controller changed');

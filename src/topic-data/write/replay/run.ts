@@ -8,7 +8,7 @@ import { isOperationalError } from '../../../base/printable.ts';
 import { ClientError, UnknownOutcomeError } from '../../../client/client-error.ts';
 import type { Producer } from '../../../client/producer/producer.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { sleep } from '../../pacer.ts';
+import { sleep } from '../../../io/sleep.ts';
 import type { Omission } from '../../scan/omissions.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import { minBatchBytes } from '../file/record-template.ts';
