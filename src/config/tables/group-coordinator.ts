@@ -260,7 +260,7 @@ export const groupCoordinatorConfigs = {
   'group.streams.rack.aware.assignment.tags': list({
     default: '',
     importance: 'LOW',
-    doc: 'Client tags across whose values an assignor should spread standby tasks.',
+    doc: 'Client tags that members should have. The sticky assignor ignores them.',
   }),
   'group.streams.session.timeout.ms': int({
     default: 45_000,

@@ -286,7 +286,7 @@ export const dynamicGroupConfigs = {
     ...list({
       default: '',
       importance: 'LOW',
-      doc: 'Client tags across whose values an assignor should spread standby tasks.',
+      doc: 'Client tags that members should have. The sticky assignor ignores them.',
     }),
   },
   'streams.session.timeout.ms': {

@@ -116,7 +116,7 @@ export const remoteStorageConfigs = {
     rule: atLeast(1),
     importance: 'MEDIUM',
     updateMode: 'cluster-wide',
-    doc: 'Number of follower partitions whose remote offsets are updated concurrently.',
+    doc: 'Number of replicas that concurrently check uploads or restore state from remote storage.',
   }),
   'remote.log.manager.task.interval.ms': long({
     default: 30_000,
@@ -161,7 +161,7 @@ export const remoteStorageConfigs = {
     default: 'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
     rule: nonEmptyString,
     importance: 'MEDIUM',
-    doc: 'Java class that manages the metadata of remote segments.',
+    doc: 'Must be the default, whose format is built in.',
   }),
   'remote.log.metadata.manager.class.path': string({
     default: null,
@@ -197,7 +197,7 @@ export const remoteStorageConfigs = {
     default: null,
     rule: nonEmptyString,
     importance: 'MEDIUM',
-    doc: 'Java class that stores remote segments.',
+    doc: "Must be unset or Aiven's plugin, whose format is built in.",
   }),
   'remote.log.storage.manager.class.path': string({
     default: null,

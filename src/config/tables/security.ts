@@ -93,7 +93,7 @@ export const securityConfigs = {
   'sasl.login.callback.handler.class': javaClass({
     default: null,
     importance: 'MEDIUM',
-    doc: 'Java class that handles SASL login callbacks.',
+    doc: "Selects one of Kafka's OAuth login handlers.",
   }),
   'sasl.login.class': javaClass({
     default: null,
@@ -268,12 +268,12 @@ export const securityConfigs = {
   'sasl.oauthbearer.jwt.retriever.class': javaClass({
     default: 'org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever',
     importance: 'MEDIUM',
-    doc: 'Java class that retrieves tokens.',
+    doc: "Selects one of Kafka's token retrievers.",
   }),
   'sasl.oauthbearer.jwt.validator.class': javaClass({
     default: 'org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator',
     importance: 'MEDIUM',
-    doc: 'Java class that validates tokens.',
+    doc: "Must be Kafka's default or broker validator.",
   }),
   'sasl.oauthbearer.scope': string({
     default: null,
@@ -298,7 +298,7 @@ export const securityConfigs = {
   'sasl.server.callback.handler.class': javaClass({
     default: null,
     importance: 'MEDIUM',
-    doc: 'Java class that handles SASL callbacks when this node is the server.',
+    doc: "Selects one of Kafka's handlers; custom classes are not loaded.",
   }),
   'sasl.server.max.receive.size': int({
     default: 524_288,
