@@ -138,7 +138,6 @@ export class NodeMaintenance {
 
   /** Waits until the node is in sync, ends its maintenance and returns leadership to it. */
   async leave(options: WaitOptions): Promise<MaintenanceReport> {
-    const { admin } = this.#client;
     const obstacles = await this.#poll(options, async () => {
       const state = await this.#refresh();
       const { nodeId } = this.#node;
