@@ -257,6 +257,32 @@ test('a mirror topic that is created in several batches is checked with its fina
   assert.match(harness.message, /value: 10001/);
 });
 
+test('deleting a mirror does not delete a protected topic', () => {
+  const harness = MirrorHarness.with();
+  harness.attach('t');
+  setPolicy(harness, { 'deletion.protection': 'true' });
+  assert.equal(harness.run({ type: 'delete', deletesTopics: true }), 'POLICY_VIOLATION');
+  assert.match(harness.message, /^Topic t: Policy p has deletion.protection=true/);
+  setPolicy(harness, { exclude: 't' });
+  assert.equal(harness.run({ type: 'delete', deletesTopics: true }), 'NONE');
+});
+
+test("a dedicated controller's default for unclean elections is checked, unlike its other defaults", () => {
+  const harness = start();
+  const unclean = 'unclean.leader.election.enable';
+  harness.send(ApiKey.CONTROLLER_REGISTRATION, {
+    controllerId: 9,
+    incarnationId: `${'x'.repeat(21)}A`,
+    zkMigrationReady: false,
+    listeners: [],
+    features: [{ name: 'metadata.version', minSupportedVersion: 7, maxSupportedVersion: 33 }],
+  });
+  setPolicy(harness, { [`${unclean}.allowed`]: 'false', 'retention.ms.min': '10' });
+  accepted(alter(harness, BROKER, '9', { [unclean]: 'true', 'log.retention.ms': '1' }));
+  rejected(create(harness, 't'), /unclean.leader.election.enable.allowed/);
+  accepted(create(harness, 't', { [unclean]: 'false' }));
+});
+
 test('a policy must be valid and cluster-wide', () => {
   const harness = start();
   const topics = policyConfigName('p', 'topics');

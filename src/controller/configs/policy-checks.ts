@@ -30,6 +30,7 @@ import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
 const { BROKER, TOPIC } = ConfigResourceType;
 const MAX_REPORTED_VIOLATIONS = 5;
 const TOPICS_PER_STEP = 16;
+const UNCLEAN_ELECTIONS = 'unclean.leader.election.enable';
 const NO_CONFIGS: RawConfigs = new Map<string, string>();
 /** The broker configs that topics inherit. */
 const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
@@ -215,7 +216,17 @@ function distinctBrokerOverrides({ state }: ConfigContext): RawConfigs[] {
     const defaults = overrides.size === 0 ? [] : [...overrides].filter(([name]) => TOPIC_DEFAULTS.has(name));
     distinct.set(defaults.join(), overrides);
   }
-  return distinct.size === 0 ? [NO_CONFIGS] : [...distinct.values()];
+  const all = distinct.size === 0 ? [NO_CONFIGS] : [...distinct.values()];
+  // Elections use the controller's own default. A dedicated controller's other defaults have no effect.
+  for (const id of state.image.cluster.controllers.keys()) {
+    const value = state.image.configs.of(BROKER, String(id)).get(UNCLEAN_ELECTIONS);
+    if (all.some((overrides) => overrides.get(UNCLEAN_ELECTIONS) === value)) continue;
+    const overrides = new Map(all[0]);
+    if (value === undefined) overrides.delete(UNCLEAN_ELECTIONS);
+    else overrides.set(UNCLEAN_ELECTIONS, value);
+    all.push(overrides);
+  }
+  return all;
 }
 
 function policiesOf({ configRules, state }: ConfigContext): readonly TopicPolicy[] {

@@ -27,6 +27,7 @@ import {
   stateRecord,
 } from './mirror-changes.ts';
 import { hasMarker, MIRRORS_MARKER } from '../../metadata/features/supported-features.ts';
+import { checkDeletionPolicy } from '../configs/policy-checks.ts';
 
 type Settings = MirrorDefinition['settings'];
 
@@ -145,6 +146,8 @@ export function* deleteMirror(
   if (topics.length > 0 && !context.configRules.deleteTopicEnable)
     return apiError(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.');
   for (const topic of topics) {
+    const violation = checkDeletionPolicy(context, topic);
+    if (violation !== null) return apiError(violation.errorCode, `Topic ${topic}: ${violation.errorMessage}`);
     for (const text of mirrorEntries(context.state.image.configs, mirror, topic).values()) {
       if ((parsePartitionState(text).adoptedOffset ?? 0) > 0)
         return apiError(
