@@ -45,9 +45,25 @@ const RESTORED_TIERING_CONFIGS: readonly string[] = [
 const UNLIMITED = '9223372036854775807';
 const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
 
+/** Not copied, but `mirror check` warns if a copy would have a less safe value. */
+export const DURABILITY_CONFIGS = [
+  { name: 'min.insync.replicas', brokerName: 'min.insync.replicas', safety: Number },
+  {
+    name: 'flush.messages',
+    brokerName: 'log.flush.interval.messages',
+    safety: (value: string): number => -Number(value),
+  },
+  {
+    name: 'unclean.leader.election.enable',
+    brokerName: 'unclean.leader.election.enable',
+    safety: (value: string): number => Number(value.toLowerCase() === 'false'),
+  },
+] as const;
+
 /** The configs to read from a source. */
 export const SOURCE_CONFIGS: readonly string[] = [
   ...MIRRORED_CONFIGS,
+  ...DURABILITY_CONFIGS.map(({ name }) => name),
   TIMESTAMP_DIFFERENCE,
   'message.format.version',
 ];

@@ -11,6 +11,8 @@ import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import { checkFailback } from '../catalog/failback.ts';
 import { someNames } from '../catalog/problems.ts';
 import type { SourceReport } from './source-report.ts';
+import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
+import { DURABILITY_CONFIGS } from '../catalog/topic-configs.ts';
 
 /** Finds the conflicts between a checked source and the cluster that would mirror it. */
 export async function checkDestination(
@@ -55,6 +57,7 @@ export async function checkDestination(
       `These topics are replicated on the source, but their copies would have one replica: ${someNames(unreplicated)}. ` +
         (brokers.length === 1 ? 'Add brokers to the destination first.' : 'Raise --replication-factor.'),
     );
+  if (brokers[0] !== undefined) await checkDurability(admin, brokers[0].nodeId, settings, report);
   for (const { nodeId } of brokers)
     for (const { usableBytes } of await describeLogDirs(admin, nodeId)) freeBytes += usableBytes ?? Infinity;
   if (neededBytes > freeBytes)
@@ -63,6 +66,41 @@ export async function checkDestination(
       null,
       `The replicas need about ${formatBytes(neededBytes)}, but the destination has ${formatBytes(freeBytes)} free.`,
     );
+}
+
+async function checkDurability(
+  admin: Admin,
+  brokerId: number,
+  settings: MirrorSettings,
+  report: SourceReport,
+): Promise<void> {
+  const [defaults] = await describeConfigs(
+    admin,
+    [{ type: ResourceType.BROKER, name: String(brokerId) }],
+    DURABILITY_CONFIGS.map(({ brokerName }) => brokerName),
+  );
+  if (defaults?.error)
+    return report.addWarning(
+      'less-durable',
+      null,
+      `The copies may be less durable than the source: ${defaults.error.message}.`,
+    );
+  for (const { name, brokerName, safety } of DURABILITY_CONFIGS) {
+    const value =
+      settings.topicConfigs.get(name) ??
+      defaults?.configs.find((config) => config.name === brokerName)?.value ??
+      '';
+    const weakened = report.topics.filter(
+      ({ configs }) => safety(configs?.get(name) ?? value) > safety(value),
+    );
+    if (weakened.length > 0)
+      report.addWarning(
+        'less-durable',
+        null,
+        `The copies of these topics would have ${name}=${value}, which is less safe than on the source: ` +
+          `${someNames(weakened.map((topic) => topic.name))}. Use --topic-config, or alter the copies.`,
+      );
+  }
 }
 
 async function checkTopicNames(

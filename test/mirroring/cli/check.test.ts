@@ -150,3 +150,19 @@ test('check warns if the copy of a replicated topic would have one replica', asy
   await source.createTopic('t', [[1, 2]]);
   assert.deepEqual(codesOf(await checkBoth(source, destination)), ['(unreplicated)']);
 });
+
+test('check warns if a copy would be less durable than its source', async () => {
+  const { source, destination } = await startPair();
+  await source.createTopic('t', [[1]], { 'min.insync.replicas': '2', 'flush.messages': '1' });
+  const weakened = async (extra: Record<string, string>) =>
+    (await checkBoth(source, destination, extra)).problems.map(
+      ({ message }) => / have (\S+), .*: t\./.exec(message)?.[1],
+    );
+  assert.deepEqual(await weakened({}), ['min.insync.replicas=1', 'flush.messages=9223372036854775807']);
+  const overrides = {
+    'topic.config.min.insync.replicas': '2',
+    'topic.config.flush.messages': '1',
+    'topic.config.unclean.leader.election.enable': 'true',
+  };
+  assert.deepEqual(await weakened(overrides), ['unclean.leader.election.enable=true']);
+});
