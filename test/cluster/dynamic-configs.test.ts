@@ -51,11 +51,16 @@ test('changing num.replica.fetchers redistributes partitions over the new number
 });
 
 test('a cluster warns about internal topics that still have single-node replication settings', async () => {
-  const cluster = await VirtualBrokers.start({ 'transaction.state.log.min.isr': '2' });
+  const cluster = await VirtualBrokers.start({
+    'transaction.state.log.min.isr': '2',
+    'share.coordinator.state.topic.min.isr': '2',
+  });
   await cluster.createTopic('__consumer_offsets', [[1]]);
-  await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });
+  for (const topic of ['__transaction_state', '__share_group_state'])
+    await cluster.createTopic(topic, [[1, 2, 3]], { 'min.insync.replicas': '1' });
   await cluster.runFor(1000);
   const log = cluster.lines.join('\n');
+  assert.match(log, /alter topic __share_group_state -c min\.insync\.replicas=2/);
   assert.match(log, /__consumer_offsets.*"topic\.internal_single_node_default"/);
   assert.match(
     log,

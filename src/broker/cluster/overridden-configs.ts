@@ -4,7 +4,11 @@ import { brokerConfigDefinition, synonymsOf } from '../../config/dynamic/config-
 import { parseConfigValue } from '../../config/definition.ts';
 import { topicConfigValue } from '../../config/topic-config.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { REMOTE_LOG_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import {
+  REMOTE_LOG_METADATA_TOPIC,
+  SHARE_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from '../../metadata/topics/internal-topics.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -12,6 +16,7 @@ import { remoteStorageConfig } from '../../config/remote-storage.ts';
 import { isStaticOnly } from './ineffective-configs.ts';
 
 const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
+const SHARE_MIN_ISR = 'share.coordinator.state.topic.min.isr';
 
 interface ConfiguredMinIsr {
   readonly topic: string;
@@ -39,6 +44,7 @@ export class OverriddenConfigWarner implements MetadataPublisher {
         setting: TRANSACTION_MIN_ISR,
         configured: config.get(TRANSACTION_MIN_ISR),
       },
+      { topic: SHARE_STATE_TOPIC, setting: SHARE_MIN_ISR, configured: config.get(SHARE_MIN_ISR) },
       {
         topic: REMOTE_LOG_METADATA_TOPIC,
         setting: `${config.get('remote.log.metadata.manager.impl.prefix')}remote.log.metadata.topic.min.isr`,

@@ -27,6 +27,8 @@ restart the others.
   "transaction.state.log.replication.factor" $factor
   "min.insync.replicas" $minIsr
   "transaction.state.log.min.isr" $minIsr
+  "share.coordinator.state.topic.replication.factor" $factor
+  "share.coordinator.state.topic.min.isr" $minIsr
 -}}
 {{- if .Values.tls.secretName -}}
 {{- $config = merge $config (dict

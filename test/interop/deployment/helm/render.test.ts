@@ -180,6 +180,11 @@ helmTest('the replication factor may exceed the pods of a release that joins ano
   assert.partialDeepStrictEqual(args, ['--set=default.replication.factor=4']);
 });
 
+helmTest('the share state topic fits a release of two pods', async () => {
+  const { args } = (await renderPod({ replicas: 2, controllers: 2 })).spec.containers[0];
+  assert.partialDeepStrictEqual(args, ['--set=share.coordinator.state.topic.replication.factor=2']);
+});
+
 const INVALID_VALUES: readonly [values: object, message: RegExp][] = [
   [{ replicas: 2 }, /controllers must be between 1 and replicas/],
   [{ config: { num: { partitions: 3 } } }, /escape the dots/],
