@@ -203,6 +203,7 @@ export class Broker {
 
   /**
    * Runs log retention as if the clock were `aheadMs` milliseconds ahead, and resolves when it has finished.
+   * The records of tiered topics expire only in real time.
    */
   async advanceRetention(aheadMs = 0): Promise<void> {
     if (!(Number.isFinite(aheadMs) && aheadMs >= 0))
