@@ -18,7 +18,7 @@ import { chunksOf } from '../catalog/chunks.ts';
 import { ClusterCatalog } from '../catalog/cluster-catalog.ts';
 import { someNames } from '../catalog/problems.ts';
 import { asClientError } from '../catalog/source-client.ts';
-import { deleteRetentionMsOf, SOURCE_CONFIGS } from '../catalog/topic-configs.ts';
+import { deleteRetentionMsOf, DURABILITY_CONFIGS, SOURCE_CONFIGS } from '../catalog/topic-configs.ts';
 import { checkRecords } from './check-records.ts';
 import { checkCatalog, type CheckSelection, type SourceReport } from './source-report.ts';
 
@@ -139,7 +139,8 @@ function checkTopics(settings: MirrorSettings, report: SourceReport): void {
 }
 
 async function checkOverrides(admin: Admin, settings: MirrorSettings, report: SourceReport): Promise<void> {
-  const handled = new Set([...SOURCE_CONFIGS, ...settings.topicConfigs.keys(), MIRROR_CONFIG]);
+  const followed = SOURCE_CONFIGS.filter((config) => DURABILITY_CONFIGS.every(({ name }) => name !== config));
+  const handled = new Set([...followed, ...settings.topicConfigs.keys(), MIRROR_CONFIG]);
   const omitted: { readonly topic: string; readonly config: string }[] = [];
   for (const topics of chunksOf(report.topics, TOPICS_PER_REQUEST))
     for (const { name: topic, configs } of await admin.describeTopicConfigs(topics.map(({ name }) => name)))

@@ -154,10 +154,11 @@ test('check warns if the copy of a replicated topic would have one replica', asy
 test('check warns if a copy would be less durable than its source', async () => {
   const { source, destination } = await startPair();
   await source.createTopic('t', [[1]], { 'min.insync.replicas': '2', 'flush.messages': '1' });
+  assert.deepEqual((await check(source)).found, ['warning config-not-copied', 'warning config-not-copied']);
   const weakened = async (extra: Record<string, string>) =>
-    (await checkBoth(source, destination, extra)).problems.map(
-      ({ message }) => / have (\S+), .*: t\./.exec(message)?.[1],
-    );
+    (await checkBoth(source, destination, extra)).problems
+      .filter(({ code }) => code === 'less-durable')
+      .map(({ message }) => / have (\S+), .*: t\./.exec(message)?.[1]);
   assert.deepEqual(await weakened({}), ['min.insync.replicas=1', 'flush.messages=9223372036854775807']);
   const overrides = {
     'topic.config.min.insync.replicas': '2',
