@@ -42,7 +42,7 @@ test('a follower repairs a partly uploaded segment from the store, and keeps its
   assert.deepEqual(await f.consume(), range(0, 4));
 });
 
-for (const damage of ['lost', 'corrupt'])
+for (const damage of ['lost', 'truncated', 'corrupt'])
   test(`a repair waits out an outage, but gives up on a batch that is ${damage} in the store too`, async () => {
     expectErrors(/corrupt/i);
     const f = await startTiered([1, 2]);
@@ -53,6 +53,7 @@ for (const damage of ['lost', 'corrupt'])
     await f.awaitLocalStart(2, 1);
     const key = store.keys().find((name) => name.endsWith('.log')) ?? '';
     if (damage === 'lost') store.objects.delete(key);
+    else if (damage === 'truncated') store.objects.set(key, Buffer.alloc(1500));
     else {
       store.objects.get(key)?.write('x', 1500);
       store.faults.affects = ({ operation }) => operation === 'download';
@@ -137,4 +138,33 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   log.advanceLocalStart(4);
   await f.cluster.wait(advancing);
   assert.equal(repair.fetchOffset, 13);
+});
+
+test('a truncated upload is replaced before the local copies are deleted', async () => {
+  const f = await startTiered([1, 2], KEEP_LOCAL);
+  await f.produce(5);
+  await f.cluster.runFor(3000);
+  const { objects } = f.store;
+  for (const [key, bytes] of objects) if (key.endsWith('.log')) objects.set(key, bytes.subarray(0, -1));
+  await f.alter({ 'local.retention.bytes': '1' });
+  for (const id of [1, 2]) await f.awaitLocalStart(4, id);
+  assert.deepEqual(await f.consume(), range(0, 5));
+});
+
+test('an upload whose manifest declares compression is not taken for truncated', async () => {
+  const f = await startTiered([1], KEEP_LOCAL);
+  await f.produce(5);
+  await f.cluster.runFor(3000);
+  const { objects } = f.store;
+  for (const [key, bytes] of objects)
+    if (key.endsWith('.log')) objects.set(key, bytes.subarray(0, 100));
+    else if (key.endsWith('manifest')) {
+      const manifest = String(bytes)
+        .replace('"compression":false', '"compression":true')
+        .replace('"type":"fixed"', '"type":"variable","transformedChunks":""');
+      objects.set(key, Buffer.from(manifest));
+    }
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.awaitLocalStart(4, 1);
+  assert.ok(f.cluster.node(1).log.every(({ event }) => event !== 'tiering.segment_recopied'));
 });

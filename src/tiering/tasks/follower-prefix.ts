@@ -45,7 +45,9 @@ function* findRestoration(
     const remote = context.catalog.getOrAdd(log);
     const segment = findSegment(remote, log, fetchOffset)?.segment;
     // The repair must not give up on the batch because of an outage.
-    const failure = segment && (yield* context.pools.follower.run(checkObjects(context, remote, segment)));
+    const failure =
+      segment &&
+      (yield* context.pools.follower.run(checkObjects(context, remote, segment, { checksLength: true })));
     if (failure instanceof MissingObjectError) return 'corrupt';
     throw new TieringError('read', `cannot download offset ${fetchOffset}`);
   }

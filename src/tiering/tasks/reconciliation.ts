@@ -4,6 +4,7 @@ import { MAX_LISTED_KEYS, ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { parseManifestKey, partitionPrefix, segmentKeys } from '../layout/object-keys.ts';
+import { fetchManifest } from '../layout/segment-objects.ts';
 import { findSegment, gapEnd } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
@@ -113,19 +114,30 @@ export function* hasAnyObject(
   return (yield* completeStore<string[]>((done) => store.list(base, '', done))).length > 0;
 }
 
-/** Returns an error if the store works but lacks the segment. */
+/**
+ * Returns an error if the store works but lacks the segment.
+ * @param checksLength whether a truncated `.log` object counts as missing, unless it is compressed
+ */
 export function* checkObjects(
-  { store, keyPrefix }: TieringContext,
+  context: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
+  { checksLength = false } = {},
 ): Steps<TieringError | null> {
-  const { manifest, indexes, log } = segmentKeys(keyPrefix, remote, segment);
+  const { store, keyPrefix } = context;
+  const keys = segmentKeys(keyPrefix, remote, segment);
+  const { manifest, indexes, log } = keys;
+  const lastByte = { position: segment.sizeBytes - 1, lengthBytes: 1 };
   for (const key of segment.sizeBytes > 0 ? [manifest, indexes, log] : [manifest]) {
-    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(key, FIRST_BYTE, done));
+    const range = checksLength && key === log ? lastByte : FIRST_BYTE;
+    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(key, range, done));
     if (!(outcome instanceof ObjectStoreError)) continue;
-    if (outcome.code !== 'not-found') throw outcome;
+    const isShort = range === lastByte && outcome.code === 'truncated';
+    if (!isShort && outcome.code !== 'not-found') throw outcome;
+    if (isShort && (yield* fetchManifest(store, keys)).compressedSizes !== null)
+      return yield* checkObjects(context, remote, segment);
     return remote.isFinished(segment)
-      ? new MissingObjectError(segment, key)
+      ? new MissingObjectError(segment, key, isShort)
       : new TieringError('canceled', `${key} has been deleted`);
   }
   return null;

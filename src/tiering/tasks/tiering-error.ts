@@ -17,14 +17,16 @@ export class TieringError extends Error {
   }
 }
 
-/** The store works, but lacks an object of a finished upload. */
+/** The store works, but lacks an object of a finished upload, or its end. */
 export class MissingObjectError extends TieringError {
   readonly segment: RemoteSegment;
 
-  constructor(segment: RemoteSegment, key: string) {
+  constructor(segment: RemoteSegment, key: string, isTruncated: boolean) {
     super(
       'store',
-      `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
+      isTruncated
+        ? `${key} is truncated; expected ${segment.sizeBytes} bytes`
+        : `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
     );
     this.segment = segment;
   }
