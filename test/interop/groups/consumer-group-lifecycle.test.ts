@@ -77,7 +77,8 @@ async function runSteps(
 }
 
 test('ConsumerGroupCommand prints the same output for a consumer protocol group on Odradek and Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  // Kafka 4.2 does not advance the assignment epoch when the last member leaves.
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('consumer-groups-command');
   t.after(directory.remove);
