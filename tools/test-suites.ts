@@ -49,14 +49,17 @@ const SYSTEM_FULL_ONLY = [
   'test/cluster/{absent-brokers,client-failover,groups,log-directories,log-directory-moves}.test.ts',
   'test/cluster/{offset-commits,quorum,rack-aware-consumer,snapshot-catch-up,transaction-failover,voters}.test.ts',
   'test/cli/scenarios/{leader-elections,quorum-changes}.test.ts',
+  'test/embedded/cluster.test.ts',
   // test/released/commands.test.ts also runs these commands, with every released option.
-  'test/cli/{configs,group-types,topics}.test.ts',
+  'test/cli/{configs,group-types,groups,schemas,topics}.test.ts',
+  'test/cli/scenarios/reassignments.test.ts',
   // Slow, and no stored data depends on what they check.
   'test/cli/{aliases,client-files,completion,health,kafka-scripts,profile,progress}.test.ts',
-  'test/gateway/{gateway-limits,records-cluster}.test.ts',
+  'test/gateway/{gateway-limits,hosting,records-cluster,registry-analysis}.test.ts',
+  'test/cluster/throttled-replicas.test.ts',
   'src/io/node/tls/network.test.ts',
   'test/embedded/types.test.ts',
-  'sim/raft/coverage.test.ts',
+  'sim/{determinism,raft/coverage}.test.ts',
 ];
 /** Long files that would otherwise start last and leave a core idle. */
 const START_EARLY = ['test/released/{commands,data,surface}.test.ts', 'test/stress/network-threads.test.ts'];
