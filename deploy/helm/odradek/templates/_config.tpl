@@ -27,9 +27,12 @@ restart the others.
   "transaction.state.log.replication.factor" $factor
   "min.insync.replicas" $minIsr
   "transaction.state.log.min.isr" $minIsr
-  "share.coordinator.state.topic.replication.factor" $factor
-  "share.coordinator.state.topic.min.isr" $minIsr
 -}}
+{{- /* The node's own defaults suit one voter, and three or more. */ -}}
+{{- if and (eq $factor 2) (include "odradek.setsVoters" .) -}}
+{{- $_ := set $config "share.coordinator.state.topic.replication.factor" $factor -}}
+{{- $_ = set $config "share.coordinator.state.topic.min.isr" $minIsr -}}
+{{- end -}}
 {{- if .Values.tls.secretName -}}
 {{- $config = merge $config (dict
   "ssl.keystore.type" "PEM"
