@@ -104,8 +104,9 @@ async function checkUnsupportedApiVersions(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   connection.writeFrame(request(ApiKey.API_VERSIONS, 99, 5, Buffer.from([0])));
   const response = await connection.readFrame(RESPONSE_TIMEOUT_MS);
-  // Correlation ID 5, UNSUPPORTED_VERSION, and one entry: ApiVersions with versions 0 to 4.
-  assert.equal(response.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + '0004');
+  // Correlation ID 5, UNSUPPORTED_VERSION, and one entry: the versions of ApiVersions.
+  const maxVersion = TARGET_IS_KAFKA ? '0004' : '0005';
+  assert.equal(response.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + maxVersion);
   connection.writeFrame(apiVersionsRequest(6));
   assert.equal((await connection.readFrame(RESPONSE_TIMEOUT_MS)).readInt32BE(0), 6);
   connection.close();
