@@ -197,7 +197,7 @@ async function checkBuiltInClient(port: number): Promise<void> {
 }
 
 test('SASL exchanges have the same outcome as on Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const [kafka, odradek] = await Promise.all([startBroker(t, tools, true), startBroker(t, tools, false)]);
   for (const port of [kafka, odradek]) await checkBuiltInClient(port);
@@ -244,7 +244,7 @@ async function signedTokenExchanges(keyFile: string): Promise<Record<string, rea
 }
 
 test('signed tokens are validated the same way as on Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('signed-on-kafka');
   t.after(directory.remove);
