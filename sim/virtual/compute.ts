@@ -137,7 +137,7 @@ export class VirtualCompute extends FastCompute {
 
   #walkBatch(view: BatchView, maxOutputBytes: number): RecordWalk | null {
     const { buffer, start, sizeBytes, codec } = view;
-    if (!isKnownCodec(codec) || !isCrcValid(this, buffer, start, sizeBytes)) return null;
+    if (!isKnownCodec(codec) || !this.#hasValidChecksum(view, buffer.length)) return null;
     let block = buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeBytes);
     try {
       if (codec !== 0) block = decompressSync(codec, block, maxOutputBytes);

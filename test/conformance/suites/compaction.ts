@@ -78,6 +78,7 @@ export function compactionSuite(
     const invalidCrc = jobOf([batch().fill(1, 100, 101)]);
     const jobs = [
       invalidCrc,
+      jobOf([batch().subarray(0, -1)]),
       { ...invalidCrc, decisions: Uint8Array.of(BatchDecision.discardRecords) },
       ...[-1, 1, 3].map((count) => patched(BatchField.recordCount, count)),
       patched(BatchField.lastOffsetDelta, 0),
