@@ -102,6 +102,12 @@ const TARGETED_CASES: readonly {
     outcome: 'incomplete',
   },
   {
+    title: 'a transaction index that a truncation has emptied is not reported as corrupt',
+    mode: 'clean stop',
+    corrupt: (image) => corruptBatchField(image, 'transactional', 15, 'baseOffset', { kind: 'cut' }),
+    outcome: 'incomplete',
+  },
+  {
     title: 'a corrupt committed offset is never returned to a group',
     mode: 'clean stop',
     corrupt: (image) => corruptCommittedOffset(image, LAST_COMMIT),

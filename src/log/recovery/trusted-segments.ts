@@ -5,6 +5,7 @@ import {
   OFFSET_INDEX_SUFFIX,
   offsetFileName,
   TIME_INDEX_SUFFIX,
+  TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { findOffset } from '../read/offset-lookup.ts';
@@ -213,13 +214,16 @@ export function* rebuildCorruptTransactionIndexes(
   const { corruptTxnIndexes, snapshots, scanner, logger, resources } = context;
   for (const [i, { baseOffset, txnIndex }] of segments.entries()) {
     if (!corruptTxnIndexes.has(baseOffset)) continue;
-    logger.warn('Rebuilding missing or corrupt transaction index', {
-      event: 'index.transaction_index_corrupt',
-      path: txnIndex.path,
-    });
     const { clock, compute } = resources.environment;
     const source = { snapshots, scanner, compute, nowMs: clock.wallMs() };
     const error = yield* rebuildTransactionIndex(source, segments, i, context.baseOffsets[i + 1] ?? Infinity);
+    // A truncation that removes every entry leaves an empty file, which the rebuild has now confirmed.
+    const wasEmpty = context.files.get(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))?.sizeBytes === 0;
+    if (!wasEmpty || txnIndex.count > 0 || context.txnChecksums.has(baseOffset))
+      logger.warn('Rebuilding missing or corrupt transaction index', {
+        event: 'index.transaction_index_corrupt',
+        path: txnIndex.path,
+      });
     if (error !== null)
       logger.warn('Failed to write rebuilt transaction index; check the disk', {
         event: 'index.transaction_index_write_failed',
