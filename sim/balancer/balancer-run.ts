@@ -215,12 +215,16 @@ export class BalancerRun {
     const { maintenance, isAuto, draining, openBrokers, partitions } = this.#monitor.view;
     const [stuck, lostId] = [this.#findStuckReassignment(), this.#destroyed?.id];
     if (maintenance.length > 0) this.#operator.setDefault(MAINTENANCE_CONFIG, '');
-    // If the last ISR member was killed, the election waits for the destroyed broker's log (ADR 49).
-    else if (lostId !== undefined && partitions.some(({ lastKnownElr }) => lastKnownElr.includes(lostId)))
+    else if (lostId !== undefined && partitions.some((each) => this.#awaitedBy(each).includes(lostId)))
       this.#operator.unregister(lostId);
     else if (stuck !== undefined) this.#operator.reassignAmong(stuck, openBrokers);
     else if (!isAuto && lostId !== undefined && !draining.includes(lostId))
       this.#operator.setDefault(DRAIN_CONFIG, [...draining, lostId].join());
+  }
+
+  /** If the last ISR member was killed, the election waits for the logs of these brokers (ADR 49). */
+  #awaitedBy({ lastKnownElr, isr, replicas }: PartitionView): readonly number[] {
+    return this.#scenario.hasElr || isr.length > 0 ? lastKnownElr : replicas;
   }
 
   #findStuckReassignment(): PartitionView | undefined {
