@@ -8,7 +8,7 @@ import { BalancerHarness } from '../../src/controller/testing/balancer-harness.t
 import { createPorts } from '../../src/io/node/ports.ts';
 import { UNASSIGNED_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
 import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
-import { DRAIN_CONFIG } from '../../src/placement/balancer-status.ts';
+import { type BalancerStatus, DRAIN_CONFIG } from '../../src/placement/balancer-status.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { type DiskReport, MAX_REPORTED_REPLICAS } from '../../src/protocol/extensions/balancer-messages.ts';
 import { measureCost, type WorkCost } from '../work-cost.ts';
@@ -53,6 +53,8 @@ function replay(records: Iterable<MetadataRecord>): void {
   for (const record of records) controller.replay(record, offset++);
   controller.completeBatch({ offset: offset - 1, epoch: 1, timestampMs: 0 });
   controller.release(offset - 1);
+  // The harness appends at this offset.
+  harness.log.length = offset;
 }
 
 function partitionRecord(topicId: Uuid, partitionId: number, replicas: number[]): MetadataRecord {
@@ -108,7 +110,9 @@ async function check(reports: readonly DiskReport[]): Promise<void> {
     runSteps(clock, background, (error) => (error === null ? resolve() : reject(error as Error))),
   );
   await nextIteration();
-  controller.tick(nowMs, nowMs);
+  // A drain starts its first move here.
+  const { records } = controller.tick(nowMs, nowMs);
+  if (records.length > 0) replay(records);
   await nextIteration();
   requestStatus();
 }
@@ -116,7 +120,8 @@ async function check(reports: readonly DiskReport[]): Promise<void> {
 /** Returns the number of moves. */
 function applyProposal(): number {
   const { topics } = controller.image;
-  const moves = controller.balancerStatus(harness.nowMs, Infinity)?.proposed ?? [];
+  const { running, proposed } = controller.balancerStatus(harness.nowMs, Infinity) as BalancerStatus;
+  const moves = [...running, ...proposed];
   if (moves.length > 0)
     replay(
       moves.map(({ topic, partition, replicas }) =>
@@ -138,7 +143,8 @@ while (costs.at(-1)?.moveCount !== 0) {
   const reports = diskReports();
   costs.push({ ...(await measureCost(() => check(reports))), moveCount: applyProposal() });
 }
-const { unmet } = harness.status;
+const { unmet, draining } = harness.status;
+if (draining.some(({ replicaCount }) => replicaCount > 0)) throw new Error('the drain is incomplete');
 if (unmet.length > 0) throw new Error(`goals remain unmet: ${JSON.stringify(unmet)}`);
 console.log(JSON.stringify(costs));
 process.exit(0);
