@@ -153,7 +153,7 @@ Environment variables override the file and use the naming scheme of Kafka's con
 | \`KAFKA_CLUSTER_ID\`, \`KAFKA_KRAFT_CLUSTER_ID\`, \`CLUSTER_ID\` | \`odradek.cluster.id\`, used only to format new directories |
 | \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\` | \`ssl.keystore.location\` and \`ssl.truststore.location\`, as file names in \`/etc/kafka/secrets\` |
 | \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | the key, keystore and truststore passwords, each read from the named file in \`/etc/kafka/secrets\` |
-| \`KAFKA_OPTS\` | only \`-Djava.security.auth.login.config\`, which names a [JAAS file](../guides/sasl.md#jaas-files), and \`-Djava.security.krb5.conf\` for [Kerberos](../guides/kerberos.md) |
+| \`KAFKA_OPTS\` | \`-Djava.security.auth.login.config\`, which names a [JAAS file](../guides/sasl.md#jaas-files), and \`-Djava.security.krb5.conf\` for [Kerberos](../guides/kerberos.md) |
 
 The [container image](../getting-started/containers.md) also reads Bitnami's user, password and TLS variables.
 
