@@ -220,7 +220,7 @@ export function* rebuildCorruptTransactionIndexes(
     // A truncation that removes every entry leaves an empty file, which the rebuild has now confirmed.
     const wasEmpty = context.files.get(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))?.sizeBytes === 0;
     if (!wasEmpty || txnIndex.count > 0 || context.txnChecksums.has(baseOffset))
-      logger.warn('Rebuilding missing or corrupt transaction index', {
+      logger.warn('Rebuilt missing or corrupt transaction index', {
         event: 'index.transaction_index_corrupt',
         path: txnIndex.path,
       });
