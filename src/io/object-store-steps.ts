@@ -1,5 +1,11 @@
 import { awaitResult, type Steps } from '../base/steps.ts';
-import { MAX_LISTED_KEYS, type ObjectStore, ObjectStoreError, type StoreCallback } from './object-store.ts';
+import {
+  MAX_LISTED_KEYS,
+  type FileSlice,
+  type ObjectStore,
+  ObjectStoreError,
+  type StoreCallback,
+} from './object-store.ts';
 
 /**
  * Waits for an object store operation.
@@ -18,5 +24,22 @@ export function* listAll(store: ObjectStore, prefix: string): Steps<string[]> {
     const page = yield* completeStore<string[]>((done) => store.list(prefix, keys.at(-1) ?? '', done));
     keys.push(...page);
     if (page.length < MAX_LISTED_KEYS) return keys;
+  }
+}
+
+/**
+ * Downloads as much of the range as the object has. Stores do not report where an object ends, so after a
+ * `truncated` error, the rest is requested in pieces of halving size.
+ * @throws ObjectStoreError
+ */
+export function* downloadAvailable(store: ObjectStore, key: string, target: FileSlice): Steps<void> {
+  let { position, lengthBytes } = target;
+  for (let endPosition = position + lengthBytes; position < endPosition; ) {
+    const piece = { ...target, position, lengthBytes };
+    const error = yield* awaitResult<ObjectStoreError | null>((done) => store.download(key, piece, done));
+    if (error === null) position += lengthBytes;
+    else if (error.code === 'truncated') endPosition = position + lengthBytes - 1;
+    else throw error;
+    lengthBytes = Math.ceil((endPosition - position) / 2);
   }
 }

@@ -67,6 +67,32 @@ for (const damage of ['lost', 'truncated', 'corrupt'])
     await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
   });
 
+for (const damage of ['truncated', 'corrupt'])
+  test(`a repair waits out an outage, and copies a batch from an object that is ${damage} behind it`, async () => {
+    expectErrors(/corrupt/i);
+    const f = await startTiered([1, 2]);
+    const { cluster, store } = f;
+    await f.produce(3);
+    runSteps(cluster.clock, f.log(1).sealActive(), assert.ifError);
+    await f.produce(1);
+    await f.awaitLocalStart(3, 1);
+    const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('.log')) ?? assert.fail();
+    if (damage === 'truncated') store.objects.set(key, bytes.subarray(0, (bytes.length / 3) * 2));
+    else bytes.write('x', bytes.length - 10);
+    store.faults.affects = ({ operation }) => operation === 'download';
+    store.faults.isDown = true;
+    const log = f.log(2);
+    log.segments[0]?.file.write(1500, Buffer.from('x'));
+    log.corruption.report(1, 'test');
+    await cluster.runFor(60_000);
+    assert.deepEqual(cluster.partition('t').isr, [1]);
+    store.faults.clear();
+    await cluster.runFor(60_000);
+    assert.deepEqual([log.corruption.repairCount, log.localStartOffset], [1, 0]);
+    await cluster.stopNode(1);
+    assert.deepEqual(await f.consume(), range(0, 4));
+  });
+
 test('a follower repairs several megabytes from the store', async () => {
   expectErrors(/corrupt/i);
   const f = await startTiered([1, 2], { 'internal.segment.bytes': String(8 << 20) });

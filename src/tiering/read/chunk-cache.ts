@@ -2,7 +2,7 @@ import { SteadyRate } from '../../base/sampled-rate.ts';
 import { type Steps, stepsWhile } from '../../base/steps.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { completeStore } from '../../io/object-store-steps.ts';
+import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { RemoteFormatError } from '../layout/segment-objects.ts';
@@ -117,6 +117,10 @@ export class ChunkCache {
     return this.downloads.prefetch(this.#download(address), waiter);
   }
 
+  isCorrupt(segment: RemoteSegment, position: number): boolean {
+    return this.#monitor.isCorrupt(segment, keyOf(segment, position));
+  }
+
   delete(segment: RemoteSegment, position: number): void {
     this.downloads.delete(keyOf(segment, position));
   }
@@ -221,7 +225,8 @@ export class ChunkCache {
     this.#rate.record(storedBytes, clock.monotonicMs());
     if (layout.compressed === null) {
       file.truncate(position + lengthBytes);
-      yield* completeStore((done) => store.download(layout.keys.log, target, done));
+      // The end of a truncated object stays zero, and fails verification like any other corruption.
+      yield* downloadAvailable(store, layout.keys.log, target);
     } else {
       file.truncate(position);
       yield* layout.compressed.read(store, target, (part) =>

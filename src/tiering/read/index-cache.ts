@@ -107,6 +107,10 @@ export class IndexCache {
     };
   }
 
+  isLayoutCorrupt(segment: RemoteSegment): boolean {
+    return this.#monitor.isCorrupt(segment, keyOf(segment, 'layout'));
+  }
+
   evict(segment: RemoteSegment): void {
     for (const kind of KINDS) this.downloads.delete(keyOf(segment, kind));
   }

@@ -36,7 +36,8 @@ export class ReadMonitor {
   readonly #options: ReadMonitorOptions;
   readonly #logger: Logger;
   readonly #failures = new WeakMap<TopicIdPartition, Failure>();
-  readonly #corruptSegments = new WeakSet<RemoteSegment>();
+  /** The number of consecutive corrupt results, by download. */
+  readonly #corruptCounts = new WeakMap<RemoteSegment, Map<string, number>>();
 
   constructor(options: ReadMonitorOptions) {
     this.#options = options;
@@ -52,11 +53,13 @@ export class ReadMonitor {
 
   /** Runs a download and reports its outcome. */
   *observe<T>(source: SegmentSource, key: string, download: Steps<T>): Steps<T | 'failed'> {
-    const { log } = source;
+    const { log, segment } = source;
     this.#options.countersOf(log.topic).fetchRequests++;
     try {
       const result = yield* download;
-      if (result !== 'obsolete') this.onSuccess(log, key);
+      if (result === 'obsolete') return result;
+      this.onSuccess(log, key);
+      this.#corruptCounts.get(segment)?.delete(key);
       return result;
     } catch (error) {
       if (
@@ -68,6 +71,10 @@ export class ReadMonitor {
       )
         throw error;
       if (error instanceof ObjectStoreError && error.code === 'canceled') return 'failed';
+      const counts = this.#corruptCounts.get(segment) ?? new Map<string, number>();
+      if (error instanceof RemoteFormatError)
+        this.#corruptCounts.set(segment, counts.set(key, (counts.get(key) ?? 0) + 1));
+      else counts.delete(key);
       if (error instanceof RemoteFormatError) this.onCorruption(source, error.message);
       else if (isCacheFailure(error)) this.onCacheFailure(error);
       else
@@ -93,7 +100,6 @@ export class ReadMonitor {
   }
 
   onCorruption(source: SegmentSource, why: string): void {
-    this.#corruptSegments.add(source.segment);
     this.#logger.warn('Downloaded a corrupt or unsupported remote segment', {
       event: 'tiering.segment_corrupt',
       ...fieldsOf(source),
@@ -101,9 +107,9 @@ export class ReadMonitor {
     });
   }
 
-  /** Whether a download of `segment` has been corrupt since the last call. */
-  takeCorruption(segment: RemoteSegment): boolean {
-    return this.#corruptSegments.delete(segment);
+  /** Whether the last two results of a download were corrupt. A single one may have been damaged in transit. */
+  isCorrupt(segment: RemoteSegment, key: string): boolean {
+    return (this.#corruptCounts.get(segment)?.get(key) ?? 0) > 1;
   }
 
   onCacheFailure({ message }: Error): void {

@@ -146,6 +146,24 @@ test('a consumer stops at a batch that is corrupt in the store, and later chunks
   }
 });
 
+test('a consumer reads all complete batches of a truncated object', () => {
+  for (const partialBytes of [0, 1, 12, 100]) {
+    const harness = new ReaderHarness();
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    const prefix = Buffer.concat(batches.slice(0, 13));
+    const key = harness.upload(batches).log;
+    const stored = harness.object(key);
+    harness.store.objects.set(key, stored.subarray(0, prefix.length + partialBytes));
+    const consumer = harness.startConsumer(0);
+    harness.clock.runFor(10_000);
+    assertBytes(Buffer.concat(consumer.parts), prefix);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /invalid batch at position/);
+    harness.store.objects.set(key, stored);
+    assert.ok(harness.clock.runUntilTrue(() => consumer.isDone));
+    assertBytes(Buffer.concat(consumer.parts), stored);
+  }
+});
+
 test('an offset index that is corrupt in the store skips no record', () => {
   for (const [position, mask] of [
     [3, 4],

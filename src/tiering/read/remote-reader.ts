@@ -176,8 +176,7 @@ export class RemoteReader implements RemoteReads {
       const match = this.#segments.find(log, offset);
       const chunk = match && this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
       if (match === null || chunk === null) return null;
-      if (chunk === 'failing')
-        return this.#segments.monitor.takeCorruption(match.segment) ? 'corrupt' : chunk;
+      if (chunk === 'failing') return this.#segments.isCorruptAt(match.segment, offset) ? 'corrupt' : chunk;
       if (chunk !== 'loading') {
         const { table } = chunk;
         const first = table.countBelow(offset);

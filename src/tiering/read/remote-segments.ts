@@ -106,6 +106,14 @@ export class RemoteSegments {
     return null;
   }
 
+  /** Whether `chunkAt` is failing because the stored bytes are corrupt, so that a retry cannot help. */
+  isCorruptAt(segment: RemoteSegment, offset: number): boolean {
+    const boundary = this.indexes.peekLayout(segment)?.map.find(offset);
+    return boundary
+      ? this.chunks.isCorrupt(segment, boundary.position)
+      : this.indexes.isLayoutCorrupt(segment);
+  }
+
   #recordTail(segment: RemoteSegment, table: BatchTable, boundary: Boundary): void {
     const { baseOffset, endOffset, sizeBytes, hasData } = table.headerAt(table.count - 1, 0);
     const previousEnd =

@@ -45,9 +45,7 @@ function* findRestoration(
     const remote = context.catalog.getOrAdd(log);
     const segment = findSegment(remote, log, fetchOffset)?.segment;
     // The repair must not give up on the batch because of an outage.
-    const failure =
-      segment &&
-      (yield* context.pools.follower.run(checkObjects(context, remote, segment, { checksLength: true })));
+    const failure = segment && (yield* context.pools.follower.run(checkObjects(context, remote, segment)));
     if (failure instanceof MissingObjectError) return 'corrupt';
     throw new TieringError('read', `cannot download offset ${fetchOffset}`);
   }
