@@ -34,6 +34,14 @@ function normalizeOutput(text: string): string[] {
   return lines.filter((line) => line !== '').sort();
 }
 
+/** Kafka 4.4's group epochs start at 2 and Odradek's at 1, as docs/reference/compatibility.md explains. */
+function decrementEpochs(line: string): string {
+  return line.replace(
+    /(?<= )(\d+)( t:\S+ |(?<=(?:Stable|Empty) \d+) )(\d+)/,
+    (_, current, between, target) => `${current - 1}${between}${target - 1}`,
+  );
+}
+
 /**
  * Runs ConsumerGroupCommand while the group has a member and after it has left. Returns the normalized output
  * of each invocation.
@@ -86,6 +94,7 @@ test('ConsumerGroupCommand prints the same output for a consumer protocol group 
   t.after(() => kafka.process.dispose());
   await kafka.process.start();
   const expected = await runSteps(t, tools, kafka.process.bootstrap);
+  for (const [step, lines] of Object.entries(expected)) expected[step] = lines.map(decrementEpochs);
   await kafka.process.stop();
   const target = await startTarget(t, SETTINGS);
   assert.deepEqual(await runSteps(t, tools, target.process.bootstrap), expected);
