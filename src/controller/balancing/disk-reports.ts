@@ -1,4 +1,4 @@
-import { partitionKey } from '../../base/partition-key.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import { diskCapacity } from '../../placement/disk-space.ts';
 import type { DiskCapacity } from '../../placement/placement.ts';
 import { type DiskReport, MAX_REPORTED_REPLICAS } from '../../protocol/extensions/balancer-messages.ts';
@@ -10,16 +10,18 @@ export class DiskReports {
     number,
     { readonly disk: DiskCapacity | undefined; readonly isComplete: boolean }
   >();
-  /** The size of each partition's largest listed replica. */
-  readonly #sizes = new Map<string, number>();
+  /** The size of each partition's largest listed replica. A string key per partition would prolong GCs. */
+  readonly #sizes = new Map<Uuid, (number | undefined)[]>();
   #unlistedCount = 0;
   #unlistedBytes = 0;
 
   add(brokerId: number, { volumes, replicas, unlistedCount, unlistedBytes }: DiskReport): void {
     this.#brokers.set(brokerId, { disk: diskCapacity(volumes), isComplete: unlistedBytes <= 0 });
     for (const { topicId, partition, sizeBytes } of replicas.slice(0, MAX_REPORTED_REPLICAS)) {
-      const key = partitionKey(topicId, partition);
-      this.#sizes.set(key, Math.max(sizeBytes, this.#sizes.get(key) ?? 0));
+      // An empty array would grow to 17 slots, although many topics have one partition.
+      const sizes = this.#sizes.get(topicId) ?? new Array<number>(1);
+      sizes[partition] = Math.max(sizeBytes, sizes[partition] ?? 0);
+      this.#sizes.set(topicId, sizes);
     }
     if (unlistedBytes <= 0) return;
     this.#unlistedCount += Math.max(1, unlistedCount);
@@ -37,7 +39,7 @@ export class DiskReports {
   /** Undefined if no ISR member has reported. A partition that is too small to be listed has the average. */
   sizeBytes({ topicId, partitionId }: TopicIdPartition, isr: readonly number[]): number | undefined {
     if (!isr.some((id) => this.has(id))) return undefined;
-    const listedBytes = this.#sizes.get(partitionKey(topicId, partitionId));
+    const listedBytes = this.#sizes.get(topicId)?.[partitionId];
     if (listedBytes !== undefined) return listedBytes;
     const isEmpty = isr.some((id) => this.#brokers.get(id)?.isComplete);
     return isEmpty ? 0 : Math.round(this.#unlistedBytes / this.#unlistedCount);
