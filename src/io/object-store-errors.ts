@@ -16,6 +16,10 @@ export function truncatedError(object: string, { position, lengthBytes }: ByteRa
   );
 }
 
+export function isTruncation(error: unknown): boolean {
+  return error instanceof ObjectStoreError && error.code === 'truncated';
+}
+
 export function tooLargeError(object: string): ObjectStoreError {
   return new ObjectStoreError(
     'unavailable',

@@ -28,11 +28,11 @@ export function* listAll(store: ObjectStore, prefix: string): Steps<string[]> {
 }
 
 /**
- * Downloads as much of the range as the object has. Stores do not report where an object ends, so after a
- * `truncated` error, the rest is requested in pieces of halving size.
+ * Downloads as much of the range as the object has, and returns where that ends. Stores do not report an
+ * object's size, so after a `truncated` error, the rest is requested in pieces of halving size.
  * @throws ObjectStoreError
  */
-export function* downloadAvailable(store: ObjectStore, key: string, target: FileSlice): Steps<void> {
+export function* downloadAvailable(store: ObjectStore, key: string, target: FileSlice): Steps<number> {
   let { position, lengthBytes } = target;
   for (let endPosition = position + lengthBytes; position < endPosition; ) {
     const piece = { ...target, position, lengthBytes };
@@ -42,4 +42,5 @@ export function* downloadAvailable(store: ObjectStore, key: string, target: File
     else throw error;
     lengthBytes = Math.ceil((endPosition - position) / 2);
   }
+  return position;
 }

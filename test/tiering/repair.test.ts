@@ -1,6 +1,7 @@
 /** Followers of a tiered partition repair their corrupt batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { zstdCompressSync } from 'node:zlib';
 import { runSteps } from '../../src/base/steps.ts';
 import { LogCorruption } from '../../src/log/repair/log-corruption.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -166,31 +167,36 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   assert.equal(repair.fetchOffset, 13);
 });
 
-test('a truncated upload is replaced before the local copies are deleted', async () => {
-  const f = await startTiered([1, 2], KEEP_LOCAL);
-  await f.produce(5);
-  await f.cluster.runFor(3000);
-  const { objects } = f.store;
-  for (const [key, bytes] of objects) if (key.endsWith('.log')) objects.set(key, bytes.subarray(0, -1));
-  await f.alter({ 'local.retention.bytes': '1' });
-  for (const id of [1, 2]) await f.awaitLocalStart(4, id);
-  assert.deepEqual(await f.consume(), range(0, 5));
-});
+for (const suffix of ['.log', '.indexes', 'manifest'])
+  test(`a truncated ${suffix} object is replaced before the local copies are deleted`, async () => {
+    const f = await startTiered([1, 2], KEEP_LOCAL);
+    await f.produce(5);
+    await f.cluster.runFor(3000);
+    const { objects } = f.store;
+    for (const [key, bytes] of objects) if (key.endsWith(suffix)) objects.set(key, bytes.subarray(0, -1));
+    await f.alter({ 'local.retention.bytes': '1' });
+    for (const id of [1, 2]) await f.awaitLocalStart(4, id);
+    assert.deepEqual(await f.consume(), range(0, 5));
+    assert.ok(f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied'));
+  });
 
-test('an upload whose manifest declares compression is not taken for truncated', async () => {
-  const f = await startTiered([1], KEEP_LOCAL);
-  await f.produce(5);
-  await f.cluster.runFor(3000);
-  const { objects } = f.store;
-  for (const [key, bytes] of objects)
-    if (key.endsWith('.log')) objects.set(key, bytes.subarray(0, 100));
-    else if (key.endsWith('manifest')) {
-      const manifest = String(bytes)
-        .replace('"compression":false', '"compression":true')
-        .replace('"type":"fixed"', '"type":"variable","transformedChunks":""');
-      objects.set(key, Buffer.from(manifest));
-    }
-  await f.alter({ 'local.retention.bytes': '1' });
-  await f.awaitLocalStart(4, 1);
-  assert.ok(f.cluster.node(1).log.every(({ event }) => event !== 'tiering.segment_recopied'));
-});
+for (const missingBytes of [0, 1])
+  test(`a compressed upload that lacks ${missingBytes} bytes stays readable after local retention`, async () => {
+    const f = await startTiered([1], KEEP_LOCAL);
+    await f.produce(5);
+    await f.cluster.runFor(3000);
+    const { objects } = f.store;
+    const find = (suffix: string) => [...objects].find(([key]) => key.endsWith(suffix)) ?? assert.fail();
+    const [[logKey, log], [manifestKey, manifest]] = [find('.log'), find('manifest')];
+    const frame = zstdCompressSync(log);
+    const sizes = zstdCompressSync(Buffer.from(Int32Array.of(1, frame.length).buffer).swap32());
+    const edited = String(manifest)
+      .replace('"compression":false', '"compression":true')
+      .replace('"type":"fixed"', `"type":"variable","transformedChunks":"${sizes.toString('base64')}"`);
+    objects.set(logKey, frame.subarray(0, frame.length - missingBytes)).set(manifestKey, Buffer.from(edited));
+    await f.alter({ 'local.retention.bytes': '1' });
+    await f.awaitLocalStart(4, 1);
+    const isRecopied = f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied');
+    assert.equal(isRecopied, missingBytes > 0);
+    assert.deepEqual(await f.consume(), range(0, 5));
+  });

@@ -43,6 +43,10 @@ export class CompressedLog {
     return new CompressedLog(compute, key, manifest, positions);
   }
 
+  get objectBytes(): number {
+    return this.#positions.at(-1) as number;
+  }
+
   get memoryBytes(): number {
     return this.#positions.byteLength;
   }

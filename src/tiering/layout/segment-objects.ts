@@ -9,6 +9,9 @@ export class RemoteFormatError extends Error {
   override readonly name = 'RemoteFormatError';
 }
 
+/** Damaged, as opposed to unsupported. */
+export class MalformedManifestError extends RemoteFormatError {}
+
 /** In the order of the `.indexes` object. */
 const INDEX_NAMES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
 export type IndexName = (typeof INDEX_NAMES)[number];
@@ -135,7 +138,7 @@ export function parseManifest(key: string, bytes: Buffer): Manifest {
   try {
     root = JSON.parse(bytes.toString());
   } catch {
-    throw invalid('it is not JSON');
+    throw new MalformedManifestError(`Cannot use the manifest ${key}: it is not JSON`);
   }
   const field = (path: string): unknown =>
     path.split('.').reduce((parent, name) => (parent as Record<string, unknown> | null)?.[name], root);

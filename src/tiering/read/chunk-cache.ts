@@ -2,6 +2,7 @@ import { SteadyRate } from '../../base/sampled-rate.ts';
 import { type Steps, stepsWhile } from '../../base/steps.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
+import { truncatedError } from '../../io/object-store-errors.ts';
 import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
@@ -117,8 +118,8 @@ export class ChunkCache {
     return this.downloads.prefetch(this.#download(address), waiter);
   }
 
-  isCorrupt(segment: RemoteSegment, position: number): boolean {
-    return this.#monitor.isCorrupt(segment, keyOf(segment, position));
+  takeCorruption(segment: RemoteSegment, position: number): boolean {
+    return this.#monitor.takeCorruption(segment, keyOf(segment, position));
   }
 
   delete(segment: RemoteSegment, position: number): void {
@@ -223,20 +224,24 @@ export class ChunkCache {
     const target = { path: file.path, position, lengthBytes };
     const storedBytes = layout.compressed?.storedBytes(target) ?? lengthBytes;
     this.#rate.record(storedBytes, clock.monotonicMs());
+    let missingBytes = 0;
     if (layout.compressed === null) {
       file.truncate(position + lengthBytes);
-      // The end of a truncated object stays zero, and fails verification like any other corruption.
-      yield* downloadAvailable(store, layout.keys.log, target);
+      missingBytes = position + lengthBytes - (yield* downloadAvailable(store, layout.keys.log, target));
+      if (missingBytes > 0) file.truncate(position + lengthBytes - missingBytes);
     } else {
       file.truncate(position);
       yield* layout.compressed.read(store, target, (part) =>
         completeDisk((done) => file.append([part], done)),
       );
     }
-    countersOf(log.topic).fetchBytes += storedBytes;
+    countersOf(log.topic).fetchBytes += storedBytes - missingBytes;
     this.#scanner ??= ChunkVerifier.createScanner();
-    const chunk = { segment, file, boundary, endPosition: position + request.lengthBytes };
-    return yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();
+    const endPosition = position + Math.min(request.lengthBytes, lengthBytes - missingBytes);
+    const chunk = { segment, file, boundary, endPosition };
+    const verified = yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();
+    if (missingBytes === 0 || verified.table.count > 0) return verified;
+    throw truncatedError(layout.keys.log, target);
   }
 }
 

@@ -13,6 +13,7 @@ import { ChunkMap } from './chunk-map.ts';
 import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
 import type { ReadMonitor, SegmentSource } from './read-monitor.ts';
 import { RemoteTimeIndex, RemoteTransactionIndex } from './remote-indexes.ts';
+import { isTruncation } from '../../io/object-store-errors.ts';
 
 export interface IndexCacheOptions {
   readonly clock: Clock;
@@ -107,8 +108,8 @@ export class IndexCache {
     };
   }
 
-  isLayoutCorrupt(segment: RemoteSegment): boolean {
-    return this.#monitor.isCorrupt(segment, keyOf(segment, 'layout'));
+  takeLayoutCorruption(segment: RemoteSegment): boolean {
+    return this.#monitor.takeCorruption(segment, keyOf(segment, 'layout'));
   }
 
   evict(segment: RemoteSegment): void {
@@ -138,13 +139,21 @@ export class IndexCache {
     }
     const chunkBytes = Math.max(this.#chunkBytes(), minChunkBytes(manifest));
     const offsetIndex =
-      segment.sizeBytes <= 2 * chunkBytes
-        ? Buffer.alloc(0)
-        : (yield* fetchIndexes(store, keys, ['offset'], manifest)).offset;
+      segment.sizeBytes <= 2 * chunkBytes ? Buffer.alloc(0) : yield* fetchOffsetIndex(store, keys, manifest);
     const map = new ChunkMap(segment, offsetIndex, chunkBytes);
     const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
     const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
     return { keys, manifest, compressed, map, weightBytes };
+  }
+}
+
+/** The index only speeds reads up, so a truncated one counts as empty. */
+function* fetchOffsetIndex(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<Buffer> {
+  try {
+    return (yield* fetchIndexes(store, keys, ['offset'], manifest)).offset;
+  } catch (error) {
+    if (isTruncation(error)) return Buffer.alloc(0);
+    throw error;
   }
 }
 

@@ -4,6 +4,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
+import { isTruncation } from '../../io/object-store-errors.ts';
 import { RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { TieringCounters, TieringProblem } from '../tiering-status.ts';
@@ -36,8 +37,8 @@ export class ReadMonitor {
   readonly #options: ReadMonitorOptions;
   readonly #logger: Logger;
   readonly #failures = new WeakMap<TopicIdPartition, Failure>();
-  /** The number of consecutive corrupt results, by download. */
-  readonly #corruptCounts = new WeakMap<RemoteSegment, Map<string, number>>();
+  /** The keys of the downloads whose last result was corrupt or truncated. */
+  readonly #corruptDownloads = new WeakMap<RemoteSegment, Set<string>>();
 
   constructor(options: ReadMonitorOptions) {
     this.#options = options;
@@ -57,9 +58,8 @@ export class ReadMonitor {
     this.#options.countersOf(log.topic).fetchRequests++;
     try {
       const result = yield* download;
-      if (result === 'obsolete') return result;
-      this.onSuccess(log, key);
-      this.#corruptCounts.get(segment)?.delete(key);
+      if (result !== 'obsolete') this.onSuccess(log, key);
+      this.takeCorruption(segment, key);
       return result;
     } catch (error) {
       if (
@@ -71,12 +71,14 @@ export class ReadMonitor {
       )
         throw error;
       if (error instanceof ObjectStoreError && error.code === 'canceled') return 'failed';
-      const counts = this.#corruptCounts.get(segment) ?? new Map<string, number>();
-      if (error instanceof RemoteFormatError)
-        this.#corruptCounts.set(segment, counts.set(key, (counts.get(key) ?? 0) + 1));
-      else counts.delete(key);
-      if (error instanceof RemoteFormatError) this.onCorruption(source, error.message);
-      else if (isCacheFailure(error)) this.onCacheFailure(error);
+      this.takeCorruption(segment, key);
+      if (error instanceof RemoteFormatError || isTruncation(error)) {
+        this.#corruptDownloads.set(
+          segment,
+          (this.#corruptDownloads.get(segment) ?? new Set<string>()).add(key),
+        );
+        this.onCorruption(source, error.message);
+      } else if (isCacheFailure(error)) this.onCacheFailure(error);
       else
         this.#logger.warn('Failed to read a remote segment', {
           event: 'tiering.read_failed',
@@ -107,9 +109,9 @@ export class ReadMonitor {
     });
   }
 
-  /** Whether the last two results of a download were corrupt. A single one may have been damaged in transit. */
-  isCorrupt(segment: RemoteSegment, key: string): boolean {
-    return (this.#corruptCounts.get(segment)?.get(key) ?? 0) > 1;
+  /** Whether the last result of a download was corrupt. Each result is reported once, as repairs count them. */
+  takeCorruption(segment: RemoteSegment, key: string): boolean {
+    return this.#corruptDownloads.get(segment)?.delete(key) ?? false;
   }
 
   onCacheFailure({ message }: Error): void {

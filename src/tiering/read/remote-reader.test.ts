@@ -7,6 +7,7 @@ import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../reco
 import { legacyMessage } from '../../records/testing/legacy-message.ts';
 import { NO_WAITER } from './remote-segments.ts';
 import { CACHE_DIR, drain, ReaderHarness } from './testing/reader-harness.ts';
+import { runSteps } from '../../base/steps.ts';
 
 const ONE_BATCH = { maxBytes: 1, minOneBatch: true, upperBoundOffset: Infinity, isReadCommitted: false };
 
@@ -149,7 +150,7 @@ test('a consumer stops at a batch that is corrupt in the store, and later chunks
 test('a consumer reads all complete batches of a truncated object', () => {
   for (const partialBytes of [0, 1, 12, 100]) {
     const harness = new ReaderHarness();
-    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(5 * i));
     const prefix = Buffer.concat(batches.slice(0, 13));
     const key = harness.upload(batches).log;
     const stored = harness.object(key);
@@ -157,11 +158,28 @@ test('a consumer reads all complete batches of a truncated object', () => {
     const consumer = harness.startConsumer(0);
     harness.clock.runFor(10_000);
     assertBytes(Buffer.concat(consumer.parts), prefix);
-    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /invalid batch at position/);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /is shorter than/);
     harness.store.objects.set(key, stored);
     assert.ok(harness.clock.runUntilTrue(() => consumer.isDone));
     assertBytes(Buffer.concat(consumer.parts), stored);
   }
+});
+
+test('a repair is told of each corrupt download once', () => {
+  const harness = new ReaderHarness();
+  const { clock, reader, log } = harness;
+  flip(harness.object(harness.upload([harness.batch(0)]).log), 100, 1);
+  const copy = () =>
+    harness.wait((done) => runSteps(clock, reader.readCopy(log, 0), (_, result) => done(result)));
+  for (let i = 0; i < 3; i++, clock.runFor(3000)) assert.deepEqual([copy(), copy()], ['corrupt', 'failing']);
+});
+
+test('a segment whose offset index is truncated stays readable', () => {
+  const harness = new ReaderHarness();
+  const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+  const { indexes } = harness.upload(batches);
+  harness.store.objects.set(indexes, harness.object(indexes).subarray(0, 100));
+  assertBytes(harness.consume(60), Buffer.concat(batches.slice(30)));
 });
 
 test('an offset index that is corrupt in the store skips no record', () => {

@@ -176,7 +176,8 @@ export class RemoteReader implements RemoteReads {
       const match = this.#segments.find(log, offset);
       const chunk = match && this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
       if (match === null || chunk === null) return null;
-      if (chunk === 'failing') return this.#segments.isCorruptAt(match.segment, offset) ? 'corrupt' : chunk;
+      if (chunk === 'failing')
+        return this.#segments.takeCorruptionAt(match.segment, offset) ? 'corrupt' : chunk;
       if (chunk !== 'loading') {
         const { table } = chunk;
         const first = table.countBelow(offset);

@@ -106,12 +106,12 @@ export class RemoteSegments {
     return null;
   }
 
-  /** Whether `chunkAt` is failing because the stored bytes are corrupt, so that a retry cannot help. */
-  isCorruptAt(segment: RemoteSegment, offset: number): boolean {
+  /** Applies `ReadMonitor.takeCorruption` to the download that `chunkAt` needs. */
+  takeCorruptionAt(segment: RemoteSegment, offset: number): boolean {
     const boundary = this.indexes.peekLayout(segment)?.map.find(offset);
     return boundary
-      ? this.chunks.isCorrupt(segment, boundary.position)
-      : this.indexes.isLayoutCorrupt(segment);
+      ? this.chunks.takeCorruption(segment, boundary.position)
+      : this.indexes.takeLayoutCorruption(segment);
   }
 
   #recordTail(segment: RemoteSegment, table: BatchTable, boundary: Boundary): void {

@@ -1,17 +1,17 @@
 /** Brings a replica's view of its remote records in line with the remote metadata. */
-import { awaitResult, type Steps } from '../../base/steps.ts';
+import type { Steps } from '../../base/steps.ts';
 import { MAX_LISTED_KEYS, ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { parseManifestKey, partitionPrefix, segmentKeys } from '../layout/object-keys.ts';
-import { fetchManifest } from '../layout/segment-objects.ts';
+import { parseManifestKey, partitionPrefix, type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
+import { fetchManifest, MalformedManifestError } from '../layout/segment-objects.ts';
 import { findSegment, gapEnd } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { MissingObjectError, TieringError } from './tiering-error.ts';
-
-const FIRST_BYTE = { position: 0, lengthBytes: 1 };
+import { isTruncation } from '../../io/object-store-errors.ts';
+import { CompressedLog } from '../layout/compressed-log.ts';
 
 /** Restores the leader epochs of the remote records after the epoch checkpoint was lost, newest first. */
 export function* restoreEpochs(remote: RemotePartition, log: PartitionLog): Steps<void> {
@@ -116,7 +116,7 @@ export function* hasAnyObject(
 
 /**
  * Returns an error if the store works but lacks the segment.
- * @param checksLength whether a truncated `.log` object counts as missing, unless it is compressed
+ * @param checksLength whether a truncated object counts as missing
  */
 export function* checkObjects(
   context: TieringContext,
@@ -126,21 +126,34 @@ export function* checkObjects(
 ): Steps<TieringError | null> {
   const { store, keyPrefix } = context;
   const keys = segmentKeys(keyPrefix, remote, segment);
-  const { manifest, indexes, log } = keys;
-  const lastByte = { position: segment.sizeBytes - 1, lengthBytes: 1 };
-  for (const key of segment.sizeBytes > 0 ? [manifest, indexes, log] : [manifest]) {
-    const range = checksLength && key === log ? lastByte : FIRST_BYTE;
-    const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) => store.get(key, range, done));
-    if (!(outcome instanceof ObjectStoreError)) continue;
-    const isShort = range === lastByte && outcome.code === 'truncated';
-    if (!isShort && outcome.code !== 'not-found') throw outcome;
-    if (isShort && (yield* fetchManifest(store, keys)).compressedSizes !== null)
-      return yield* checkObjects(context, remote, segment);
+  const probe = (key: string, sizeBytes = 1): Steps<Buffer> =>
+    completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
+  let key = keys.manifest;
+  try {
+    const sizes = checksLength ? yield* objectSizes(context, keys) : null;
+    if (sizes === null) yield* probe(key);
+    for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
+      key = keys[name];
+      yield* probe(key, sizes?.[name]);
+    }
+    return null;
+  } catch (error) {
+    const isShort = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
+    if (!isShort && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
     return remote.isFinished(segment)
       ? new MissingObjectError(segment, key, isShort)
       : new TieringError('canceled', `${key} has been deleted`);
   }
-  return null;
+}
+
+function* objectSizes(
+  { store, compute }: TieringContext,
+  keys: SegmentKeys,
+): Steps<Record<'indexes' | 'log', number>> {
+  const manifest = yield* fetchManifest(store, keys);
+  const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
+  const ends = Object.values(manifest.indexes).map(({ position, lengthBytes }) => position + lengthBytes);
+  return { indexes: Math.max(1, ...ends), log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
 }
 
 function missingRecords(offset: number, endOffset: number): TieringError {

@@ -25,7 +25,7 @@ export class MissingObjectError extends TieringError {
     super(
       'store',
       isTruncated
-        ? `${key} is truncated; expected ${segment.sizeBytes} bytes`
+        ? `${key} is truncated`
         : `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
     );
     this.segment = segment;
