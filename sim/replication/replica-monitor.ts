@@ -46,6 +46,8 @@ export class ReplicaMonitor {
    * @param hasLostData whether the node lost unflushed data or its whole disk
    */
   onUncleanShutdown(node: number, hasLostData: boolean): void {
+    // A running node can lose data too. Its registration since the last refresh does not account for that.
+    this.#refreshImage();
     const hadLostData = this.#unregistered.get(node)?.hasLostData ?? false;
     this.#unregistered.set(node, { hasLostData: hasLostData || hadLostData, offset: this.#offset });
   }
@@ -56,8 +58,7 @@ export class ReplicaMonitor {
    * @returns the nodes that have re-registered since the last call after an unclean shutdown
    */
   refresh(): number[] {
-    for (const { image } of this.#nodes)
-      if (image !== null && image.provenance.offset > this.#offset) this.image = image;
+    this.#refreshImage();
     const reregistered: number[] = [];
     for (const { id, machine } of this.#nodes) {
       const shutdown = this.#unregistered.get(id);
@@ -100,6 +101,11 @@ export class ReplicaMonitor {
       }
     }
     return null;
+  }
+
+  #refreshImage(): void {
+    for (const { image } of this.#nodes)
+      if (image !== null && image.provenance.offset > this.#offset) this.image = image;
   }
 
   get #offset(): number {
