@@ -19,7 +19,7 @@ export class DiskReports {
     this.#brokers.set(brokerId, { disk: diskCapacity(volumes), isComplete: unlistedBytes <= 0 });
     for (const { topicId, partition, sizeBytes } of replicas.slice(0, MAX_REPORTED_REPLICAS)) {
       // An empty array would grow to 17 slots, although many topics have one partition.
-      const sizes = this.#sizes.get(topicId) ?? new Array<number>(1);
+      const sizes = this.#sizes.get(topicId) ?? [undefined];
       sizes[partition] = Math.max(sizeBytes, sizes[partition] ?? 0);
       this.#sizes.set(topicId, sizes);
     }
