@@ -107,6 +107,9 @@ export class TransactionRun {
     this.#commitFaults?.stop();
     this.#commitFaults = null;
     await machines.heal();
+    // On slow disks, rivals can keep fencing each other, because a transaction outlasts their backoff.
+    for (const rivals of Map.groupBy(this.#transactors, ({ plan }) => plan.transactionalId).values())
+      for (const rival of rivals.slice(1)) rival.finish();
     const committedBefore = this.#commitCounts();
     await machines.expectEventually(() => {
       for (const [transactionalId, committed] of this.#commitCounts())
