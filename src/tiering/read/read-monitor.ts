@@ -109,7 +109,7 @@ export class ReadMonitor {
     });
   }
 
-  /** Whether the last result of a download was corrupt. Each result is reported once, as repairs count them. */
+  /** Whether the last result of a download was corrupt. Each is reported once, as repairs count them. */
   takeCorruption(segment: RemoteSegment, key: string): boolean {
     return this.#corruptDownloads.get(segment)?.delete(key) ?? false;
   }
