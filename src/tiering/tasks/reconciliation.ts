@@ -130,7 +130,7 @@ export function* checkObjects(
     completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
   let key = keys.manifest;
   try {
-    const sizes = checksLength ? yield* objectSizes(context, keys) : null;
+    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys) : null;
     if (sizes === null) yield* probe(key);
     for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
       key = keys[name];
