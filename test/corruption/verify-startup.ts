@@ -54,8 +54,11 @@ export async function verifyStartup(sample: Sample, corruption: Corruption): Pro
   const firstRunLineCount = env.lines.length;
   await harness.startNewBroker(SETTINGS);
   const secondOutcome = await readAll(harness, sample, corruption);
+  // The write above can make room for an overlong batch. Its CRC then stops the consumer, not the broker.
+  const hasGrownToFit =
+    outcome === 'incomplete' && secondOutcome === 'detectable' && overrunsSegment(sample, corruption);
   // After a directory id change, the replicas must first be reassigned to the new directory.
-  if (!corruption.path.endsWith('/meta.properties'))
+  if (!corruption.path.endsWith('/meta.properties') && !hasGrownToFit)
     assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
   const warnings = env.lines
     .slice(firstRunLineCount)
@@ -105,15 +108,29 @@ function affectedDatasets({ datasets }: Sample, { path }: Corruption): readonly 
  * Whether the corruption is in the leading bytes of a batch, which the CRC does not cover. As in Kafka, these
  * bytes are not verified in a trusted segment (ADR 14).
  */
-function isOutsideCrc(sample: Sample, { path, kind, position }: Corruption): boolean {
-  const content = sample.image.get(path) as Buffer;
+function isOutsideCrc(sample: Sample, corruption: Corruption): boolean {
+  const { path, kind, position } = corruption;
   if (kind === 'cut' || !path.endsWith('.log')) return false;
-  const batchEnd = (start: number): number =>
-    start + BATCH_OVERHEAD_BYTES + content.readInt32BE(start + BatchField.batchLength);
-  let batchStart = 0;
-  while (batchStart + BATCH_HEADER_BYTES <= content.length && batchEnd(batchStart) <= position)
-    batchStart = batchEnd(batchStart);
-  return position - batchStart < UNCOVERED_BYTES;
+  return position - batchStartOf(sample, corruption) < UNCOVERED_BYTES;
+}
+
+/** Whether a corrupt length makes its batch end after the segment. */
+function overrunsSegment(sample: Sample, corruption: Corruption): boolean {
+  if (!isOutsideCrc(sample, corruption)) return false;
+  const content = applyCorruption(sample.image.get(corruption.path) as Buffer, corruption);
+  return batchEnd(content, batchStartOf(sample, corruption)) > content.length;
+}
+
+function batchStartOf(sample: Sample, { path, position }: Corruption): number {
+  const content = sample.image.get(path) as Buffer;
+  let start = 0;
+  while (start + BATCH_HEADER_BYTES <= content.length && batchEnd(content, start) <= position)
+    start = batchEnd(content, start);
+  return start;
+}
+
+function batchEnd(content: Buffer, start: number): number {
+  return start + BATCH_OVERHEAD_BYTES + content.readInt32BE(start + BatchField.batchLength);
 }
 
 /** Writes the image to the virtual disk, as if left behind by a broker process that has exited. */
