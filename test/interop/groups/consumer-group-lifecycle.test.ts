@@ -36,8 +36,10 @@ function normalizeOutput(text: string): string[] {
 
 /** Kafka 4.4's group epochs start at 2 and Odradek's at 1, as docs/reference/compatibility.md explains. */
 function decrementEpochs(line: string): string {
+  const memberEpochs = /(?<= )(\d+)( t:\S+ )(\d+)/;
+  const groupEpochs = /(?<=Stable |Empty )(\d+)( )(\d+)/;
   return line.replace(
-    /(?<= )(\d+)( t:\S+ |(?<=(?:Stable|Empty) \d+) )(\d+)/,
+    memberEpochs.test(line) ? memberEpochs : groupEpochs,
     (_, current, between, target) => `${current - 1}${between}${target - 1}`,
   );
 }
