@@ -141,8 +141,12 @@ export class ChunkVerifier {
   #readNextHeader(): { readonly baseOffset: number; readonly sizeBytes: number } {
     const { file, segment } = this.#chunk;
     const header = this.#scanner.chunk;
-    if (file.read(this.#table.endPosition, header, 0, LOOKAHEAD_BYTES) < LOOKAHEAD_BYTES)
+    const position = this.#table.endPosition;
+    if (position + LOOKAHEAD_BYTES > segment.sizeBytes)
       return { baseOffset: segment.endOffset, sizeBytes: 0 };
+    // The object is truncated, so nothing confirms the offsets of a last batch that follows a gap.
+    if (file.read(position, header, 0, LOOKAHEAD_BYTES) < LOOKAHEAD_BYTES)
+      return { baseOffset: -1, sizeBytes: 0 };
     const sizeBytes = header.readInt32BE(BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
     return { baseOffset: readInt64(header, BatchField.baseOffset), sizeBytes };
   }

@@ -150,7 +150,9 @@ test('a consumer stops at a batch that is corrupt in the store, and later chunks
 test('a consumer reads all complete batches of a truncated object', () => {
   for (const partialBytes of [0, 1, 12, 100]) {
     const harness = new ReaderHarness();
-    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(5 * i));
+    // An offset gap can only be confirmed by the 12 bytes that follow the batch.
+    const stride = partialBytes < 12 ? 2 : 5;
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(stride * i));
     const prefix = Buffer.concat(batches.slice(0, 13));
     const key = harness.upload(batches).log;
     const stored = harness.object(key);
@@ -165,7 +167,22 @@ test('a consumer reads all complete batches of a truncated object', () => {
   }
 });
 
-test('a repair is told of each corrupt download once', () => {
+test('the last batch of a truncated object is not served with a corrupt base offset', () => {
+  for (const partialBytes of [0, 11, 12]) {
+    const harness = new ReaderHarness();
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    const intact = Buffer.concat(batches.slice(0, 12));
+    const key = harness.upload(batches).log;
+    const lengthBytes = Buffer.concat(batches.slice(0, 13)).length + partialBytes;
+    harness.store.objects.set(key, harness.object(key).subarray(0, lengthBytes));
+    flip(harness.object(key), intact.length + 7, 4);
+    const consumer = harness.startConsumer(0);
+    harness.clock.runFor(10_000);
+    assertBytes(Buffer.concat(consumer.parts), intact);
+  }
+});
+
+test('readCopy reports each corrupt download once', () => {
   const harness = new ReaderHarness();
   const { clock, reader, log } = harness;
   flip(harness.object(harness.upload([harness.batch(0)]).log), 100, 1);
