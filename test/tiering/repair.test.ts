@@ -167,13 +167,21 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   assert.equal(repair.fetchOffset, 13);
 });
 
-for (const suffix of ['.log', '.indexes', 'manifest'])
-  test(`a truncated ${suffix} object is replaced before the local copies are deleted`, async () => {
+const truncate = (bytes: Buffer) => bytes.subarray(0, -1);
+const understateSize = (bytes: Buffer) => Buffer.from(String(bytes).replace(/(?<=FileSize":)\d+/, '1000'));
+
+for (const [name, suffix, damage] of [
+  ['a truncated .log object', '.log', truncate],
+  ['a truncated .indexes object', '.indexes', truncate],
+  ['a truncated manifest', 'manifest', truncate],
+  ['a manifest with the wrong segment size', 'manifest', understateSize],
+] as const)
+  test(`${name} is replaced before the local copies are deleted`, async () => {
     const f = await startTiered([1, 2], KEEP_LOCAL);
     await f.produce(5);
     await f.cluster.runFor(3000);
     const { objects } = f.store;
-    for (const [key, bytes] of objects) if (key.endsWith(suffix)) objects.set(key, bytes.subarray(0, -1));
+    for (const [key, bytes] of objects) if (key.endsWith(suffix)) objects.set(key, damage(bytes));
     await f.alter({ 'local.retention.bytes': '1' });
     for (const id of [1, 2]) await f.awaitLocalStart(4, id);
     assert.deepEqual(await f.consume(), range(0, 5));

@@ -109,9 +109,16 @@ export function* fetchIndexes<Name extends IndexName>(
   return fetched;
 }
 
-/** @throws ObjectStoreError, RemoteFormatError */
-export function* fetchManifest(store: ObjectStore, keys: SegmentKeys): Steps<Manifest> {
-  return parseManifest(keys.manifest, yield* getConfirmed(store, keys.manifest, null));
+/**
+ * @param sizeBytes the size in the segment's metadata, which the manifest must match
+ * @throws ObjectStoreError, RemoteFormatError
+ */
+export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?: number): Steps<Manifest> {
+  const manifest = parseManifest(keys.manifest, yield* getConfirmed(store, keys.manifest, null));
+  if (sizeBytes === undefined || manifest.sizeBytes === sizeBytes) return manifest;
+  throw new MalformedManifestError(
+    `${keys.manifest} describes ${manifest.sizeBytes} bytes instead of ${sizeBytes}`,
+  );
 }
 
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */

@@ -7,7 +7,7 @@ import type { ObjectStore } from '../../io/object-store.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
 import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { fetchIndexes, fetchManifest, type Manifest, RemoteFormatError } from '../layout/segment-objects.ts';
+import { fetchIndexes, fetchManifest, type Manifest } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ChunkMap } from './chunk-map.ts';
 import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
@@ -126,11 +126,8 @@ export class IndexCache {
   *#load({ log, segment }: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
     const { store, keyPrefix, compute } = this.#options;
     const keys = segmentKeys(keyPrefix, log, segment);
-    const manifest = this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys));
-    if (manifest.sizeBytes !== segment.sizeBytes)
-      throw new RemoteFormatError(
-        `${keys.manifest} describes ${manifest.sizeBytes} bytes instead of ${segment.sizeBytes}`,
-      );
+    const manifest =
+      this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
     if (kind !== 'layout') {
       const entries = (yield* fetchIndexes(store, keys, [kind], manifest))[kind];
       return kind === 'timestamp'

@@ -116,7 +116,7 @@ export function* hasAnyObject(
 
 /**
  * Returns an error if the store works but lacks the segment.
- * @param checksLength whether a truncated object counts as missing
+ * @param checksLength whether an object of the wrong length counts as missing
  */
 export function* checkObjects(
   context: TieringContext,
@@ -130,7 +130,7 @@ export function* checkObjects(
     completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
   let key = keys.manifest;
   try {
-    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys) : null;
+    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys, segment) : null;
     if (sizes === null) yield* probe(key);
     for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
       key = keys[name];
@@ -138,10 +138,10 @@ export function* checkObjects(
     }
     return null;
   } catch (error) {
-    const isShort = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
-    if (!isShort && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
+    const isDamaged = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
+    if (!isDamaged && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
     return remote.isFinished(segment)
-      ? new MissingObjectError(segment, key, isShort)
+      ? new MissingObjectError(segment, key, isDamaged)
       : new TieringError('canceled', `${key} has been deleted`);
   }
 }
@@ -149,8 +149,9 @@ export function* checkObjects(
 function* objectSizes(
   { store, compute }: TieringContext,
   keys: SegmentKeys,
+  segment: RemoteSegment,
 ): Steps<Record<'indexes' | 'log', number>> {
-  const manifest = yield* fetchManifest(store, keys);
+  const manifest = yield* fetchManifest(store, keys, segment.sizeBytes);
   const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
   const ends = Object.values(manifest.indexes).map(({ position, lengthBytes }) => position + lengthBytes);
   return { indexes: Math.max(1, ...ends), log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };

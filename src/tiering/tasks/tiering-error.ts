@@ -17,15 +17,15 @@ export class TieringError extends Error {
   }
 }
 
-/** The store works, but lacks an object of a finished upload, or its end. */
+/** The store works, but an object of a finished upload is missing or damaged. */
 export class MissingObjectError extends TieringError {
   readonly segment: RemoteSegment;
 
-  constructor(segment: RemoteSegment, key: string, isTruncated: boolean) {
+  constructor(segment: RemoteSegment, key: string, isDamaged: boolean) {
     super(
       'store',
-      isTruncated
-        ? `${key} is truncated`
+      isDamaged
+        ? `${key} is truncated or corrupt`
         : `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
     );
     this.segment = segment;
