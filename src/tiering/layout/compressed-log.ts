@@ -1,8 +1,7 @@
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
-import { type ByteRange, MAX_GET_BYTES, type ObjectStore } from '../../io/object-store.ts';
-import { completeStore } from '../../io/object-store-steps.ts';
-import { type Manifest, RemoteFormatError } from './segment-objects.ts';
+import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import { MalformedManifestError, type Manifest, RemoteFormatError } from './segment-objects.ts';
 
 const ZSTD = 4;
 const MAX_ENCODED_SIZES_BYTES = 10 << 20;
@@ -39,7 +38,8 @@ export class CompressedLog {
       MAX_ENCODED_SIZES_BYTES,
     );
     const positions = encoded === null ? null : decodePositions(encoded, Math.ceil(sizeBytes / chunkBytes));
-    if (positions === null) throw new RemoteFormatError(`The manifest of ${key} has invalid chunk sizes`);
+    if (positions === null)
+      throw new MalformedManifestError(`The manifest of ${key} has invalid chunk sizes`);
     return new CompressedLog(compute, key, manifest, positions);
   }
 
@@ -65,7 +65,8 @@ export class CompressedLog {
   }
 
   /**
-   * Passes a range of the original segment to `consume`, in order.
+   * Passes a range of the original segment to `consume`, in order. If the object is truncated, its complete
+   * frames are passed before the error is thrown.
    * @throws ObjectStoreError, RemoteFormatError
    */
   *read(store: ObjectStore, range: ByteRange, consume: (part: Buffer) => Steps<void>): Steps<void> {
@@ -75,10 +76,17 @@ export class CompressedLog {
     const positions = this.#positions.subarray(first, Math.ceil(end / chunkBytes) + 1);
     const position = positions[0] as number;
     const lengthBytes = this.storedBytes(range);
-    const frames = yield* completeStore<Buffer>((done) =>
+    const frames = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
       store.get(this.#key, { position, lengthBytes }, done),
     );
-    for (let i = 0; i < positions.length - 1; i++) {
+    const frameCount = positions.length - 1;
+    if (frames instanceof ObjectStoreError) {
+      if (frames.code !== 'truncated' || frameCount === 1) throw frames;
+      const middle = (first + (frameCount >> 1)) * chunkBytes;
+      yield* this.read(store, { position: range.position, lengthBytes: middle - range.position }, consume);
+      return yield* this.read(store, { position: middle, lengthBytes: end - middle }, consume);
+    }
+    for (let i = 0; i < frameCount; i++) {
       const start = (first + i) * chunkBytes;
       const frame = frames.subarray(
         (positions[i] as number) - position,

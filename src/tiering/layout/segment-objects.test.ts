@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runSteps, type Steps } from '../../base/steps.ts';
+import { BatchView } from '../../records/batch.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ReaderHarness } from '../read/testing/reader-harness.ts';
 import { CompressedLog } from './compressed-log.ts';
@@ -79,6 +80,20 @@ test('a range of a compressed segment may start and end within chunks', () => {
   }
   run(harness, log.read(store, { position: 300, lengthBytes: 500 }, collect));
   assert.deepEqual(Buffer.concat(parts), harness.consume().subarray(300, 800));
+});
+
+test('the complete frames of a truncated compressed segment are read', () => {
+  const intact = loadFixture('compressed').consume();
+  const harness = loadFixture('compressed');
+  const segment = harness.remote.finished[0] as RemoteSegment;
+  const key = segmentKeys('', harness.log, segment).log;
+  harness.store.objects.set(key, harness.object(key).subarray(0, -1));
+  const consumer = harness.startConsumer(0);
+  harness.clock.runFor(10_000);
+  const read = Buffer.concat(consumer.parts);
+  assert.deepEqual(read, intact.subarray(0, read.length));
+  const lastFrameStart = segment.sizeBytes - (segment.sizeBytes % 256);
+  assert.ok(read.length + new BatchView().moveTo(intact, read.length).sizeBytes > lastFrameStart);
 });
 
 test('the indexes and the manifest are rebuilt as the plugin wrote them', () => {

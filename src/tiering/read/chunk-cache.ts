@@ -2,7 +2,7 @@ import { SteadyRate } from '../../base/sampled-rate.ts';
 import { type Steps, stepsWhile } from '../../base/steps.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { truncatedError } from '../../io/object-store-errors.ts';
+import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
@@ -231,16 +231,23 @@ export class ChunkCache {
       if (missingBytes > 0) file.truncate(position + lengthBytes - missingBytes);
     } else {
       file.truncate(position);
-      yield* layout.compressed.read(store, target, (part) =>
-        completeDisk((done) => file.append([part], done)),
-      );
+      try {
+        yield* layout.compressed.read(store, target, (part) =>
+          completeDisk((done) => file.append([part], done)),
+        );
+      } catch (error) {
+        if (!isTruncation(error)) throw error;
+        missingBytes = position + lengthBytes - file.sizeBytes;
+      }
     }
-    countersOf(log.topic).fetchBytes += storedBytes - missingBytes;
+    countersOf(log.topic).fetchBytes += Math.round(storedBytes * (1 - missingBytes / lengthBytes));
     this.#scanner ??= ChunkVerifier.createScanner();
     const endPosition = position + Math.min(request.lengthBytes, lengthBytes - missingBytes);
     const chunk = { segment, file, boundary, endPosition };
     const verified = yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();
     if (missingBytes === 0 || verified.table.count > 0) return verified;
+    // A chunk that starts earlier may confirm the offsets of this batch.
+    if (verified.isCorrupt && !boundary.isVerified) return verified;
     throw truncatedError(layout.keys.log, target);
   }
 }

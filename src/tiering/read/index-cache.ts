@@ -128,15 +128,17 @@ export class IndexCache {
     const keys = segmentKeys(keyPrefix, log, segment);
     const manifest =
       this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
-    if (kind !== 'layout') {
-      const entries = (yield* fetchIndexes(store, keys, [kind], manifest))[kind];
-      return kind === 'timestamp'
-        ? new RemoteTimeIndex(segment, entries)
-        : yield* RemoteTransactionIndex.open(segment, entries);
+    if (kind === 'timestamp')
+      return new RemoteTimeIndex(segment, yield* fetchHints(store, keys, kind, manifest));
+    if (kind === 'transaction') {
+      const { transaction } = yield* fetchIndexes(store, keys, [kind], manifest);
+      return yield* RemoteTransactionIndex.open(segment, transaction);
     }
     const chunkBytes = Math.max(this.#chunkBytes(), minChunkBytes(manifest));
     const offsetIndex =
-      segment.sizeBytes <= 2 * chunkBytes ? Buffer.alloc(0) : yield* fetchOffsetIndex(store, keys, manifest);
+      segment.sizeBytes <= 2 * chunkBytes
+        ? Buffer.alloc(0)
+        : yield* fetchHints(store, keys, 'offset', manifest);
     const map = new ChunkMap(segment, offsetIndex, chunkBytes);
     const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
     const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
@@ -144,10 +146,15 @@ export class IndexCache {
   }
 }
 
-/** The index only speeds reads up, so a truncated one counts as empty. */
-function* fetchOffsetIndex(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<Buffer> {
+/** These indexes only speed up lookups, so a truncated one counts as empty. */
+function* fetchHints(
+  store: ObjectStore,
+  keys: SegmentKeys,
+  name: 'offset' | 'timestamp',
+  manifest: Manifest,
+): Steps<Buffer> {
   try {
-    return (yield* fetchIndexes(store, keys, ['offset'], manifest)).offset;
+    return (yield* fetchIndexes(store, keys, [name], manifest))[name];
   } catch (error) {
     if (isTruncation(error)) return Buffer.alloc(0);
     throw error;

@@ -167,6 +167,17 @@ test('a consumer reads all complete batches of a truncated object', () => {
   }
 });
 
+test('a seek finds the last batch of a truncated object at the start of a chunk', () => {
+  const harness = new ReaderHarness();
+  const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+  const key = harness.upload(batches).log;
+  // The third chunk starts with batch 18.
+  harness.store.objects.set(key, Buffer.concat(batches.slice(0, 19)));
+  const consumer = harness.startConsumer(37);
+  harness.clock.runFor(10_000);
+  assertBytes(Buffer.concat(consumer.parts), batches[18] ?? assert.fail());
+});
+
 test('the last batch of a truncated object is not served with a corrupt base offset', () => {
   for (const partialBytes of [0, 11, 12]) {
     const harness = new ReaderHarness();
@@ -191,12 +202,13 @@ test('readCopy reports each corrupt download once', () => {
   for (let i = 0; i < 3; i++, clock.runFor(3000)) assert.deepEqual([copy(), copy()], ['corrupt', 'failing']);
 });
 
-test('a segment whose offset index is truncated stays readable', () => {
+test('a segment whose offset and time indexes are truncated stays readable', () => {
   const harness = new ReaderHarness();
   const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
   const { indexes } = harness.upload(batches);
   harness.store.objects.set(indexes, harness.object(indexes).subarray(0, 100));
   assertBytes(harness.consume(60), Buffer.concat(batches.slice(30)));
+  assert.equal(harness.find(600), 60);
 });
 
 test('an offset index that is corrupt in the store skips no record', () => {
