@@ -168,23 +168,28 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
 });
 
 const truncate = (bytes: Buffer) => bytes.subarray(0, -1);
-const understateSize = (bytes: Buffer) => Buffer.from(String(bytes).replace(/(?<=FileSize":)\d+/, '1000'));
+const replace = (pattern: RegExp, text: string) => (bytes: Buffer) =>
+  Buffer.from(String(bytes).replace(pattern, text));
 
 for (const [name, suffix, damage] of [
   ['a truncated .log object', '.log', truncate],
   ['a truncated .indexes object', '.indexes', truncate],
   ['a truncated manifest', 'manifest', truncate],
-  ['a manifest with the wrong segment size', 'manifest', understateSize],
+  ['a manifest with the wrong segment size', 'manifest', replace(/(?<=FileSize":)\d+/, '1000')],
+  ['a manifest that lacks a field', 'manifest', replace(/"timestamp"/, '"timestamq"')],
+  ['a manifest with overlapping indexes', 'manifest', replace(/(?<=Snapshot":\{"position":)\d+/, '1')],
+  ['a manifest that hides the aborts', 'manifest', replace(/(?<="transaction":)\{.*?\}/, 'null')],
 ] as const)
   test(`${name} is replaced before the local copies are deleted`, async () => {
     const f = await startTiered([1, 2], KEEP_LOCAL);
-    await f.produce(5);
+    await f.transact(2, 'abort');
+    await f.produce(4);
     await f.cluster.runFor(3000);
     const { objects } = f.store;
     for (const [key, bytes] of objects) if (key.endsWith(suffix)) objects.set(key, damage(bytes));
     await f.alter({ 'local.retention.bytes': '1' });
     for (const id of [1, 2]) await f.awaitLocalStart(4, id);
-    assert.deepEqual(await f.consume(), range(0, 5));
+    assert.deepEqual(await f.consume(), range(3, 7));
     assert.ok(f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied'));
   });
 
@@ -208,3 +213,22 @@ for (const missingBytes of [0, 1])
     assert.equal(isRecopied, missingBytes > 0);
     assert.deepEqual(await f.consume(), range(0, 5));
   });
+
+test('a repair gives up on a batch whose upload has an unsupported manifest', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2]);
+  const { cluster, store } = f;
+  store.faults.isDown = true;
+  await f.produce(5);
+  await cluster.stopNode(2);
+  store.faults.clear();
+  await f.awaitLocalStart(4, 1);
+  const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
+  store.objects.set(key, replace(/"version":"1"/, '"version":"3"')(bytes));
+  await cluster.startNode(2);
+  await cluster.runFor(5000);
+  f.log(2).segments[0]?.file.write(1500, Buffer.from('x'));
+  f.log(2).corruption.report(1, 'test');
+  await cluster.waitUntil('broker 2 is out of sync', () => cluster.partition('t').isr.length === 1);
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
+});

@@ -121,6 +121,20 @@ export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?
   );
 }
 
+/**
+ * Returns the size of the `.indexes` object according to the manifest.
+ * @throws MalformedManifestError if the indexes overlap or leave a gap
+ */
+export function indexesSize(keys: SegmentKeys, { indexes }: Manifest): number {
+  let sizeBytes = 0;
+  for (const { position, lengthBytes } of Object.values(indexes).sort((a, b) => a.position - b.position)) {
+    if (lengthBytes > 0 && position !== sizeBytes)
+      throw new MalformedManifestError(`The indexes in ${keys.manifest} are not contiguous`);
+    sizeBytes += lengthBytes;
+  }
+  return sizeBytes;
+}
+
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
 export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
   const count = range !== null && range.lengthBytes < TINY_INDEX_BYTES ? 3 : 2;
@@ -140,12 +154,14 @@ export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange 
 
 /** @throws RemoteFormatError */
 export function parseManifest(key: string, bytes: Buffer): Manifest {
-  const invalid = (why: string): Error => new RemoteFormatError(`Cannot use the manifest ${key}: ${why}`);
+  const prefix = `Cannot use the manifest ${key}: `;
+  const invalid = (why: string): Error => new MalformedManifestError(prefix + why);
+  const unsupported = (why: string): Error => new RemoteFormatError(prefix + why);
   let root: unknown;
   try {
     root = JSON.parse(bytes.toString());
   } catch {
-    throw new MalformedManifestError(`Cannot use the manifest ${key}: it is not JSON`);
+    throw invalid('it is not JSON');
   }
   const field = (path: string): unknown =>
     path.split('.').reduce((parent, name) => (parent as Record<string, unknown> | null)?.[name], root);
@@ -154,9 +170,10 @@ export function parseManifest(key: string, bytes: Buffer): Manifest {
     if (typeof value === 'number' && value === (value | 0) && value >= min) return value;
     throw invalid(`${path} is missing or invalid`);
   };
-  if (field('version') !== '1') throw invalid('only version 1 is supported');
+  if (field('version') === undefined) throw invalid('version is missing');
+  if (field('version') !== '1') throw unsupported('only version 1 is supported');
   if ((field('encryption') ?? null) !== null)
-    throw invalid('the segment is encrypted (rsm.config.encryption.enabled), which is not supported');
+    throw unsupported('the segment is encrypted (rsm.config.encryption.enabled), which is not supported');
   const sizes = field('chunkIndex.transformedChunks');
   const compressedSizes = field('compression') === true && typeof sizes === 'string' ? sizes : null;
   if (field('compression') !== (compressedSizes !== null))

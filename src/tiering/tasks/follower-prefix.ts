@@ -37,8 +37,7 @@ function* findRestoration(
   if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
     const outcome = yield* attempt(deleteLocalSegments(context, log, log.tier.segmentEnd(fetchOffset)));
     if (outcome === true || fetchOffset < log.localStartOffset) return null;
-    if (outcome !== false && outcome.kind !== 'local' && !(outcome instanceof MissingObjectError))
-      throw outcome;
+    if (outcome !== false && !isDamage(outcome)) throw outcome;
   }
   const batches = follower.isRepairing ? yield* context.readCopy(log, fetchOffset) : null;
   if (batches === 'failing') {
@@ -52,6 +51,11 @@ function* findRestoration(
   if (batches !== null) return batches;
   const segment = yield* chooseSegment(context, follower, leader);
   return yield* fetchPrefix(context, log, segment, leader.logStartOffset);
+}
+
+/** Whether a local or remote copy is unusable, as opposed to temporarily unreachable. */
+function isDamage(error: TieringError): boolean {
+  return error.kind === 'local' || error.kind === 'read' || error instanceof MissingObjectError;
 }
 
 /** Returns a segment that ends within the leader's local log. Its last record proves its lineage. */

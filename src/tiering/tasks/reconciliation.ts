@@ -1,10 +1,10 @@
 /** Brings a replica's view of its remote records in line with the remote metadata. */
-import type { Steps } from '../../base/steps.ts';
-import { MAX_LISTED_KEYS, ObjectStoreError } from '../../io/object-store.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
+import { MAX_LISTED_KEYS, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { parseManifestKey, partitionPrefix, type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { fetchManifest, MalformedManifestError } from '../layout/segment-objects.ts';
+import { fetchManifest, indexesSize, MalformedManifestError } from '../layout/segment-objects.ts';
 import { findSegment, gapEnd } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
@@ -153,8 +153,20 @@ function* objectSizes(
 ): Steps<Record<'indexes' | 'log', number>> {
   const manifest = yield* fetchManifest(store, keys, segment.sizeBytes);
   const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
-  const ends = Object.values(manifest.indexes).map(({ position, lengthBytes }) => position + lengthBytes);
-  return { indexes: Math.max(1, ...ends), log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
+  const indexes = indexesSize(keys, manifest);
+  if (indexes === 0 || (yield* isLongerThan(store, keys.indexes, indexes)))
+    throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
+  return { indexes, log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
+}
+
+function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Steps<boolean> {
+  // The range overlaps an object of the expected size, so that the store does not count a failed request.
+  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
+    store.get(key, { position: sizeBytes - 1, lengthBytes: 2 }, done),
+  );
+  if (!(outcome instanceof ObjectStoreError)) return true;
+  if (outcome.code === 'truncated' || outcome.code === 'not-found') return false;
+  throw outcome;
 }
 
 function missingRecords(offset: number, endOffset: number): TieringError {
