@@ -31,9 +31,13 @@ export interface NodePlan {
   readonly settings?: Readonly<Record<string, string>>;
 }
 
+const PRINTED_LINES = 60;
+
 /** Registers cleanup for the cluster. Usually a test context. */
 export interface ClusterOwner {
   after(cleanup: () => Promise<void>): void;
+  /** Set once the test has failed, in which case the cleanup prints the end of each node's log. */
+  readonly error?: unknown;
 }
 
 export interface ClusterPlan {
@@ -130,6 +134,8 @@ export class NodeCluster {
       plan.releaseVersion ?? oldestRelease(plan.nodes),
     );
     t.after(async () => {
+      for (const { id, process } of t.error ? nodes : [])
+        console.log([`--- output of node ${id}`, ...process.lines.slice(-PRINTED_LINES)].join('\n'));
       await cluster.kill();
       temporary?.remove();
     });
