@@ -1,7 +1,7 @@
 /** Followers of a tiered partition repair their corrupt batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { zstdCompressSync } from 'node:zlib';
+import type { VirtualObjectStore } from '../../sim/virtual/object-store.ts';
 import { runSteps } from '../../src/base/steps.ts';
 import { LogCorruption } from '../../src/log/repair/log-corruption.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -167,54 +167,8 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   assert.equal(repair.fetchOffset, 13);
 });
 
-const truncate = (bytes: Buffer) => bytes.subarray(0, -1);
-const replace = (pattern: RegExp, text: string) => (bytes: Buffer) =>
-  Buffer.from(String(bytes).replace(pattern, text));
-
-for (const [name, suffix, damage] of [
-  ['a truncated .log object', '.log', truncate],
-  ['a truncated .indexes object', '.indexes', truncate],
-  ['a truncated manifest', 'manifest', truncate],
-  ['a manifest with the wrong segment size', 'manifest', replace(/(?<=FileSize":)\d+/, '1000')],
-  ['a manifest that lacks a field', 'manifest', replace(/"timestamp"/, '"timestamq"')],
-  ['a manifest with overlapping indexes', 'manifest', replace(/(?<=Snapshot":\{"position":)\d+/, '1')],
-  ['a manifest that hides the aborts', 'manifest', replace(/(?<="transaction":)\{.*?\}/, 'null')],
-] as const)
-  test(`${name} is replaced before the local copies are deleted`, async () => {
-    const f = await startTiered([1, 2], KEEP_LOCAL);
-    await f.transact(2, 'abort');
-    await f.produce(4);
-    await f.cluster.runFor(3000);
-    const { objects } = f.store;
-    for (const [key, bytes] of objects) if (key.endsWith(suffix)) objects.set(key, damage(bytes));
-    await f.alter({ 'local.retention.bytes': '1' });
-    for (const id of [1, 2]) await f.awaitLocalStart(4, id);
-    assert.deepEqual(await f.consume(), range(3, 7));
-    assert.ok(f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied'));
-  });
-
-for (const missingBytes of [0, 1])
-  test(`a compressed upload that lacks ${missingBytes} bytes stays readable after local retention`, async () => {
-    const f = await startTiered([1], KEEP_LOCAL);
-    await f.produce(5);
-    await f.cluster.runFor(3000);
-    const { objects } = f.store;
-    const find = (suffix: string) => [...objects].find(([key]) => key.endsWith(suffix)) ?? assert.fail();
-    const [[logKey, log], [manifestKey, manifest]] = [find('.log'), find('manifest')];
-    const frame = zstdCompressSync(log);
-    const sizes = zstdCompressSync(Buffer.from(Int32Array.of(1, frame.length).buffer).swap32());
-    const edited = String(manifest)
-      .replace('"compression":false', '"compression":true')
-      .replace('"type":"fixed"', `"type":"variable","transformedChunks":"${sizes.toString('base64')}"`);
-    objects.set(logKey, frame.subarray(0, frame.length - missingBytes)).set(manifestKey, Buffer.from(edited));
-    await f.alter({ 'local.retention.bytes': '1' });
-    await f.awaitLocalStart(4, 1);
-    const isRecopied = f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied');
-    assert.equal(isRecopied, missingBytes > 0);
-    assert.deepEqual(await f.consume(), range(0, 5));
-  });
-
-test('a repair gives up on a batch whose upload has an unsupported manifest', async () => {
+/** Corrupts broker 2's copy of offset 1, which the leader has only in the store. */
+async function startRepair(breakStore: (store: VirtualObjectStore) => void) {
   expectErrors(/corrupt/i);
   const f = await startTiered([1, 2]);
   const { cluster, store } = f;
@@ -223,12 +177,39 @@ test('a repair gives up on a batch whose upload has an unsupported manifest', as
   await cluster.stopNode(2);
   store.faults.clear();
   await f.awaitLocalStart(4, 1);
-  const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
-  store.objects.set(key, replace(/"version":"1"/, '"version":"3"')(bytes));
+  breakStore(store);
   await cluster.startNode(2);
   await cluster.runFor(5000);
   f.log(2).segments[0]?.file.write(1500, Buffer.from('x'));
   f.log(2).corruption.report(1, 'test');
   await cluster.waitUntil('broker 2 is out of sync', () => cluster.partition('t').isr.length === 1);
+  return f;
+}
+
+test('a repair waits while the downloads of a manifest differ', async () => {
+  const f = await startRepair(({ faults }) => {
+    faults.affects = ({ key }) => key.endsWith('manifest');
+    faults.corruptionRate = 1;
+  });
+  const { cluster } = f;
+  await cluster.runFor(120_000);
+  assert.deepEqual(cluster.partition('t').isr, [1]);
+  f.store.faults.clear();
   await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
+  await cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), range(0, 5));
+});
+
+test('a batch with an unsupported manifest does not block a repair, and is served once it is readable', async () => {
+  const setVersion = ({ objects }: VirtualObjectStore, version: number) => {
+    const [key, bytes] = [...objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
+    objects.set(key, Buffer.from(String(bytes).replace(/(?<="version":")\d/, String(version))));
+  };
+  const f = await startRepair((store) => setVersion(store, 3));
+  const { cluster } = f;
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
+  await cluster.stopNode(1);
+  setVersion(f.store, 1);
+  await f.awaitLocalStart(4, 2);
+  assert.deepEqual(await f.consume(), range(0, 5));
 });

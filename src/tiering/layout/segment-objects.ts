@@ -1,5 +1,5 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
-import type { Steps } from '../../base/steps.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { SegmentKeys } from './object-keys.ts';
@@ -11,6 +11,9 @@ export class RemoteFormatError extends Error {
 
 /** Damaged, as opposed to unsupported. */
 export class MalformedManifestError extends RemoteFormatError {}
+
+/** Two downloads differ. The corruption happened in transit, so the stored object may be intact. */
+export class InconsistentDownloadError extends RemoteFormatError {}
 
 /** In the order of the `.indexes` object. */
 const INDEX_NAMES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
@@ -122,17 +125,31 @@ export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?
 }
 
 /**
- * Returns the size of the `.indexes` object according to the manifest.
- * @throws MalformedManifestError if the indexes overlap or leave a gap
+ * Checks that the manifest's ranges cover the `.indexes` object, since they could otherwise hide aborted
+ * transactions. Returns their total size; the object may be shorter or missing.
+ * @throws ObjectStoreError, MalformedManifestError
  */
-export function indexesSize(keys: SegmentKeys, { indexes }: Manifest): number {
+export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<number> {
+  const ranges = Object.values(manifest.indexes).sort((a, b) => a.position - b.position);
   let sizeBytes = 0;
-  for (const { position, lengthBytes } of Object.values(indexes).sort((a, b) => a.position - b.position)) {
+  for (const { position, lengthBytes } of ranges) {
     if (lengthBytes > 0 && position !== sizeBytes)
       throw new MalformedManifestError(`The indexes in ${keys.manifest} are not contiguous`);
     sizeBytes += lengthBytes;
   }
+  if (sizeBytes === 0 || (yield* isLongerThan(store, keys.indexes, sizeBytes)))
+    throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
   return sizeBytes;
+}
+
+function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Steps<boolean> {
+  // The range overlaps an object of the expected size, so that the store does not count a failed request.
+  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
+    store.get(key, { position: sizeBytes - 1, lengthBytes: 2 }, done),
+  );
+  if (!(outcome instanceof ObjectStoreError)) return true;
+  if (outcome.code === 'truncated' || outcome.code === 'not-found') return false;
+  throw outcome;
 }
 
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
@@ -148,7 +165,7 @@ export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange 
   for (const outcome of outcomes) if (outcome instanceof ObjectStoreError) throw outcome;
   const [first, ...others] = outcomes as [Buffer, ...Buffer[]];
   if (others.some((other) => !other.equals(first)))
-    throw new RemoteFormatError(`Two downloads of ${key} differ`);
+    throw new InconsistentDownloadError(`Two downloads of ${key} differ`);
   return first;
 }
 

@@ -4,16 +4,16 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
+import { isTruncation } from '../../io/object-store-errors.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
 import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { fetchIndexes, fetchManifest, type Manifest } from '../layout/segment-objects.ts';
+import { checkIndexRanges, fetchIndexes, fetchManifest, type Manifest } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ChunkMap } from './chunk-map.ts';
 import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
 import type { ReadMonitor, SegmentSource } from './read-monitor.ts';
 import { RemoteTimeIndex, RemoteTransactionIndex } from './remote-indexes.ts';
-import { isTruncation } from '../../io/object-store-errors.ts';
 
 export interface IndexCacheOptions {
   readonly clock: Clock;
@@ -129,8 +129,9 @@ export class IndexCache {
     const manifest =
       this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
     if (kind === 'timestamp')
-      return new RemoteTimeIndex(segment, yield* fetchHints(store, keys, kind, manifest));
+      return new RemoteTimeIndex(segment, yield* fetchOptionalIndex(store, keys, kind, manifest));
     if (kind === 'transaction') {
+      yield* checkIndexRanges(store, keys, manifest);
       const { transaction } = yield* fetchIndexes(store, keys, [kind], manifest);
       return yield* RemoteTransactionIndex.open(segment, transaction);
     }
@@ -138,7 +139,7 @@ export class IndexCache {
     const offsetIndex =
       segment.sizeBytes <= 2 * chunkBytes
         ? Buffer.alloc(0)
-        : yield* fetchHints(store, keys, 'offset', manifest);
+        : yield* fetchOptionalIndex(store, keys, 'offset', manifest);
     const map = new ChunkMap(segment, offsetIndex, chunkBytes);
     const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
     const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
@@ -147,7 +148,7 @@ export class IndexCache {
 }
 
 /** These indexes only speed up lookups, so a truncated one counts as empty. */
-function* fetchHints(
+function* fetchOptionalIndex(
   store: ObjectStore,
   keys: SegmentKeys,
   name: 'offset' | 'timestamp',

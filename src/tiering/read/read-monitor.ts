@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
 import { isTruncation } from '../../io/object-store-errors.ts';
-import { RemoteFormatError } from '../layout/segment-objects.ts';
+import { InconsistentDownloadError, RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { TieringCounters, TieringProblem } from '../tiering-status.ts';
 
@@ -37,7 +37,7 @@ export class ReadMonitor {
   readonly #options: ReadMonitorOptions;
   readonly #logger: Logger;
   readonly #failures = new WeakMap<TopicIdPartition, Failure>();
-  /** The keys of the downloads whose last result was corrupt or truncated. */
+  /** The keys of the downloads whose last result suggests that the stored object is corrupt. */
   readonly #corruptDownloads = new WeakMap<RemoteSegment, Set<string>>();
 
   constructor(options: ReadMonitorOptions) {
@@ -72,7 +72,8 @@ export class ReadMonitor {
         throw error;
       if (error instanceof ObjectStoreError && error.code === 'canceled') return 'failed';
       this.takeCorruption(segment, key);
-      if (error instanceof RemoteFormatError || isTruncation(error)) {
+      if (error instanceof InconsistentDownloadError) this.onCorruption(source, error.message);
+      else if (error instanceof RemoteFormatError || isTruncation(error)) {
         this.#corruptDownloads.set(
           segment,
           (this.#corruptDownloads.get(segment) ?? new Set<string>()).add(key),

@@ -266,6 +266,33 @@ test('aborted transactions are found in later segments, even if these leave the 
   assert.deepEqual(harness.read(0, { isReadCommitted: true, maxBytes: 1 })?.aborted, [remote]);
 });
 
+test('read_committed waits if a manifest hides aborted transactions, and other reads continue', () => {
+  for (const [pattern, text] of [
+    [/(?<="transaction":)\{.*?\}/, 'null'],
+    [/(?<="size":)68/, '34'],
+    [/(?<="transaction":\{"position":)\d+,"size":68/, '74,"size":34'],
+  ] as const) {
+    const harness = new ReaderHarness();
+    const batches = [0, 2].map((offset) => harness.batch(offset, { transactional: true, producerId: 1 }));
+    const aborted = [0, 2].map((firstOffset) => ({
+      producerId: 1,
+      firstOffset,
+      lastOffset: firstOffset + 1,
+      lastStableOffset: firstOffset + 2,
+    }));
+    const key = harness.upload(batches, { aborted }).manifest;
+    harness.store.objects.set(key, Buffer.from(String(harness.object(key)).replace(pattern, text)));
+    assertBytes(harness.consume(0), Buffer.concat(batches));
+    let isServed = false;
+    harness.startRead(0, { isReadCommitted: true }, () => {
+      isServed = true;
+    });
+    harness.clock.runFor(10_000);
+    assert.equal(isServed, false);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /omits the end|not contiguous/);
+  }
+});
+
 test('a stable offset beyond its marker, as Kafka followers write it, hides no aborted transaction', () => {
   const harness = new ReaderHarness();
   const aborted = [0, 2].map((firstOffset) => ({

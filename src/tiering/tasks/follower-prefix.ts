@@ -6,10 +6,10 @@ import type { TieredLeader } from '../../replication/follower-restore.ts';
 import { findSegment } from '../metadata/lineage.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
 import { deleteLocalSegments } from './local-retention.ts';
-import { checkObjects } from './reconciliation.ts';
 import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { attempt, MissingObjectError, TieringError } from './tiering-error.ts';
+import { checkObjects } from './upload-checks.ts';
 
 /** Implements `RestoreFollower`. */
 export function* restoreFollower(
@@ -37,7 +37,7 @@ function* findRestoration(
   if (follower.isRepairing && !log.tier.hasUndecidedTransactions(0, Infinity)) {
     const outcome = yield* attempt(deleteLocalSegments(context, log, log.tier.segmentEnd(fetchOffset)));
     if (outcome === true || fetchOffset < log.localStartOffset) return null;
-    if (outcome !== false && !isDamage(outcome)) throw outcome;
+    if (outcome !== false && !isCorruption(outcome)) throw outcome;
   }
   const batches = follower.isRepairing ? yield* context.readCopy(log, fetchOffset) : null;
   if (batches === 'failing') {
@@ -53,8 +53,8 @@ function* findRestoration(
   return yield* fetchPrefix(context, log, segment, leader.logStartOffset);
 }
 
-/** Whether a local or remote copy is unusable, as opposed to temporarily unreachable. */
-function isDamage(error: TieringError): boolean {
+/** Whether the deletion failed on a corrupt copy, local or remote. The batch itself may still be readable. */
+function isCorruption(error: TieringError): boolean {
   return error.kind === 'local' || error.kind === 'read' || error instanceof MissingObjectError;
 }
 

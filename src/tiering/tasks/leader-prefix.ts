@@ -8,10 +8,10 @@ import type { ProducerEntry } from '../../log/producer/producer-entry.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { LeaderResumption } from '../../replication/leader-resumption.ts';
 import { lastEpochOf, type RemoteSegment } from '../metadata/remote-segment.ts';
-import { checkObjects } from './reconciliation.ts';
 import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { TieringError } from './tiering-error.ts';
+import { checkObjects } from './upload-checks.ts';
 
 /** If this many of the newest uploads are missing, the store is probably the wrong one. */
 const MAX_MISSING_SEGMENTS = 8;

@@ -2,10 +2,10 @@ import type { Steps } from '../../base/steps.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { segmentsFrom, uploadedEndOffset } from '../metadata/lineage.ts';
-import { checkObjects } from './reconciliation.ts';
 import { fetchPrefix } from './remote-prefix.ts';
 import type { TieringContext } from './tiering-context.ts';
 import { TieringError } from './tiering-error.ts';
+import { checkObjects } from './upload-checks.ts';
 
 /** Lets a long backlog make progress although some requests fail. */
 const MAX_SEGMENTS_PER_ROUND = 16;

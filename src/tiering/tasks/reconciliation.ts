@@ -1,17 +1,14 @@
 /** Brings a replica's view of its remote records in line with the remote metadata. */
-import { awaitResult, type Steps } from '../../base/steps.ts';
-import { MAX_LISTED_KEYS, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import type { Steps } from '../../base/steps.ts';
+import { MAX_LISTED_KEYS } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { parseManifestKey, partitionPrefix, type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { fetchManifest, indexesSize, MalformedManifestError } from '../layout/segment-objects.ts';
+import { parseManifestKey, partitionPrefix } from '../layout/object-keys.ts';
 import { findSegment, gapEnd } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import { epochsOf, type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import type { TieringContext } from './tiering-context.ts';
-import { MissingObjectError, TieringError } from './tiering-error.ts';
-import { isTruncation } from '../../io/object-store-errors.ts';
-import { CompressedLog } from '../layout/compressed-log.ts';
+import { TieringError } from './tiering-error.ts';
 
 /** Restores the leader epochs of the remote records after the epoch checkpoint was lost, newest first. */
 export function* restoreEpochs(remote: RemotePartition, log: PartitionLog): Steps<void> {
@@ -82,91 +79,6 @@ export function* checkContiguous(remote: RemotePartition, log: PartitionLog): St
     yield;
     offset = Math.max(match.endOffset, log.logStartOffset);
   }
-}
-
-/**
- * Keeps a changed bucket or prefix from splitting a log between two stores.
- * @returns false if there is no remote-only segment to check
- * @throws TieringError if the store has neither the last nor the first of the remote-only segments
- */
-export function* checkSameStore(
-  context: TieringContext,
-  remote: RemotePartition,
-  log: PartitionLog,
-): Steps<boolean> {
-  const { logStartOffset, localStartOffset } = log;
-  let failure: TieringError | null = null;
-  for (const offset of logStartOffset < localStartOffset ? [localStartOffset - 1, logStartOffset] : []) {
-    const match = findSegment(remote, log, offset);
-    failure = match && (yield* checkObjects(context, remote, match.segment));
-    if (failure === null) return match !== null;
-  }
-  if (failure !== null) throw failure;
-  return false;
-}
-
-export function* hasAnyObject(
-  { store, keyPrefix }: TieringContext,
-  remote: RemotePartition,
-  segment: RemoteSegment,
-): Steps<boolean> {
-  const { base } = segmentKeys(keyPrefix, remote, segment);
-  return (yield* completeStore<string[]>((done) => store.list(base, '', done))).length > 0;
-}
-
-/**
- * Returns an error if the store works but lacks the segment.
- * @param checksLength whether an object of the wrong length counts as missing
- */
-export function* checkObjects(
-  context: TieringContext,
-  remote: RemotePartition,
-  segment: RemoteSegment,
-  { checksLength = false } = {},
-): Steps<TieringError | null> {
-  const { store, keyPrefix } = context;
-  const keys = segmentKeys(keyPrefix, remote, segment);
-  const probe = (key: string, sizeBytes = 1): Steps<Buffer> =>
-    completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
-  let key = keys.manifest;
-  try {
-    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys, segment) : null;
-    if (sizes === null) yield* probe(key);
-    for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
-      key = keys[name];
-      yield* probe(key, sizes?.[name]);
-    }
-    return null;
-  } catch (error) {
-    const isDamaged = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
-    if (!isDamaged && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
-    return remote.isFinished(segment)
-      ? new MissingObjectError(segment, key, isDamaged)
-      : new TieringError('canceled', `${key} has been deleted`);
-  }
-}
-
-function* objectSizes(
-  { store, compute }: TieringContext,
-  keys: SegmentKeys,
-  segment: RemoteSegment,
-): Steps<Record<'indexes' | 'log', number>> {
-  const manifest = yield* fetchManifest(store, keys, segment.sizeBytes);
-  const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
-  const indexes = indexesSize(keys, manifest);
-  if (indexes === 0 || (yield* isLongerThan(store, keys.indexes, indexes)))
-    throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
-  return { indexes, log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
-}
-
-function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Steps<boolean> {
-  // The range overlaps an object of the expected size, so that the store does not count a failed request.
-  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
-    store.get(key, { position: sizeBytes - 1, lengthBytes: 2 }, done),
-  );
-  if (!(outcome instanceof ObjectStoreError)) return true;
-  if (outcome.code === 'truncated' || outcome.code === 'not-found') return false;
-  throw outcome;
 }
 
 function missingRecords(offset: number, endOffset: number): TieringError {

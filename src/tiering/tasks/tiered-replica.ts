@@ -9,18 +9,13 @@ import { type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts'
 import type { TieredReplicaStatus, TieringProblem } from '../tiering-status.ts';
 import { resumeLeader } from './leader-prefix.ts';
 import { deleteLocalSegments } from './local-retention.ts';
-import {
-  checkContiguous,
-  checkSameStore,
-  firstExistingOffset,
-  hasAnyObject,
-  restoreEpochs,
-} from './reconciliation.ts';
+import { checkContiguous, firstExistingOffset, restoreEpochs } from './reconciliation.ts';
 import type { RemoteDeleter } from './remote-deleter.ts';
 import { SegmentUpload } from './segment-upload.ts';
 import { commitState, SETTLE_MS, type TieringContext } from './tiering-context.ts';
 import { attempt, MissingObjectError, TieringError } from './tiering-error.ts';
 import { obsoleteSegments, retainedStartOffset, startOffsetAfterCorruption } from './total-retention.ts';
+import { checkSameStore, hasAnyObject } from './upload-checks.ts';
 
 /** While this many failed uploads await their cleanup, retries are rare, since each adds metadata. */
 const MAX_FAILED_UPLOADS = 4;

@@ -17,17 +17,12 @@ export class TieringError extends Error {
   }
 }
 
-/** The store works, but an object of a finished upload is missing or damaged. */
+/** The store works, but an object of a finished upload is missing or corrupt. */
 export class MissingObjectError extends TieringError {
   readonly segment: RemoteSegment;
 
-  constructor(segment: RemoteSegment, key: string, isDamaged: boolean) {
-    super(
-      'store',
-      isDamaged
-        ? `${key} is truncated or corrupt`
-        : `${key} is missing; the store and prefix must be the same on all brokers, and must not change`,
-    );
+  constructor(segment: RemoteSegment, message: string) {
+    super('store', message);
     this.segment = segment;
   }
 }

@@ -1,0 +1,90 @@
+/** Checks that the store has the objects of a finished upload. */
+import type { Steps } from '../../base/steps.ts';
+import { ObjectStoreError } from '../../io/object-store.ts';
+import { isTruncation } from '../../io/object-store-errors.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { CompressedLog } from '../layout/compressed-log.ts';
+import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
+import { checkIndexRanges, fetchManifest, MalformedManifestError } from '../layout/segment-objects.ts';
+import { findSegment } from '../metadata/lineage.ts';
+import type { RemotePartition } from '../metadata/remote-partition.ts';
+import type { RemoteSegment } from '../metadata/remote-segment.ts';
+import type { TieringContext } from './tiering-context.ts';
+import { MissingObjectError, TieringError } from './tiering-error.ts';
+
+/**
+ * Keeps a changed bucket or prefix from splitting a log between two stores.
+ * @returns false if there is no remote-only segment to check
+ * @throws TieringError if the store has neither the last nor the first of the remote-only segments
+ */
+export function* checkSameStore(
+  context: TieringContext,
+  remote: RemotePartition,
+  log: PartitionLog,
+): Steps<boolean> {
+  const { logStartOffset, localStartOffset } = log;
+  let failure: TieringError | null = null;
+  for (const offset of logStartOffset < localStartOffset ? [localStartOffset - 1, logStartOffset] : []) {
+    const match = findSegment(remote, log, offset);
+    failure = match && (yield* checkObjects(context, remote, match.segment));
+    if (failure === null) return match !== null;
+  }
+  if (failure !== null) throw failure;
+  return false;
+}
+
+export function* hasAnyObject(
+  { store, keyPrefix }: TieringContext,
+  remote: RemotePartition,
+  segment: RemoteSegment,
+): Steps<boolean> {
+  const { base } = segmentKeys(keyPrefix, remote, segment);
+  return (yield* completeStore<string[]>((done) => store.list(base, '', done))).length > 0;
+}
+
+/**
+ * Returns an error if the store works but lacks the segment.
+ * @param checksLength whether a truncated object or a malformed manifest counts as missing
+ */
+export function* checkObjects(
+  context: TieringContext,
+  remote: RemotePartition,
+  segment: RemoteSegment,
+  { checksLength = false } = {},
+): Steps<TieringError | null> {
+  const { store, keyPrefix } = context;
+  const keys = segmentKeys(keyPrefix, remote, segment);
+  const probe = (key: string, sizeBytes = 1): Steps<Buffer> =>
+    completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
+  let key = keys.manifest;
+  try {
+    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys, segment) : null;
+    if (sizes === null) yield* probe(key);
+    for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
+      key = keys[name];
+      yield* probe(key, sizes?.[name]);
+    }
+    return null;
+  } catch (error) {
+    const isCorrupt = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
+    if (!isCorrupt && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
+    if (!remote.isFinished(segment)) return new TieringError('canceled', `${key} has been deleted`);
+    return new MissingObjectError(segment, isCorrupt ? (error as Error).message : missingMessage(key));
+  }
+}
+
+function* objectSizes(
+  { store, compute }: TieringContext,
+  keys: SegmentKeys,
+  segment: RemoteSegment,
+): Steps<Record<'indexes' | 'log', number>> {
+  const manifest = yield* fetchManifest(store, keys, segment.sizeBytes);
+  const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
+  const indexes = yield* checkIndexRanges(store, keys, manifest);
+  return { indexes, log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
+}
+
+function missingMessage(key: string): string {
+  return `${key} is missing; the store and prefix must be the same on all brokers, and must not change`;
+}
