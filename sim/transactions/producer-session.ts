@@ -293,7 +293,12 @@ export class ProducerSession {
 
   /** Adds a group's offset commit to the transaction. */
   async sendOffset(topicPartition: GroupTopicPartition, offset: number): Promise<void> {
-    const { group } = topicPartition;
+    await this.enlistGroup(topicPartition.group);
+    await this.#client.send(this.#offsetRequest(topicPartition, offset));
+  }
+
+  /** Like `#enlist`, for the group's partition of `__consumer_offsets`. */
+  async enlistGroup(group: string): Promise<void> {
     const transactionalId = this.#transactionalId;
     if (this.#isLegacyProtocol)
       await this.#client.send({
@@ -305,10 +310,9 @@ export class ProducerSession {
       });
     const offsets = await this.#client.partitionOf(GROUP_METADATA_TOPIC, group);
     if (offsets !== null) this.#partitions.push(offsets);
-    await this.#client.send(this.#offsetRequest(topicPartition, offset));
   }
 
-  /** Like `prepareStraggler`, for a retry of `sendOffset`. */
+  /** Like `prepareStraggler`, for a TxnOffsetCommit of an enlisted group. */
   prepareOffsetStraggler(topicPartition: GroupTopicPartition, offset: number): Straggler {
     const request = { ...this.#offsetRequest(topicPartition, offset), retryTimeoutMs: 0 };
     return (client) => client.send(request);

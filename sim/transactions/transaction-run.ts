@@ -4,6 +4,7 @@ import { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { World } from '../core/world.ts';
 import { CommitFaults, type CommitStage } from './commit-faults.ts';
 import { seedProducerEpochs } from './initial-epochs.ts';
+import { OffsetRaces } from './offset-races.ts';
 import { RetryingClient, RequestFailedError } from './retrying-client.ts';
 import { committedOffset, type GroupTopicPartition, type TopicPartition } from './producer-session.ts';
 import { TopicCreator } from './topic-creator.ts';
@@ -28,6 +29,7 @@ export class TransactionRun {
   readonly #auditor: ClientHost;
   /** Null outside the fault injection phase, and in runs without commit faults. */
   #commitFaults: CommitFaults | null = null;
+  #offsetRaces: OffsetRaces | null = null;
   #lastTransactionId = 0;
 
   constructor(world: World, scenario: TransactionScenario) {
@@ -52,6 +54,7 @@ export class TransactionRun {
         return topic === undefined ? null : { topic: topic.name, partition: 0 };
       },
       onCommit: (id: string, stage: CommitStage): void => this.#commitFaults?.onCommit(id, stage),
+      onOffsetRace: (): void => this.#offsetRaces?.stallVerifications(),
     };
     this.#transactors = scenario.transactors.map(
       (plan, i) => new Transactor(plan, cluster.createHost(transactors[i] as string), context),
@@ -76,9 +79,13 @@ export class TransactionRun {
       );
     this.#creator.start();
     machines.scheduleFaults();
-    const { commitFault } = this.#scenario;
+    const { commitFault, racingConsumer } = this.#scenario;
     if (commitFault !== undefined)
       this.#commitFaults = new CommitFaults(this.#world, this.#cluster, commitFault);
+    if (racingConsumer !== undefined) {
+      this.#offsetRaces = new OffsetRaces(this.#cluster.createHost('consumer'), machines.internet);
+      this.#offsetRaces.start(racingConsumer);
+    }
     const endEventCount = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= endEventCount, Number.POSITIVE_INFINITY);
     if (this.#world.failure === null) await this.#heal();
@@ -106,6 +113,7 @@ export class TransactionRun {
     this.#creator.stop();
     this.#commitFaults?.stop();
     this.#commitFaults = null;
+    this.#offsetRaces?.stop();
     await machines.heal();
     // On slow disks, rivals can keep fencing each other, because a transaction outlasts their backoff.
     for (const rivals of Map.groupBy(this.#transactors, ({ plan }) => plan.transactionalId).values())

@@ -12,7 +12,7 @@ import {
   REPLICATION_FACTOR,
 } from '../replication/replication-scenario.ts';
 import { COMMIT_FAULTS, type CommitFault } from './commit-faults.ts';
-import type { TopicPartition } from './producer-session.ts';
+import type { GroupTopicPartition, TopicPartition } from './producer-session.ts';
 import type { NewTopicsPlan } from './topic-creator.ts';
 import type { TransactorPlan } from './transactor.ts';
 
@@ -25,6 +25,7 @@ const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
 const KIP_890_TRANSACTION_VERSION = 2;
 const GRAY_FAILURE_SHARE = 0.3;
 const COMMIT_FAULTS_SHARE = 0.25;
+const OFFSET_RACES_SHARE = 0.1;
 const NO_OUTAGES = { stopEveryMs: 0, partitionEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
 const MAX_NEW_TOPICS = 20;
 /** The highest epoch that can be assigned to a producer. */
@@ -44,6 +45,8 @@ export interface TransactionScenario extends ReplicatedClusterPlan {
   /** Initial producer epochs, close to exhaustion, by transactional ID. Empty in most runs. */
   readonly initialEpochs: ReadonlyMap<string, number>;
   readonly commitFault?: CommitFault;
+  /** Where a consumer commits during `OffsetRaces`, in runs that have them. */
+  readonly racingConsumer?: GroupTopicPartition;
 }
 
 /**
@@ -116,9 +119,20 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     })),
   };
   const withRacks = drawRacks(faults.disk === 'slow' ? withLongTimeouts(scenario) : scenario, random);
-  return random.chance(COMMIT_FAULTS_SHARE)
-    ? withCommitFaults(withRacks, random.pick(COMMIT_FAULTS))
-    : withRacks;
+  if (random.chance(COMMIT_FAULTS_SHARE)) return withCommitFaults(withRacks, random.pick(COMMIT_FAULTS));
+  return random.chance(OFFSET_RACES_SHARE) ? withOffsetRaces(withRacks) : withRacks;
+}
+
+/** Replaces the outages with aborts that race offset commits. Lingering batches let other writes queue up. */
+function withOffsetRaces(scenario: TransactionScenario): TransactionScenario {
+  return {
+    ...scenario,
+    racingConsumer: { group: 'consumer', topic: OUTPUT, partition: 0 },
+    faults: { ...scenario.faults, ...NO_OUTAGES },
+    settings: { ...scenario.settings, 'group.coordinator.append.linger.ms': '20' },
+    transactors: scenario.transactors.map((plan) => ({ ...plan, offsetRaceShare: 0.3 })),
+    warmsUp: true,
+  };
 }
 
 /** A transaction waits for several flushes, which together exceed the short timeouts on a slow disk. */

@@ -50,6 +50,8 @@ export interface TransactorPlan extends ProducerPlan {
    * How long a commit is retried before the application restarts. Defaults to the timeout of other requests.
    */
   readonly commitRetryTimeoutMs?: number;
+  /** Fraction of transactions that abort while their first TxnOffsetCommit is in flight. None by default. */
+  readonly offsetRaceShare?: number;
 }
 
 /** State shared by all transactors in a run. */
@@ -60,6 +62,8 @@ export interface TransactorContext {
   readonly newestPartition: () => TopicPartition | null;
   /** Called before EndTxn is sent for a commit, and after it has succeeded. */
   readonly onCommit: (transactionalId: string, stage: CommitStage) => void;
+  /** Called before a TxnOffsetCommit that an abort will race. */
+  readonly onOffsetRace?: () => void;
 }
 
 interface WrittenRecord {
@@ -93,6 +97,8 @@ const LATE_MS = 50;
 const MAX_STRAGGLERS = 5;
 /** Mean gaps between stragglers, chosen so that together they span the duration of an abort. */
 const STRAGGLER_GAPS_MS = [1, 2, 5] as const;
+/** Mean head start of a TxnOffsetCommit, chosen so that its verification usually precedes the abort. */
+const OFFSET_RACE_GAP_MS = 10;
 
 /** The application crashed with an open transaction. */
 class SimulatedCrash extends Error {}
@@ -231,16 +237,19 @@ export class Transactor {
 
   async #runTransaction(session: ProducerSession, consumed: ConsumedRange | null): Promise<void> {
     const { random } = this.#host;
-    const { abortShare, crashShare, input } = this.plan;
+    const { abortShare, crashShare, offsetRaceShare, input } = this.plan;
     const writing = this.#write(session);
     if (random.chance(crashShare)) {
       writing.catch((error: Error) => this.#ignoreRequestFailure('request failed after a crash', error));
       throw new SimulatedCrash('crashed during a transaction');
     }
+    const hasOffset = input !== null && consumed !== null;
+    const isRacing = hasOffset && offsetRaceShare !== undefined && random.chance(offsetRaceShare);
     let written: WrittenRecord[];
     try {
       written = await writing;
-      if (input !== null && consumed !== null) await session.sendOffset(input, consumed.to);
+      if (isRacing) await session.enlistGroup(input.group);
+      else if (hasOffset) await session.sendOffset(input, consumed.to);
     } catch (error) {
       if (!(error instanceof RequestFailedError)) throw error;
       this.#host.world.note(`${this.name} aborts: ${error.message}`);
@@ -250,6 +259,13 @@ export class Transactor {
       if (this.plan.isLegacyProtocol) this.#previousIdentity = session.identity;
       if (this.plan.isLegacyProtocol) throw error;
       return;
+    }
+    if (isRacing) {
+      this.#context.onOffsetRace?.();
+      this.#sendStraggler(session.prepareOffsetStraggler(input, consumed.to));
+      await this.#client.sleep(OFFSET_RACE_GAP_MS);
+      await session.end(false);
+      return this.#fenceStragglers(session);
     }
     if (this.plan.holdMs !== undefined) await this.#client.sleep(this.plan.holdMs);
     if (!random.chance(abortShare)) await this.#commit(session, written, consumed);
@@ -280,17 +296,20 @@ export class Transactor {
     const gapMs = random.pick(STRAGGLER_GAPS_MS);
     let sent = Promise.resolve();
     for (const send of sends)
-      sent = sent
-        .then(() => this.#client.sleep(gapMs))
-        .then(
-          () =>
-            void send(this.#stragglerClient).catch((error: Error) =>
-              this.#ignoreRequestFailure('straggler failed', error),
-            ),
-        );
+      sent = sent.then(() => this.#client.sleep(gapMs)).then(() => this.#sendStraggler(send));
     await Promise.all([session.end(false), sent]);
+    this.#fenceStragglers(session);
+  }
+
+  #sendStraggler(send: Straggler): void {
+    send(this.#stragglerClient).catch((error: Error) =>
+      this.#ignoreRequestFailure('straggler failed', error),
+    );
+  }
+
+  /** With the legacy protocol, only a new epoch keeps the stragglers out of the next transaction. */
+  #fenceStragglers(session: ProducerSession): void {
     if (!this.plan.isLegacyProtocol) return;
-    // Only a new epoch keeps the stragglers out of the next transaction.
     this.#previousIdentity = session.identity;
     throw new EpochBumpRequired('aborted with requests in flight');
   }
