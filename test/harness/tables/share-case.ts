@@ -138,11 +138,15 @@ export class ShareCase {
       await eventually('the group settings apply', isApplied, WAIT);
     }
     const topics = [{ topicName: this.topic, partitions: [{ partitionIndex: 0, startOffset }] }];
-    const { errorCode, responses } = await this.call(AlterShareGroupOffsets, 0, {
-      groupId: this.groupId,
-      topics,
-    });
-    assert.deepEqual([errorCode, responses[0]?.partitions[0]?.errorCode], [ErrorCode.NONE, ErrorCode.NONE]);
+    let errorCodes: (number | undefined)[] = [];
+    const isTopicKnown = async () => {
+      const response = await this.call(AlterShareGroupOffsets, 0, { groupId: this.groupId, topics });
+      errorCodes = [response.errorCode, response.responses[0]?.partitions[0]?.errorCode];
+      return errorCodes[1] !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    };
+    // Kafka's coordinators learn of a new topic asynchronously, after the broker accepts writes to it.
+    await eventually('the coordinators know the topic', isTopicKnown, WAIT);
+    assert.deepEqual(errorCodes, [ErrorCode.NONE, ErrorCode.NONE]);
   }
 
   /** Creates a topic with two partitions, and makes it the case's topic. */
