@@ -1,7 +1,6 @@
 /** Followers of a tiered partition repair their corrupt batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VirtualObjectStore } from '../../sim/virtual/object-store.ts';
 import { runSteps } from '../../src/base/steps.ts';
 import { LogCorruption } from '../../src/log/repair/log-corruption.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -167,49 +166,28 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   assert.equal(repair.fetchOffset, 13);
 });
 
-/** Corrupts broker 2's copy of offset 1, which the leader has only in the store. */
-async function startRepair(breakStore: (store: VirtualObjectStore) => void) {
-  expectErrors(/corrupt/i);
-  const f = await startTiered([1, 2]);
-  const { cluster, store } = f;
-  store.faults.isDown = true;
-  await f.produce(5);
-  await cluster.stopNode(2);
-  store.faults.clear();
-  await f.awaitLocalStart(4, 1);
-  breakStore(store);
-  await cluster.startNode(2);
-  await cluster.runFor(5000);
-  f.log(2).segments[0]?.file.write(1500, Buffer.from('x'));
-  f.log(2).corruption.report(1, 'test');
-  await cluster.waitUntil('broker 2 is out of sync', () => cluster.partition('t').isr.length === 1);
-  return f;
-}
-
-test('a repair waits while the downloads of a manifest differ', async () => {
-  const f = await startRepair(({ faults }) => {
-    faults.affects = ({ key }) => key.endsWith('manifest');
-    faults.corruptionRate = 1;
+for (const fault of ['corrupt in transit', 'unsupported'])
+  test(`a repair waits while the manifest is ${fault}, and then copies the batch`, async () => {
+    expectErrors(/corrupt/i);
+    const f = await startTiered([1, 2]);
+    const { cluster, store } = f;
+    await f.produce(2);
+    runSteps(cluster.clock, f.log(1).sealActive(), assert.ifError);
+    await f.produce(2);
+    await f.awaitLocalStart(2, 1);
+    const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
+    if (fault === 'unsupported')
+      store.objects.set(key, Buffer.from(String(bytes).replace('"version":"1"', '"version":"3"')));
+    else store.faults.corruptionRate = 1;
+    store.faults.affects = (request) => request.key === key;
+    const log = f.log(2);
+    log.segments[0]?.file.write(1500, Buffer.from('x'));
+    log.corruption.report(1, 'test');
+    await cluster.runFor(120_000);
+    assert.deepEqual(cluster.partition('t').isr, [1]);
+    store.faults.clear();
+    store.objects.set(key, bytes);
+    await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
+    await cluster.stopNode(1);
+    assert.deepEqual(await f.consume(), range(0, 4));
   });
-  const { cluster } = f;
-  await cluster.runFor(120_000);
-  assert.deepEqual(cluster.partition('t').isr, [1]);
-  f.store.faults.clear();
-  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
-  await cluster.stopNode(1);
-  assert.deepEqual(await f.consume(), range(0, 5));
-});
-
-test('a batch with an unsupported manifest does not block a repair, and is served once it is readable', async () => {
-  const setVersion = ({ objects }: VirtualObjectStore, version: number) => {
-    const [key, bytes] = [...objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
-    objects.set(key, Buffer.from(String(bytes).replace(/(?<="version":")\d/, String(version))));
-  };
-  const f = await startRepair((store) => setVersion(store, 3));
-  const { cluster } = f;
-  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.length === 2, 60_000);
-  await cluster.stopNode(1);
-  setVersion(f.store, 1);
-  await f.awaitLocalStart(4, 2);
-  assert.deepEqual(await f.consume(), range(0, 5));
-});

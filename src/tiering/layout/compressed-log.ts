@@ -1,7 +1,12 @@
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
-import { MalformedManifestError, type Manifest, RemoteFormatError } from './segment-objects.ts';
+import {
+  InconclusiveReadError,
+  MalformedManifestError,
+  type Manifest,
+  RemoteFormatError,
+} from './segment-objects.ts';
 
 const ZSTD = 4;
 const MAX_ENCODED_SIZES_BYTES = 10 << 20;
@@ -31,7 +36,7 @@ export class CompressedLog {
     const { compressedSizes, sizeBytes, chunkBytes } = manifest;
     if (compressedSizes === null) return null;
     if (Math.min(chunkBytes, sizeBytes) > MAX_GET_BYTES / 4)
-      throw new RemoteFormatError(`The compressed chunks of ${key} exceed ${MAX_GET_BYTES / 4} bytes`);
+      throw new InconclusiveReadError(`The compressed chunks of ${key} exceed ${MAX_GET_BYTES / 4} bytes`);
     const encoded = yield* decompress(
       compute,
       Buffer.from(compressedSizes, 'base64'),

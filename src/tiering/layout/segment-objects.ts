@@ -12,8 +12,8 @@ export class RemoteFormatError extends Error {
 /** Damaged, as opposed to unsupported. */
 export class MalformedManifestError extends RemoteFormatError {}
 
-/** Two downloads differ. The corruption happened in transit, so the stored object may be intact. */
-export class InconsistentDownloadError extends RemoteFormatError {}
+/** The stored object may be intact: two downloads differ, or its format is unsupported. */
+export class InconclusiveReadError extends RemoteFormatError {}
 
 /** In the order of the `.indexes` object. */
 const INDEX_NAMES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
@@ -105,7 +105,7 @@ export function* fetchIndexes<Name extends IndexName>(
   for (const name of names) {
     const range = indexes[name];
     if (range.lengthBytes > MAX_GET_BYTES)
-      throw new RemoteFormatError(`The ${name} index in ${keys.indexes} exceeds ${MAX_GET_BYTES} bytes`);
+      throw new InconclusiveReadError(`The ${name} index in ${keys.indexes} exceeds ${MAX_GET_BYTES} bytes`);
     fetched[name] =
       range.lengthBytes === 0 ? Buffer.alloc(0) : yield* getConfirmed(store, keys.indexes, range);
   }
@@ -165,7 +165,7 @@ export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange 
   for (const outcome of outcomes) if (outcome instanceof ObjectStoreError) throw outcome;
   const [first, ...others] = outcomes as [Buffer, ...Buffer[]];
   if (others.some((other) => !other.equals(first)))
-    throw new InconsistentDownloadError(`Two downloads of ${key} differ`);
+    throw new InconclusiveReadError(`Two downloads of ${key} differ`);
   return first;
 }
 
@@ -173,7 +173,7 @@ export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange 
 export function parseManifest(key: string, bytes: Buffer): Manifest {
   const prefix = `Cannot use the manifest ${key}: `;
   const invalid = (why: string): Error => new MalformedManifestError(prefix + why);
-  const unsupported = (why: string): Error => new RemoteFormatError(prefix + why);
+  const unsupported = (why: string): Error => new InconclusiveReadError(prefix + why);
   let root: unknown;
   try {
     root = JSON.parse(bytes.toString());

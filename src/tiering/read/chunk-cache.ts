@@ -6,7 +6,7 @@ import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
-import { InconsistentDownloadError, RemoteFormatError } from '../layout/segment-objects.ts';
+import { InconclusiveReadError, RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ActivePartitions } from './active-partitions.ts';
 import type { BatchTable } from './batch-table.ts';
@@ -193,7 +193,7 @@ export class ChunkCache {
       verified = yield* this.#downloadAndVerify(file, request);
       if (verified.digest !== digest) {
         const why = `Two downloads of ${layout.keys.log} at position ${boundary.position} differ`;
-        if (!verified.isConfirmed) throw new InconsistentDownloadError(why);
+        if (!verified.isConfirmed) throw new InconclusiveReadError(why);
         this.#monitor.onCorruption(request, why);
       }
     }

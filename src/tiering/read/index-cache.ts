@@ -126,8 +126,9 @@ export class IndexCache {
   *#load({ log, segment }: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
     const { store, keyPrefix, compute } = this.#options;
     const keys = segmentKeys(keyPrefix, log, segment);
-    const manifest =
-      this.peekLayout(segment)?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
+    // A layout can outlive a manifest that has invalid index ranges and has since been restored.
+    const cached = kind === 'transaction' ? null : this.peekLayout(segment);
+    const manifest = cached?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
     if (kind === 'timestamp')
       return new RemoteTimeIndex(segment, yield* fetchOptionalIndex(store, keys, kind, manifest));
     if (kind === 'transaction') {

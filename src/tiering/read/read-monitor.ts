@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
 import { isTruncation } from '../../io/object-store-errors.ts';
-import { InconsistentDownloadError, RemoteFormatError } from '../layout/segment-objects.ts';
+import { InconclusiveReadError, RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { TieringCounters, TieringProblem } from '../tiering-status.ts';
 
@@ -72,7 +72,7 @@ export class ReadMonitor {
         throw error;
       if (error instanceof ObjectStoreError && error.code === 'canceled') return 'failed';
       this.takeCorruption(segment, key);
-      if (error instanceof InconsistentDownloadError) this.onCorruption(source, error.message);
+      if (error instanceof InconclusiveReadError) this.onCorruption(source, error.message);
       else if (error instanceof RemoteFormatError || isTruncation(error)) {
         this.#corruptDownloads.set(
           segment,

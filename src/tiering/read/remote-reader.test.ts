@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 import { ErrorCode } from '../../base/errors.ts';
+import { runSteps } from '../../base/steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
 import { legacyMessage } from '../../records/testing/legacy-message.ts';
 import { NO_WAITER } from './remote-segments.ts';
 import { CACHE_DIR, drain, ReaderHarness } from './testing/reader-harness.ts';
-import { runSteps } from '../../base/steps.ts';
 
 const ONE_BATCH = { maxBytes: 1, minOneBatch: true, upperBoundOffset: Infinity, isReadCommitted: false };
 
@@ -202,6 +202,20 @@ test('readCopy reports each corrupt download once', () => {
   for (let i = 0; i < 3; i++, clock.runFor(3000)) assert.deepEqual([copy(), copy()], ['corrupt', 'failing']);
 });
 
+test('readCopy does not report corruption if two downloads differ', () => {
+  const harness = new ReaderHarness();
+  const { clock, reader, log, counters } = harness;
+  // The gap makes the reader compare two downloads.
+  const stored = harness.object(harness.upload([harness.batch(0), harness.batch(8), harness.batch(16)]).log);
+  const outcomes: unknown[] = [];
+  runSteps(clock, reader.readCopy(log, 0), (_, outcome) => outcomes.push(outcome));
+  clock.runUntilTrue(() => counters.fetchBytes > 0);
+  flip(stored, stored.length / 3 + 7);
+  clock.runUntilTrue(() => outcomes.length > 0);
+  assert.deepEqual(outcomes, ['failing']);
+  assert.match(reader.problemOf(log)?.message ?? '', /^Two downloads/);
+});
+
 test('a segment whose offset and time indexes are truncated stays readable', () => {
   const harness = new ReaderHarness();
   const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
@@ -266,7 +280,7 @@ test('aborted transactions are found in later segments, even if these leave the 
   assert.deepEqual(harness.read(0, { isReadCommitted: true, maxBytes: 1 })?.aborted, [remote]);
 });
 
-test('read_committed waits if a manifest hides aborted transactions, and other reads continue', () => {
+test('read_committed waits while a manifest hides aborted transactions, and other reads continue', () => {
   for (const [pattern, text] of [
     [/(?<="transaction":)\{.*?\}/, 'null'],
     [/(?<="size":)68/, '34'],
@@ -281,15 +295,17 @@ test('read_committed waits if a manifest hides aborted transactions, and other r
       lastStableOffset: firstOffset + 2,
     }));
     const key = harness.upload(batches, { aborted }).manifest;
-    harness.store.objects.set(key, Buffer.from(String(harness.object(key)).replace(pattern, text)));
+    const intact = harness.object(key);
+    harness.store.objects.set(key, Buffer.from(String(intact).replace(pattern, text)));
     assertBytes(harness.consume(0), Buffer.concat(batches));
-    let isServed = false;
-    harness.startRead(0, { isReadCommitted: true }, () => {
-      isServed = true;
-    });
+    const served: unknown[] = [];
+    harness.startRead(0, { isReadCommitted: true }, (records) => served.push(records?.aborted));
     harness.clock.runFor(10_000);
-    assert.equal(isServed, false);
+    assert.deepEqual(served, []);
     assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /omits the end|not contiguous/);
+    harness.store.objects.set(key, intact);
+    harness.clock.runFor(10_000);
+    assert.deepEqual(served, [aborted]);
   }
 });
 
