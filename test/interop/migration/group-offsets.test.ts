@@ -44,8 +44,11 @@ function kafkajsClient(bootstrap: string): Kafka {
 async function produce(bootstrap: string, count: number): Promise<void> {
   const producer = kafkajsClient(bootstrap).producer();
   await producer.connect();
-  const messages = Array.from({ length: count }, (_, i) => ({ partition: i % PARTITIONS, value: String(i) }));
-  await producer.send({ topic: 't', messages });
+  // If one partition of a new topic is not ready, kafkajs resends the records of all partitions.
+  for (let partition = 0; partition < PARTITIONS; partition++) {
+    const messages = Array.from({ length: count / PARTITIONS }, (_, i) => ({ partition, value: String(i) }));
+    await producer.send({ topic: 't', messages });
+  }
   await producer.disconnect();
 }
 
