@@ -9,6 +9,8 @@ import releases from '../testdata/released/formats.json' with { type: 'json' };
 const ROOT = join(import.meta.dirname, '..');
 /** Buffer limit for the output of `git archive`. The tree is only a few megabytes. */
 const MAX_ARCHIVE_BYTES = 512 * 1024 * 1024;
+/** A hung `npm ci` ignores SIGTERM. */
+const NPM_LIMIT = { timeout: 10 * 60_000, killSignal: 'SIGKILL' } as const;
 
 /** A separate checkout with `node_modules` and `dist`. */
 export interface BuiltCommit {
@@ -53,5 +55,9 @@ function build(commit: string, directory: string): void {
     // `npm run build` would also cross-compile the addon and generate type declarations.
     ['exec', '--call', 'node tools/preflight.mjs --bundle'],
   ])
-    execFileSync('npm', args, { cwd: directory, stdio: ['ignore', process.stderr, process.stderr] });
+    execFileSync('npm', args, {
+      cwd: directory,
+      stdio: ['ignore', process.stderr, process.stderr],
+      ...NPM_LIMIT,
+    });
 }
