@@ -1,6 +1,7 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import { completeStore } from '../../io/object-store-steps.ts';
 import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { SegmentKeys } from './object-keys.ts';
 
@@ -125,11 +126,11 @@ export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?
 }
 
 /**
- * Checks that the manifest's ranges cover the `.indexes` object, since they could otherwise hide aborted
- * transactions. Returns their total size; the object may be shorter or missing.
+ * Checks that the manifest's ranges cover the `.indexes` object exactly, since they could otherwise hide
+ * aborted transactions.
  * @throws ObjectStoreError, MalformedManifestError
  */
-export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<number> {
+export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<void> {
   const ranges = Object.values(manifest.indexes).sort((a, b) => a.position - b.position);
   let sizeBytes = 0;
   for (const { position, lengthBytes } of ranges) {
@@ -139,7 +140,12 @@ export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifes
   }
   if (sizeBytes === 0 || (yield* isLongerThan(store, keys.indexes, sizeBytes)))
     throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
-  return sizeBytes;
+  yield* probeObject(store, keys.indexes, sizeBytes);
+}
+
+/** @throws ObjectStoreError if the object is missing or shorter than `minBytes` */
+export function* probeObject(store: ObjectStore, key: string, minBytes = 1): Steps<void> {
+  yield* completeStore<Buffer>((done) => store.get(key, { position: minBytes - 1, lengthBytes: 1 }, done));
 }
 
 function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Steps<boolean> {

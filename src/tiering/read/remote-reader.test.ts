@@ -281,12 +281,16 @@ test('aborted transactions are found in later segments, even if these leave the 
 });
 
 test('read_committed waits while a manifest hides aborted transactions, and other reads continue', () => {
-  for (const [pattern, text] of [
-    [/(?<="transaction":)\{.*?\}/, 'null'],
-    [/(?<="size":)68/, '34'],
-    [/(?<="transaction":\{"position":)\d+,"size":68/, '74,"size":34'],
+  const noIndex = [/(?<="transaction":)\{.*?\}/, 'null'] as const;
+  for (const [pattern, text, problem, indexesBytes] of [
+    [...noIndex, /omits the end/, Infinity],
+    [/(?<="size":)68/, '34', /omits the end/, Infinity],
+    [/(?<="transaction":\{"position":)\d+,"size":68/, '74,"size":34', /not contiguous/, Infinity],
+    [...noIndex, /indexes is shorter than/, 1],
+    [...noIndex, /indexes does not exist/, null],
   ] as const) {
     const harness = new ReaderHarness();
+    const { objects } = harness.store;
     const batches = [0, 2].map((offset) => harness.batch(offset, { transactional: true, producerId: 1 }));
     const aborted = [0, 2].map((firstOffset) => ({
       producerId: 1,
@@ -294,16 +298,18 @@ test('read_committed waits while a manifest hides aborted transactions, and othe
       lastOffset: firstOffset + 1,
       lastStableOffset: firstOffset + 2,
     }));
-    const key = harness.upload(batches, { aborted }).manifest;
-    const intact = harness.object(key);
-    harness.store.objects.set(key, Buffer.from(String(intact).replace(pattern, text)));
+    const keys = harness.upload(batches, { aborted });
+    const [manifest, indexes] = [harness.object(keys.manifest), harness.object(keys.indexes)];
+    objects.set(keys.manifest, Buffer.from(String(manifest).replace(pattern, text)));
+    if (indexesBytes === null) objects.delete(keys.indexes);
+    else objects.set(keys.indexes, indexes.subarray(0, indexesBytes));
     assertBytes(harness.consume(0), Buffer.concat(batches));
     const served: unknown[] = [];
     harness.startRead(0, { isReadCommitted: true }, (records) => served.push(records?.aborted));
     harness.clock.runFor(10_000);
     assert.deepEqual(served, []);
-    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /omits the end|not contiguous/);
-    harness.store.objects.set(key, intact);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', problem);
+    objects.set(keys.manifest, manifest).set(keys.indexes, indexes);
     harness.clock.runFor(10_000);
     assert.deepEqual(served, [aborted]);
   }

@@ -5,8 +5,13 @@ import { isTruncation } from '../../io/object-store-errors.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
-import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { checkIndexRanges, fetchManifest, MalformedManifestError } from '../layout/segment-objects.ts';
+import { segmentKeys } from '../layout/object-keys.ts';
+import {
+  checkIndexRanges,
+  fetchManifest,
+  MalformedManifestError,
+  probeObject,
+} from '../layout/segment-objects.ts';
 import { findSegment } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
@@ -48,23 +53,23 @@ export function* hasAnyObject(
  * @param checksLength whether a truncated object or a malformed manifest counts as missing
  */
 export function* checkObjects(
-  context: TieringContext,
+  { store, keyPrefix, compute }: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
   { checksLength = false } = {},
 ): Steps<TieringError | null> {
-  const { store, keyPrefix } = context;
   const keys = segmentKeys(keyPrefix, remote, segment);
-  const probe = (key: string, sizeBytes = 1): Steps<Buffer> =>
-    completeStore((done) => store.get(key, { position: sizeBytes - 1, lengthBytes: 1 }, done));
   let key = keys.manifest;
   try {
-    const sizes = checksLength && segment.sizeBytes > 0 ? yield* objectSizes(context, keys, segment) : null;
-    if (sizes === null) yield* probe(key);
-    for (const name of segment.sizeBytes > 0 ? (['indexes', 'log'] as const) : []) {
-      key = keys[name];
-      yield* probe(key, sizes?.[name]);
-    }
+    const manifest =
+      checksLength && segment.sizeBytes > 0 ? yield* fetchManifest(store, keys, segment.sizeBytes) : null;
+    if (manifest === null) yield* probeObject(store, key);
+    if (segment.sizeBytes === 0) return null;
+    key = keys.indexes;
+    yield* manifest === null ? probeObject(store, key) : checkIndexRanges(store, keys, manifest);
+    key = keys.log;
+    const compressed = manifest && (yield* CompressedLog.open(compute, key, manifest));
+    yield* probeObject(store, key, Math.max(1, compressed?.objectBytes ?? manifest?.sizeBytes ?? 1));
     return null;
   } catch (error) {
     const isCorrupt = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
@@ -72,17 +77,6 @@ export function* checkObjects(
     if (!remote.isFinished(segment)) return new TieringError('canceled', `${key} has been deleted`);
     return new MissingObjectError(segment, isCorrupt ? (error as Error).message : missingMessage(key));
   }
-}
-
-function* objectSizes(
-  { store, compute }: TieringContext,
-  keys: SegmentKeys,
-  segment: RemoteSegment,
-): Steps<Record<'indexes' | 'log', number>> {
-  const manifest = yield* fetchManifest(store, keys, segment.sizeBytes);
-  const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
-  const indexes = yield* checkIndexRanges(store, keys, manifest);
-  return { indexes, log: Math.max(1, compressed?.objectBytes ?? manifest.sizeBytes) };
 }
 
 function missingMessage(key: string): string {
