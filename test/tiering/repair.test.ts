@@ -166,8 +166,13 @@ test('a repair skips no segment when an earlier one is deleted', async () => {
   assert.equal(repair.fetchOffset, 13);
 });
 
-for (const fault of ['corrupt in transit', 'unsupported'])
-  test(`a repair waits while the manifest is ${fault}, and then copies the batch`, async () => {
+for (const [suffix, fault] of [
+  ['.rsm-manifest', 'corrupt in transit'],
+  ['.rsm-manifest', 'unsupported'],
+  ['.log', 'corrupt in transit'],
+  ['.log', 'unavailable and .indexes is missing'],
+] as const)
+  test(`a repair waits while ${suffix} is ${fault}, and then copies the batch`, async () => {
     expectErrors(/corrupt/i);
     const f = await startTiered([1, 2]);
     const { cluster, store } = f;
@@ -175,10 +180,14 @@ for (const fault of ['corrupt in transit', 'unsupported'])
     runSteps(cluster.clock, f.log(1).sealActive(), assert.ifError);
     await f.produce(2);
     await f.awaitLocalStart(2, 1);
-    const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('manifest')) ?? assert.fail();
+    const [key, bytes] = [...store.objects].find(([name]) => name.endsWith(suffix)) ?? assert.fail();
     if (fault === 'unsupported')
       store.objects.set(key, Buffer.from(String(bytes).replace('"version":"1"', '"version":"3"')));
-    else store.faults.corruptionRate = 1;
+    else if (fault === 'corrupt in transit') store.faults.corruptionRate = 1;
+    else {
+      assert.ok(store.objects.delete(key.replace(/log$/, 'indexes')));
+      store.faults.isDown = true;
+    }
     store.faults.affects = (request) => request.key === key;
     const log = f.log(2);
     log.segments[0]?.file.write(1500, Buffer.from('x'));

@@ -2,6 +2,7 @@ import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import {
+  getConfirmed,
   InconclusiveReadError,
   MalformedManifestError,
   type Manifest,
@@ -99,8 +100,13 @@ export class CompressedLog {
       );
       const originalBytes = Math.min(chunkBytes, sizeBytes - start);
       const original = yield* decompress(this.#compute, frame, originalBytes);
-      if (original?.length !== originalBytes)
-        throw new RemoteFormatError(`Compressed chunk ${first + i} of ${this.#key} is corrupt`);
+      if (original?.length !== originalBytes) {
+        const name = `chunk ${first + i} of ${this.#key}`;
+        const frameRange = { position: positions[i] as number, lengthBytes: frame.length };
+        if (frame.length > 0 && !frame.equals(yield* getConfirmed(store, this.#key, frameRange)))
+          throw new InconclusiveReadError(`Two downloads of compressed ${name} differ`);
+        throw new RemoteFormatError(`Compressed ${name} is corrupt`);
+      }
       yield* consume(original.subarray(Math.max(range.position - start, 0), end - start));
       yield;
     }

@@ -96,6 +96,36 @@ test('the complete frames of a truncated compressed segment are read', () => {
   assert.ok(read.length + new BatchView().moveTo(intact, read.length).sizeBytes > lastFrameStart);
 });
 
+test('a compressed segment becomes readable once its manifest is restored', () => {
+  const harness = loadFixture('compressed');
+  const key = segmentKeys('', harness.log, harness.remote.finished[0] as RemoteSegment).manifest;
+  const intact = harness.object(key);
+  harness.store.objects.set(key, Buffer.from(String(intact).replace('ChunkSize":256', 'ChunkSize":257')));
+  const consumer = harness.startConsumer(0);
+  harness.clock.runFor(10_000);
+  assert.deepEqual(consumer.parts, []);
+  harness.store.objects.set(key, intact);
+  harness.clock.runFor(10_000);
+  assert.deepEqual(Buffer.concat(consumer.parts), loadFixture('compressed').consume());
+});
+
+test('readCopy reports a compressed frame as corrupt only if it is corrupt in the store', () => {
+  for (const isStored of [true, false]) {
+    const harness = loadFixture('compressed');
+    const { store, reader, log } = harness;
+    const key = segmentKeys('', log, harness.remote.finished[0] as RemoteSegment).log;
+    if (isStored) harness.object(key).fill(0, 0, 4);
+    else store.faults.corruptionRate = 1;
+    store.faults.affects = (request) => request.key === key;
+    const outcomes = Array.from({ length: 20 }, () => {
+      harness.clock.runFor(3000);
+      reader.invalidate(log, 0);
+      return run(harness, reader.readCopy(log, 0));
+    });
+    assert.equal(outcomes.includes('corrupt'), isStored);
+  }
+});
+
 test('the indexes and the manifest are rebuilt as the plugin wrote them', () => {
   const harness = loadFixture('plain');
   const names = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;

@@ -138,9 +138,9 @@ export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifes
       throw new MalformedManifestError(`The indexes in ${keys.manifest} are not contiguous`);
     sizeBytes += lengthBytes;
   }
+  yield* probeObject(store, keys.indexes, Math.max(sizeBytes, 1));
   if (sizeBytes === 0 || (yield* isLongerThan(store, keys.indexes, sizeBytes)))
     throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
-  yield* probeObject(store, keys.indexes, sizeBytes);
 }
 
 /** @throws ObjectStoreError if the object is missing or shorter than `minBytes` */
@@ -154,7 +154,7 @@ function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Step
     store.get(key, { position: sizeBytes - 1, lengthBytes: 2 }, done),
   );
   if (!(outcome instanceof ObjectStoreError)) return true;
-  if (outcome.code === 'truncated' || outcome.code === 'not-found') return false;
+  if (outcome.code === 'truncated') return false;
   throw outcome;
 }
 

@@ -150,7 +150,8 @@ export class ChunkCache {
     try {
       file = this.#directory.create(request.segment);
       this.#loadingFiles.add(file);
-      const table = (yield* stepsWhile(() => !this.#isClosed, this.#loadInto(file, request))) ?? null;
+      const table =
+        (yield* stepsWhile(() => !this.#isClosed, this.#loadOrReloadManifest(file, request))) ?? null;
       if (table === null) return 'obsolete';
       this.#loadingFiles.delete(file);
       return this.#createChunk(request, file, table);
@@ -180,6 +181,18 @@ export class ChunkCache {
     return Math.max(lengthBytes, Math.ceil(memoryShare * this.maxBytes));
   }
 
+  /** The manifest locates compressed frames, so it may be the reason that they are unreadable. */
+  *#loadOrReloadManifest(file: DiskFile, request: ChunkRequest): Steps<BatchTable | null> {
+    const { segment, layout } = request;
+    try {
+      return yield* this.#loadInto(file, request);
+    } catch (error) {
+      if (layout.compressed !== null && (error instanceof RemoteFormatError || isTruncation(error)))
+        yield* this.#indexes.reloadManifest(segment, layout);
+      throw error;
+    }
+  }
+
   /**
    * Returns the valid batches at the start of the chunk, or null if the map has been corrected instead.
    * @throws ObjectStoreError, RemoteFormatError, DiskError
@@ -187,33 +200,44 @@ export class ChunkCache {
   *#loadInto(file: DiskFile, request: ChunkRequest): Steps<BatchTable | null> {
     const { layout, boundary } = request;
     let verified = yield* this.#downloadAndVerify(file, request);
-    // Compaction gaps and legacy formats are indistinguishable from corruption, except that they recur.
-    if (verified.table.count > 0 && !verified.isConfirmed) {
+    const differ = `Two downloads of ${layout.keys.log} at position ${boundary.position} differ`;
+    if (this.#needsConfirmation(verified, boundary)) {
       const { digest } = verified;
       verified = yield* this.#downloadAndVerify(file, request);
       if (verified.digest !== digest) {
-        const why = `Two downloads of ${layout.keys.log} at position ${boundary.position} differ`;
-        if (!verified.isConfirmed) throw new InconclusiveReadError(why);
-        this.#monitor.onCorruption(request, why);
+        if (!verified.isConfirmed) throw new InconclusiveReadError(differ);
+        this.#monitor.onCorruption(request, differ);
       }
     }
     const { table, isCorrupt } = verified;
-    const { nextBatchBytes } = table;
     const why = `${layout.keys.log} has an invalid batch at position ${table.endPosition}`;
     if (table.count > 0) {
       if (isCorrupt) this.#monitor.onCorruption(request, why);
       return table;
     }
-    const isTooShort = !isCorrupt && nextBatchBytes <= Math.max(this.maxBytes, MAX_OVERSIZED_BYTES);
+    const isTooShort = this.#isTooShort(verified);
     if (isTooShort && boundary.minBytes === 0) {
-      boundary.minBytes = nextBatchBytes;
+      boundary.minBytes = table.nextBatchBytes;
       return null;
     }
     boundary.minBytes = 0;
-    if (boundary.isVerified) throw new RemoteFormatError(why);
+    boundary.invalidDigest = verified.digest;
+    if (boundary.isVerified)
+      throw isTooShort ? new InconclusiveReadError(differ) : new RemoteFormatError(why);
     this.#monitor.onCorruption(request, why);
     layout.map.distrust(boundary);
     return null;
+  }
+
+  /** Unlike corruption in transit, compaction gaps, legacy formats and corruption at rest recur. */
+  #needsConfirmation(verified: Verification, boundary: Boundary): boolean {
+    if (verified.table.count > 0) return !verified.isConfirmed;
+    return boundary.isVerified && !this.#isTooShort(verified) && verified.digest !== boundary.invalidDigest;
+  }
+
+  /** Whether a download without valid batches ends within a first batch of a plausible size. */
+  #isTooShort({ table, isCorrupt }: Verification): boolean {
+    return !isCorrupt && table.nextBatchBytes <= Math.max(this.maxBytes, MAX_OVERSIZED_BYTES);
   }
 
   *#downloadAndVerify(file: DiskFile, request: ChunkRequest): Steps<Verification> {

@@ -13,6 +13,8 @@ export interface Boundary {
   readonly batchBytes?: number;
   /** Set once a download has turned out to be shorter than the batch. */
   minBytes: number;
+  /** The digest of the last download that had no valid batch. */
+  invalidDigest?: number;
 }
 
 const INDEX_ENTRY_BYTES = 8;

@@ -29,7 +29,7 @@ export interface Verification {
    * starts, and the epochs are those in the segment's metadata.
    */
   readonly isConfirmed: boolean;
-  /** Summarizes those fields for the comparison with a second download. */
+  /** Summarizes those fields, or an invalid first batch, for the comparison with a second download. */
   readonly digest: number;
   /** Whether an invalid batch follows the valid ones. */
   readonly isCorrupt: boolean;
@@ -87,9 +87,10 @@ export class ChunkVerifier {
     const endOffset = table.count > 0 ? table.endOffset : -1;
     const hasMoved = this.#mayHaveMoved && next.baseOffset < endOffset;
     const isCorrupt = hasMoved || (table.endPosition < endPosition && !isPartial);
+    if (table.count === Number(hasMoved)) yield* this.#digestNext(isCorrupt ? next.sizeBytes : 0);
     table.nextBatchBytes = next.sizeBytes;
     table.seal(table.count - Number(hasMoved));
-    const isConfirmed = this.#isConfirmed && next.baseOffset === endOffset;
+    const isConfirmed = this.#isConfirmed && table.count > 0 && next.baseOffset === endOffset;
     return { table, isConfirmed, digest: this.#digest, isCorrupt };
   }
 
@@ -135,6 +136,19 @@ export class ChunkVerifier {
     this.#digest = mix(mix(this.#digest, baseOffset), leaderEpoch);
     table.add(scanner);
     return true;
+  }
+
+  /** Adds the bytes that follow the valid batches to the digest, at least an offset and a length. */
+  *#digestNext(lengthBytes: number): Steps<void> {
+    const { file } = this.#chunk;
+    const buffer = this.#scanner.chunk;
+    const start = this.#table.endPosition;
+    const end = Math.min(start + Math.max(lengthBytes, LOOKAHEAD_BYTES), file.sizeBytes);
+    for (let position = start; position < end; position += STEP_BYTES, yield)
+      yield* retryOnColdRead(this.#disk, () => {
+        const readBytes = file.read(position, buffer, 0, Math.min(end - position, STEP_BYTES));
+        this.#digest = mix(this.#digest, this.#compute.crc32c(buffer, 0, readBytes));
+      });
   }
 
   /** @throws DiskError, ColdRead */

@@ -3,7 +3,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
-import type { ObjectStore } from '../../io/object-store.ts';
+import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import { isTruncation } from '../../io/object-store-errors.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
@@ -28,8 +28,8 @@ export interface IndexCacheOptions {
 /** What is needed to download a segment's chunks. */
 export interface SegmentLayout extends Cacheable {
   readonly keys: SegmentKeys;
-  readonly manifest: Manifest;
-  readonly compressed: CompressedLog | null;
+  manifest: Manifest;
+  compressed: CompressedLog | null;
   readonly map: ChunkMap;
 }
 
@@ -108,6 +108,17 @@ export class IndexCache {
     };
   }
 
+  /**
+   * Replaces the manifest, which may have been restored. Retried chunks keep their layout cached.
+   * @throws ObjectStoreError, RemoteFormatError
+   */
+  *reloadManifest(segment: RemoteSegment, layout: SegmentLayout): Steps<void> {
+    const { store, compute } = this.#options;
+    const manifest = yield* fetchManifest(store, layout.keys, segment.sizeBytes);
+    layout.compressed = yield* CompressedLog.open(compute, layout.keys.log, manifest);
+    layout.manifest = manifest;
+  }
+
   takeLayoutCorruption(segment: RemoteSegment): boolean {
     return this.#monitor.takeCorruption(segment, keyOf(segment, 'layout'));
   }
@@ -148,7 +159,7 @@ export class IndexCache {
   }
 }
 
-/** These indexes only speed up lookups, so a truncated one counts as empty. */
+/** These indexes only speed up lookups, so a truncated or missing one counts as empty. */
 function* fetchOptionalIndex(
   store: ObjectStore,
   keys: SegmentKeys,
@@ -158,7 +169,8 @@ function* fetchOptionalIndex(
   try {
     return (yield* fetchIndexes(store, keys, [name], manifest))[name];
   } catch (error) {
-    if (isTruncation(error)) return Buffer.alloc(0);
+    if (isTruncation(error) || (error instanceof ObjectStoreError && error.code === 'not-found'))
+      return Buffer.alloc(0);
     throw error;
   }
 }

@@ -216,14 +216,16 @@ test('readCopy does not report corruption if two downloads differ', () => {
   assert.match(reader.problemOf(log)?.message ?? '', /^Two downloads/);
 });
 
-test('a segment whose offset and time indexes are truncated stays readable', () => {
-  const harness = new ReaderHarness();
-  const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
-  const { indexes } = harness.upload(batches);
-  harness.store.objects.set(indexes, harness.object(indexes).subarray(0, 100));
-  assertBytes(harness.consume(60), Buffer.concat(batches.slice(30)));
-  assert.equal(harness.find(600), 60);
-});
+for (const damage of ['truncated', 'missing'])
+  test(`a segment whose offset and time indexes are ${damage} stays readable`, () => {
+    const harness = new ReaderHarness();
+    const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+    const { indexes } = harness.upload(batches);
+    if (damage === 'missing') harness.store.objects.delete(indexes);
+    else harness.store.objects.set(indexes, harness.object(indexes).subarray(0, 100));
+    assertBytes(harness.consume(60), Buffer.concat(batches.slice(30)));
+    assert.equal(harness.find(600), 60);
+  });
 
 test('an offset index that is corrupt in the store skips no record', () => {
   for (const [position, mask] of [

@@ -44,7 +44,8 @@ function* findRestoration(
     const remote = context.catalog.getOrAdd(log);
     const segment = findSegment(remote, log, fetchOffset)?.segment;
     // The repair must not give up on the batch because of an outage.
-    const failure = segment && (yield* context.pools.follower.run(checkObjects(context, remote, segment)));
+    const check = segment && checkObjects(context, remote, segment, { needsIndexes: false });
+    const failure = check && (yield* context.pools.follower.run(check));
     if (failure instanceof MissingObjectError) return 'corrupt';
     throw new TieringError('read', `cannot download offset ${fetchOffset}`);
   }

@@ -51,12 +51,13 @@ export function* hasAnyObject(
 /**
  * Returns an error if the store works but lacks the segment.
  * @param checksLength whether a truncated object or a malformed manifest counts as missing
+ * @param needsIndexes false if only the batches will be read
  */
 export function* checkObjects(
   { store, keyPrefix, compute }: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
-  { checksLength = false } = {},
+  { checksLength = false, needsIndexes = true } = {},
 ): Steps<TieringError | null> {
   const keys = segmentKeys(keyPrefix, remote, segment);
   let key = keys.manifest;
@@ -66,7 +67,8 @@ export function* checkObjects(
     if (manifest === null) yield* probeObject(store, key);
     if (segment.sizeBytes === 0) return null;
     key = keys.indexes;
-    yield* manifest === null ? probeObject(store, key) : checkIndexRanges(store, keys, manifest);
+    if (needsIndexes)
+      yield* manifest === null ? probeObject(store, key) : checkIndexRanges(store, keys, manifest);
     key = keys.log;
     const compressed = manifest && (yield* CompressedLog.open(compute, key, manifest));
     yield* probeObject(store, key, Math.max(1, compressed?.objectBytes ?? manifest?.sizeBytes ?? 1));
