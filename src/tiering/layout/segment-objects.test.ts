@@ -97,16 +97,21 @@ test('the complete frames of a truncated compressed segment are read', () => {
 });
 
 test('a compressed segment becomes readable once its manifest is restored', () => {
-  const harness = loadFixture('compressed');
-  const key = segmentKeys('', harness.log, harness.remote.finished[0] as RemoteSegment).manifest;
-  const intact = harness.object(key);
-  harness.store.objects.set(key, Buffer.from(String(intact).replace('ChunkSize":256', 'ChunkSize":257')));
-  const consumer = harness.startConsumer(0);
-  harness.clock.runFor(10_000);
-  assert.deepEqual(consumer.parts, []);
-  harness.store.objects.set(key, intact);
-  harness.clock.runFor(10_000);
-  assert.deepEqual(Buffer.concat(consumer.parts), loadFixture('compressed').consume());
+  for (const [from, to] of [
+    ['ChunkSize":256', 'ChunkSize":257'],
+    ['"compression":true', '"compression":false'],
+  ] as const) {
+    const harness = loadFixture('compressed');
+    const key = segmentKeys('', harness.log, harness.remote.finished[0] as RemoteSegment).manifest;
+    const intact = harness.object(key);
+    harness.store.objects.set(key, Buffer.from(String(intact).replace(from, to)));
+    const consumer = harness.startConsumer(0);
+    harness.clock.runFor(10_000);
+    assert.deepEqual(consumer.parts, []);
+    harness.store.objects.set(key, intact);
+    harness.clock.runFor(10_000);
+    assert.deepEqual(Buffer.concat(consumer.parts), loadFixture('compressed').consume());
+  }
 });
 
 test('readCopy reports a compressed frame as corrupt only if it is corrupt in the store', () => {

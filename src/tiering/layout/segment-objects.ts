@@ -198,7 +198,7 @@ export function parseManifest(key: string, bytes: Buffer): Manifest {
   if ((field('encryption') ?? null) !== null)
     throw unsupported('the segment is encrypted (rsm.config.encryption.enabled), which is not supported');
   const sizes = field('chunkIndex.transformedChunks');
-  const compressedSizes = field('compression') === true && typeof sizes === 'string' ? sizes : null;
+  const compressedSizes = typeof sizes === 'string' ? sizes : null;
   if (field('compression') !== (compressedSizes !== null))
     throw invalid('compression does not match chunkIndex');
   const indexes = {} as Record<IndexName, ByteRange>;

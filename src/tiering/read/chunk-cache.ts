@@ -24,6 +24,7 @@ import {
 } from './index-cache.ts';
 import {
   isCacheFailure,
+  isStoredCorruption,
   type ReadMonitor,
   type ReadMonitorOptions,
   type SegmentSource,
@@ -150,8 +151,7 @@ export class ChunkCache {
     try {
       file = this.#directory.create(request.segment);
       this.#loadingFiles.add(file);
-      const table =
-        (yield* stepsWhile(() => !this.#isClosed, this.#loadOrReloadManifest(file, request))) ?? null;
+      const table = (yield* stepsWhile(() => !this.#isClosed, this.#loadOrRefresh(file, request))) ?? null;
       if (table === null) return 'obsolete';
       this.#loadingFiles.delete(file);
       return this.#createChunk(request, file, table);
@@ -181,14 +181,12 @@ export class ChunkCache {
     return Math.max(lengthBytes, Math.ceil(memoryShare * this.maxBytes));
   }
 
-  /** The manifest locates compressed frames, so it may be the reason that they are unreadable. */
-  *#loadOrReloadManifest(file: DiskFile, request: ChunkRequest): Steps<BatchTable | null> {
-    const { segment, layout } = request;
+  /** The cached layout may be the reason that a chunk seems corrupt. */
+  *#loadOrRefresh(file: DiskFile, request: ChunkRequest): Steps<BatchTable | null> {
     try {
       return yield* this.#loadInto(file, request);
     } catch (error) {
-      if (layout.compressed !== null && (error instanceof RemoteFormatError || isTruncation(error)))
-        yield* this.#indexes.reloadManifest(segment, layout);
+      if (isStoredCorruption(error)) yield* this.#indexes.refresh(request, request.layout);
       throw error;
     }
   }

@@ -4,7 +4,6 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
-import { isTruncation } from '../../io/object-store-errors.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
 import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
@@ -30,7 +29,9 @@ export interface SegmentLayout extends Cacheable {
   readonly keys: SegmentKeys;
   manifest: Manifest;
   compressed: CompressedLog | null;
-  readonly map: ChunkMap;
+  map: ChunkMap;
+  /** Whether the offset index was unreadable. */
+  lacksIndex: boolean;
 }
 
 interface Indexes {
@@ -43,6 +44,7 @@ type Kind = keyof Indexes;
 export const MAX_CHUNK_BYTES = 8 << 20;
 const KINDS: readonly Kind[] = ['layout', 'timestamp', 'transaction'];
 const LAYOUT_BYTES = 2048;
+const NO_INDEX = Buffer.alloc(0);
 /** Two copies of an index with an entry for every 4 KiB. */
 const DOWNLOAD_BYTES_PER_SEGMENT_BYTE = 1 / 256;
 /** Leaves room for the layouts that are in use while large indexes are being downloaded. */
@@ -109,14 +111,16 @@ export class IndexCache {
   }
 
   /**
-   * Replaces the manifest, which may have been restored. Retried chunks keep their layout cached.
+   * Picks up a restored manifest or offset index, since a layout stays cached while its chunks are retried.
    * @throws ObjectStoreError, RemoteFormatError
    */
-  *reloadManifest(segment: RemoteSegment, layout: SegmentLayout): Steps<void> {
-    const { store, compute } = this.#options;
-    const manifest = yield* fetchManifest(store, layout.keys, segment.sizeBytes);
-    layout.compressed = yield* CompressedLog.open(compute, layout.keys.log, manifest);
-    layout.manifest = manifest;
+  *refresh(source: SegmentSource, layout: SegmentLayout): Steps<void> {
+    if (layout.compressed === null && !layout.lacksIndex) return;
+    const manifest = yield* fetchManifest(this.#options.store, layout.keys, source.segment.sizeBytes);
+    const fresh = yield* this.#loadLayout(source, layout.keys, manifest);
+    // The current map has the verified boundaries.
+    const { map, lacksIndex } = layout.lacksIndex && !fresh.lacksIndex ? fresh : layout;
+    Object.assign(layout, { manifest, compressed: fresh.compressed, map, lacksIndex });
   }
 
   takeLayoutCorruption(segment: RemoteSegment): boolean {
@@ -134,44 +138,54 @@ export class IndexCache {
     return { key, reservedBytes, run: () => this.#monitor.observe(source, key, this.#load(source, kind)) };
   }
 
-  *#load({ log, segment }: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
-    const { store, keyPrefix, compute } = this.#options;
+  *#load(source: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
+    const { log, segment } = source;
+    const { store, keyPrefix } = this.#options;
     const keys = segmentKeys(keyPrefix, log, segment);
     // A layout can outlive a manifest that has invalid index ranges and has since been restored.
     const cached = kind === 'transaction' ? null : this.peekLayout(segment);
     const manifest = cached?.manifest ?? (yield* fetchManifest(store, keys, segment.sizeBytes));
     if (kind === 'timestamp')
-      return new RemoteTimeIndex(segment, yield* fetchOptionalIndex(store, keys, kind, manifest));
+      return new RemoteTimeIndex(
+        segment,
+        (yield* this.#fetchOptional(source, keys, kind, manifest)) ?? NO_INDEX,
+      );
     if (kind === 'transaction') {
       yield* checkIndexRanges(store, keys, manifest);
       const { transaction } = yield* fetchIndexes(store, keys, [kind], manifest);
       return yield* RemoteTransactionIndex.open(segment, transaction);
     }
+    return yield* this.#loadLayout(source, keys, manifest);
+  }
+
+  *#loadLayout(source: SegmentSource, keys: SegmentKeys, manifest: Manifest): Steps<SegmentLayout> {
+    const { segment } = source;
     const chunkBytes = Math.max(this.#chunkBytes(), minChunkBytes(manifest));
     const offsetIndex =
       segment.sizeBytes <= 2 * chunkBytes
-        ? Buffer.alloc(0)
-        : yield* fetchOptionalIndex(store, keys, 'offset', manifest);
-    const map = new ChunkMap(segment, offsetIndex, chunkBytes);
-    const compressed = yield* CompressedLog.open(compute, keys.log, manifest);
+        ? NO_INDEX
+        : yield* this.#fetchOptional(source, keys, 'offset', manifest);
+    const map = new ChunkMap(segment, offsetIndex ?? NO_INDEX, chunkBytes);
+    const compressed = yield* CompressedLog.open(this.#options.compute, keys.log, manifest);
     const weightBytes = LAYOUT_BYTES + map.memoryBytes + 2 * (compressed?.memoryBytes ?? 0);
-    return { keys, manifest, compressed, map, weightBytes };
+    return { keys, manifest, compressed, map, lacksIndex: offsetIndex === null, weightBytes };
   }
-}
 
-/** These indexes only speed up lookups, so a truncated or missing one counts as empty. */
-function* fetchOptionalIndex(
-  store: ObjectStore,
-  keys: SegmentKeys,
-  name: 'offset' | 'timestamp',
-  manifest: Manifest,
-): Steps<Buffer> {
-  try {
-    return (yield* fetchIndexes(store, keys, [name], manifest))[name];
-  } catch (error) {
-    if (isTruncation(error) || (error instanceof ObjectStoreError && error.code === 'not-found'))
-      return Buffer.alloc(0);
-    throw error;
+  /** These indexes only speed up lookups. Returns null if the object is truncated or missing. */
+  *#fetchOptional(
+    source: SegmentSource,
+    keys: SegmentKeys,
+    name: 'offset' | 'timestamp',
+    manifest: Manifest,
+  ): Steps<Buffer | null> {
+    try {
+      return (yield* fetchIndexes(this.#options.store, keys, [name], manifest))[name];
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || !['truncated', 'not-found'].includes(error.code))
+        throw error;
+      this.#monitor.onCorruption(source, error.message);
+      return null;
+    }
   }
 }
 

@@ -73,7 +73,7 @@ export class ReadMonitor {
       if (error instanceof ObjectStoreError && error.code === 'canceled') return 'failed';
       this.takeCorruption(segment, key);
       if (error instanceof InconclusiveReadError) this.onCorruption(source, error.message);
-      else if (error instanceof RemoteFormatError || isTruncation(error)) {
+      else if (isStoredCorruption(error)) {
         this.#corruptDownloads.set(
           segment,
           (this.#corruptDownloads.get(segment) ?? new Set<string>()).add(key),
@@ -122,6 +122,10 @@ export class ReadMonitor {
       why: message,
     });
   }
+}
+
+export function isStoredCorruption(error: unknown): boolean {
+  return error instanceof RemoteFormatError ? !(error instanceof InconclusiveReadError) : isTruncation(error);
 }
 
 export function isCacheFailure(error: unknown): boolean {

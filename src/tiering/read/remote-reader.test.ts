@@ -227,6 +227,21 @@ for (const damage of ['truncated', 'missing'])
     assert.equal(harness.find(600), 60);
   });
 
+test('a restored offset index leads a waiting consumer past a corrupt chunk', () => {
+  const harness = new ReaderHarness();
+  const batches = Array.from({ length: 40 }, (_, i) => harness.batch(2 * i));
+  const keys = harness.upload(batches);
+  const indexes = harness.object(keys.indexes);
+  flip(harness.object(keys.log), 100);
+  harness.store.objects.delete(keys.indexes);
+  const consumer = harness.startConsumer(60);
+  harness.clock.runFor(10_000);
+  assert.deepEqual(consumer.parts, []);
+  harness.store.objects.set(keys.indexes, indexes);
+  harness.clock.runFor(10_000);
+  assertBytes(Buffer.concat(consumer.parts), Buffer.concat(batches.slice(30)));
+});
+
 test('an offset index that is corrupt in the store skips no record', () => {
   for (const [position, mask] of [
     [3, 4],
@@ -314,6 +329,25 @@ test('read_committed waits while a manifest hides aborted transactions, and othe
     objects.set(keys.manifest, manifest).set(keys.indexes, indexes);
     harness.clock.runFor(10_000);
     assert.deepEqual(served, [aborted]);
+  }
+});
+
+test('an indexes object that reappears during the check of its length hides no aborted transaction', () => {
+  for (let requestCount = 1; requestCount <= 10; requestCount++) {
+    const harness = new ReaderHarness();
+    const { store, clock } = harness;
+    const aborted = [{ producerId: 1, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }];
+    const keys = harness.upload([harness.batch(0, { transactional: true, producerId: 1 })], { aborted });
+    const indexes = harness.object(keys.indexes);
+    const manifest = String(harness.object(keys.manifest)).replace(/(?<="transaction":)\{.*?\}/, 'null');
+    store.objects.set(keys.manifest, Buffer.from(manifest)).delete(keys.indexes);
+    harness.startRead(0, { isReadCommitted: true }, () =>
+      assert.fail(`served after ${requestCount} requests`),
+    );
+    assert.ok(clock.runUntilTrue(() => store.requestCounts.get >= requestCount));
+    store.objects.set(keys.indexes, indexes);
+    clock.runFor(10_000);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /omits the end/);
   }
 });
 
