@@ -1,6 +1,7 @@
 // The transaction coordinator, driven by the requests that producers send.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
 import { IsolationLevel } from '../../src/client/list-offsets.ts';
@@ -151,7 +152,10 @@ test('a write that races with EndTxn is never appended after the marker', async 
   assert.ok(outcomes.size > 1, `both orderings occur: ${[...outcomes].join(' ')}`);
 });
 
-testInEnvs('a transaction can start immediately after the previous one in both protocols', async (env) => {
+// The broker waits only briefly for the previous transaction, so the outcome depends on the disk's latency.
+test('a transaction can start immediately after the previous one in both protocols', async (t) => {
+  const env = createVirtualEnv();
+  t.after(() => env.end());
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('a');
   for (const protocol of [TRANSACTION_V1, TRANSACTION_V2]) {
@@ -164,4 +168,17 @@ testInEnvs('a transaction can start immediately after the previous one in both p
       assert.equal(errorName(await env.wait(producer.end(true, protocol.endTxn))), 'NONE');
     }
   }
+});
+
+test('if the markers are slow, the next transaction gets CONCURRENT_TRANSACTIONS until they are written', async (t) => {
+  const env = createVirtualEnv(1, { ...SSD_LATENCY, appendMs: [80, 80], inlineAppends: 0 });
+  t.after(() => env.end());
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('a');
+  const producer = await TransactionalProducer.open(harness, 'slow');
+  assert.equal(errorName(await producer.addPartition('a')), 'NONE');
+  assert.equal(errorName(await env.wait(producer.write('a', 'x', TRANSACTION_V1.produce))), 'NONE');
+  assert.equal(errorName(await env.wait(producer.end(true, TRANSACTION_V1.endTxn))), 'NONE');
+  assert.equal(errorName(await producer.addPartition('a')), 'CONCURRENT_TRANSACTIONS');
+  assert.equal(errorName(await producer.addPartition('a')), 'NONE');
 });
