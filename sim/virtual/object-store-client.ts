@@ -141,7 +141,7 @@ export class VirtualStoreClient implements ObjectStore {
     const content = yield* this.#send(request, () => objects.get(request.key));
     if (content === undefined) throw notFoundError(request.key);
     if (range !== null && range.position + range.lengthBytes > content.length)
-      throw truncatedError(request.key, range);
+      throw truncatedError(request.key, range, range.position < content.length ? content.length : null);
     const { position, lengthBytes } = range ?? { position: 0, lengthBytes: content.length };
     const bytes = Buffer.from(content.subarray(position, position + lengthBytes));
     if (lengthBytes > 0 && this.#suffers(request, faults.corruptionRate)) {

@@ -9,10 +9,15 @@ export function notFoundError(object: string): ObjectStoreError {
   return new ObjectStoreError('not-found', `Object ${object} does not exist`);
 }
 
-export function truncatedError(object: string, { position, lengthBytes }: ByteRange): ObjectStoreError {
+export function truncatedError(
+  object: string,
+  { position, lengthBytes }: ByteRange,
+  objectBytes: number | null = null,
+): ObjectStoreError {
   return new ObjectStoreError(
     'truncated',
     `Object ${object} is shorter than ${position + lengthBytes} bytes`,
+    objectBytes,
   );
 }
 

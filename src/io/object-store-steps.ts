@@ -28,8 +28,8 @@ export function* listAll(store: ObjectStore, prefix: string): Steps<string[]> {
 }
 
 /**
- * Downloads as much of the range as the object has, and returns where that ends. Stores do not report an
- * object's size, so after a `truncated` error, the rest is requested in pieces of halving size.
+ * Downloads as much of the range as the object has, and returns where that ends. A `truncated` error may
+ * lack the object's size, so the rest is requested in pieces of halving size.
  * @throws ObjectStoreError
  */
 export function* downloadAvailable(store: ObjectStore, key: string, target: FileSlice): Steps<number> {

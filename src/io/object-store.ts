@@ -52,10 +52,13 @@ export type ObjectStoreErrorCode =
 export class ObjectStoreError extends Error {
   override readonly name = 'ObjectStoreError';
   readonly code: ObjectStoreErrorCode;
+  /** The size of a `truncated` object. It is known at least if the range starts within the object. */
+  readonly objectBytes: number | null;
 
-  constructor(code: ObjectStoreErrorCode, message: string) {
+  constructor(code: ObjectStoreErrorCode, message: string, objectBytes: number | null = null) {
     super(message);
     this.code = code;
+    this.objectBytes = objectBytes;
   }
 }
 

@@ -93,6 +93,29 @@ for (const damage of ['truncated', 'corrupt'])
     assert.deepEqual(await f.consume(), range(0, 4));
   });
 
+test('a repair that gives up on a stored batch behind a corrupt one loses neither', async () => {
+  expectErrors(/corrupt/i);
+  const f = await startTiered([1, 2]);
+  const { cluster, store } = f;
+  await f.produce(2);
+  runSteps(cluster.clock, f.log(1).sealActive(), assert.ifError);
+  await f.produce(1);
+  await f.awaitLocalStart(2, 1);
+  const [key, bytes] = [...store.objects].find(([name]) => name.endsWith('.log')) ?? assert.fail();
+  store.objects.set(key, Buffer.from(bytes).fill('x', 500, 501));
+  const log = f.log(2);
+  log.segments[0]?.file.write(1500, Buffer.from('x'));
+  log.corruption.report(1, 'test');
+  await cluster.runFor(120_000);
+  const repaired = cluster.node(2).log.find(({ event }) => event === 'replica.repaired');
+  assert.deepEqual([repaired?.unrepairedRanges, cluster.partition('t').isr.length], [1, 2]);
+  store.objects.set(key, bytes);
+  await f.produce(6);
+  await f.awaitLocalStart(2, 2);
+  await cluster.stopNode(1);
+  assert.deepEqual(await f.consume(), range(0, 9));
+});
+
 test('a follower repairs several megabytes from the store', async () => {
   expectErrors(/corrupt/i);
   const f = await startTiered([1, 2], { 'internal.segment.bytes': String(8 << 20) });

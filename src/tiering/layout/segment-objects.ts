@@ -1,6 +1,7 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import { truncatedError } from '../../io/object-store-errors.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { SegmentKeys } from './object-keys.ts';
@@ -138,24 +139,21 @@ export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifes
       throw new MalformedManifestError(`The indexes in ${keys.manifest} are not contiguous`);
     sizeBytes += lengthBytes;
   }
-  yield* probeObject(store, keys.indexes, Math.max(sizeBytes, 1));
-  if (sizeBytes === 0 || (yield* isLongerThan(store, keys.indexes, sizeBytes)))
+  if (sizeBytes === 0) throw new MalformedManifestError(`${keys.manifest} lists no indexes`);
+  // One request checks both bounds, because the object may change between two.
+  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
+    store.get(keys.indexes, { position: sizeBytes - 1, lengthBytes: 2 }, done),
+  );
+  if (!(outcome instanceof ObjectStoreError))
     throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
+  if (outcome.code !== 'truncated') throw outcome;
+  if (outcome.objectBytes !== sizeBytes)
+    throw truncatedError(keys.indexes, { position: 0, lengthBytes: sizeBytes });
 }
 
 /** @throws ObjectStoreError if the object is missing or shorter than `minBytes` */
 export function* probeObject(store: ObjectStore, key: string, minBytes = 1): Steps<void> {
   yield* completeStore<Buffer>((done) => store.get(key, { position: minBytes - 1, lengthBytes: 1 }, done));
-}
-
-function* isLongerThan(store: ObjectStore, key: string, sizeBytes: number): Steps<boolean> {
-  // The range overlaps an object of the expected size, so that the store does not count a failed request.
-  const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
-    store.get(key, { position: sizeBytes - 1, lengthBytes: 2 }, done),
-  );
-  if (!(outcome instanceof ObjectStoreError)) return true;
-  if (outcome.code === 'truncated') return false;
-  throw outcome;
 }
 
 /** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */

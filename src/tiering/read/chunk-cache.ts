@@ -2,6 +2,7 @@ import { SteadyRate } from '../../base/sampled-rate.ts';
 import { type Steps, stepsWhile } from '../../base/steps.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
+import type { ObjectStoreError } from '../../io/object-store.ts';
 import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
@@ -39,6 +40,11 @@ export interface ChunkAddress extends SegmentSource {
 
 interface ChunkRequest extends ChunkAddress {
   readonly lengthBytes: number;
+}
+
+interface ChunkDownload extends Verification {
+  /** Set if the object ends within the download. */
+  readonly truncation: ObjectStoreError | null;
 }
 
 const MIN_CHUNK_BYTES = 4 << 10;
@@ -207,7 +213,7 @@ export class ChunkCache {
         this.#monitor.onCorruption(request, differ);
       }
     }
-    const { table, isCorrupt } = verified;
+    const { table, isCorrupt, truncation } = verified;
     const why = `${layout.keys.log} has an invalid batch at position ${table.endPosition}`;
     if (table.count > 0) {
       if (isCorrupt) this.#monitor.onCorruption(request, why);
@@ -220,25 +226,35 @@ export class ChunkCache {
     }
     boundary.minBytes = 0;
     boundary.invalidDigest = verified.digest;
-    if (boundary.isVerified)
-      throw isTooShort ? new InconclusiveReadError(differ) : new RemoteFormatError(why);
+    if (this.#isFailure(verified, boundary))
+      throw isTooShort ? new InconclusiveReadError(differ) : (truncation ?? new RemoteFormatError(why));
     this.#monitor.onCorruption(request, why);
     layout.map.distrust(boundary);
     return null;
   }
 
   /** Unlike corruption in transit, compaction gaps, legacy formats and corruption at rest recur. */
-  #needsConfirmation(verified: Verification, boundary: Boundary): boolean {
+  #needsConfirmation(verified: ChunkDownload, boundary: Boundary): boolean {
     if (verified.table.count > 0) return !verified.isConfirmed;
-    return boundary.isVerified && !this.#isTooShort(verified) && verified.digest !== boundary.invalidDigest;
+    if (this.#isTooShort(verified) || verified.digest === boundary.invalidDigest) return false;
+    return this.#isFailure(verified, boundary);
+  }
+
+  /** Whether a download without valid batches fails the read. Otherwise an earlier chunk is tried. */
+  #isFailure({ isCorrupt, truncation }: ChunkDownload, boundary: Boundary): boolean {
+    return boundary.isVerified || (truncation !== null && !isCorrupt);
   }
 
   /** Whether a download without valid batches ends within a first batch of a plausible size. */
-  #isTooShort({ table, isCorrupt }: Verification): boolean {
-    return !isCorrupt && table.nextBatchBytes <= Math.max(this.maxBytes, MAX_OVERSIZED_BYTES);
+  #isTooShort({ table, isCorrupt, truncation }: ChunkDownload): boolean {
+    return (
+      !isCorrupt &&
+      truncation === null &&
+      table.nextBatchBytes <= Math.max(this.maxBytes, MAX_OVERSIZED_BYTES)
+    );
   }
 
-  *#downloadAndVerify(file: DiskFile, request: ChunkRequest): Steps<Verification> {
+  *#downloadAndVerify(file: DiskFile, request: ChunkRequest): Steps<ChunkDownload> {
     const { clock, store, countersOf } = this.#options;
     const { log, segment, layout, boundary } = request;
     const { position } = boundary;
@@ -264,13 +280,11 @@ export class ChunkCache {
     }
     countersOf(log.topic).fetchBytes += Math.round(storedBytes * (1 - missingBytes / lengthBytes));
     this.#scanner ??= ChunkVerifier.createScanner();
-    const endPosition = position + Math.min(request.lengthBytes, lengthBytes - missingBytes);
+    const endPosition =
+      position + (missingBytes > 0 ? lengthBytes - missingBytes : Math.min(request.lengthBytes, lengthBytes));
     const chunk = { segment, file, boundary, endPosition };
     const verified = yield* new ChunkVerifier(this.#options, this.#scanner, chunk).run();
-    if (missingBytes === 0 || verified.table.count > 0) return verified;
-    // A chunk that starts earlier may confirm the offsets of this batch.
-    if (verified.isCorrupt && !boundary.isVerified) return verified;
-    throw truncatedError(layout.keys.log, target);
+    return { ...verified, truncation: missingBytes > 0 ? truncatedError(layout.keys.log, target) : null };
   }
 }
 

@@ -61,6 +61,8 @@ export async function objectStoreSuite(t: TestContext, env: ObjectStoreEnv): Pro
     await assert.rejects(store.get('short/missing'), { code: 'not-found', message: /short\/missing/ });
     await assert.rejects(store.download('no/such/key', file), { code: 'not-found' });
     await assert.rejects(store.download('short/object', file), { code: 'truncated' });
+    const acrossEnd = store.get('short/object', { position: 999, lengthBytes: 2 });
+    await assert.rejects(acrossEnd, { code: 'truncated', objectBytes: 1000 });
     for (const position of [991, 1000, 5000])
       await assert.rejects(store.get('short/object', { position, lengthBytes: 10 }), { code: 'truncated' });
   });

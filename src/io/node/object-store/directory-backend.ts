@@ -168,7 +168,7 @@ export class DirectoryBackend implements Backend {
         const stats = await object.handle.stat();
         if (stats.isDirectory()) throw notFoundError(path);
         if (range !== null && range.position + range.lengthBytes > stats.size)
-          throw truncatedError(path, range);
+          throw truncatedError(path, range, stats.size);
         return work(object, range ?? { position: 0, lengthBytes: stats.size }, onProgress);
       });
     });

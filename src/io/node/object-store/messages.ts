@@ -31,6 +31,7 @@ export type WorkerMessage =
       readonly id: number;
       readonly code: ObjectStoreErrorCode;
       readonly text: string;
+      readonly objectBytes: number | null;
     }
   /** A system call does not return, so the worker must be killed. */
   | { readonly kind: 'hung'; readonly text: string }

@@ -176,7 +176,7 @@ export class S3Backend implements Backend {
       if (next === end) return;
       const response = await this.#getObject(attempt, key, `bytes=${next}-${end - 1}`);
       const { start, objectBytes } = extentOf(response);
-      if (objectBytes < end) throw truncatedError(this.#connection.urlOf(key), range);
+      if (objectBytes < end) throw truncatedError(this.#connection.urlOf(key), range, objectBytes);
       if (start > next) throw new TransferError('the response has the wrong range');
       let position = start;
       for await (const chunk of bodyOf(response, attempt)) {

@@ -40,8 +40,9 @@ async function respond(id: number, operation: Operation): Promise<void> {
     const value = await execute(await opened.promise, operation, controller.signal);
     parent.send({ kind: 'result', id, value: value ?? null });
   } catch (error) {
-    const code = error instanceof ObjectStoreError ? error.code : 'unavailable';
-    parent.send({ kind: 'error', id, code, text: (error as Error).message });
+    const { code, objectBytes } =
+      error instanceof ObjectStoreError ? error : { code: 'unavailable' as const, objectBytes: null };
+    parent.send({ kind: 'error', id, code, text: (error as Error).message, objectBytes });
   } finally {
     running.delete(id);
   }

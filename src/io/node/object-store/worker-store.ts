@@ -148,7 +148,7 @@ export class WorkerObjectStore implements ObjectStore {
     this.#missedPings = 0;
     if (message.kind === 'result') this.#take(message.id)?.(message.value);
     else if (message.kind === 'error')
-      this.#take(message.id)?.(new ObjectStoreError(message.code, message.text));
+      this.#take(message.id)?.(new ObjectStoreError(message.code, message.text, message.objectBytes));
     else if (message.kind === 'hung') this.#fail(message.text);
   }
 

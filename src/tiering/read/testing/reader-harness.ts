@@ -268,6 +268,14 @@ export class ReaderHarness {
   }
 }
 
+export function assertBytes(
+  actual: Buffer,
+  expected: Buffer,
+  message = 'the bytes must be those uploaded',
+): void {
+  assert.ok(actual.equals(expected), message);
+}
+
 /** Copies and releases a range. */
 export function drain(range: FileRange): Buffer {
   const bytes = Buffer.alloc(range.lengthBytes);
