@@ -306,3 +306,16 @@ test('a corrupt batch length in the store is retried with a backoff, and stays r
   assert.ok(harness.clock.wallMs() - sinceMs > 59_000);
   assert.ok(harness.store.requestCounts.download < 100);
 });
+
+test('retries of a corrupt compressed frame do not download the offset index again', () => {
+  const harness = new ReaderHarness();
+  const keys = harness.upload(Array.from({ length: 40 }, (_, i) => harness.batch(2 * i)));
+  harness.compress(keys, 256);
+  harness.object(keys.log).fill(0, 0, 4);
+  harness.startConsumer(0);
+  harness.clock.runFor(3000);
+  harness.store.faults.isDown = true;
+  harness.store.faults.affects = ({ key }) => key === keys.indexes;
+  harness.clock.runFor(10_000);
+  assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /^Compressed chunk 0 .* is corrupt/);
+});

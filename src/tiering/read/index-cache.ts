@@ -117,10 +117,12 @@ export class IndexCache {
   *refresh(source: SegmentSource, layout: SegmentLayout): Steps<void> {
     if (layout.compressed === null && !layout.lacksIndex) return;
     const manifest = yield* fetchManifest(this.#options.store, layout.keys, source.segment.sizeBytes);
-    const fresh = yield* this.#loadLayout(source, layout.keys, manifest);
-    // The current map has the verified boundaries.
-    const { map, lacksIndex } = layout.lacksIndex && !fresh.lacksIndex ? fresh : layout;
-    Object.assign(layout, { manifest, compressed: fresh.compressed, map, lacksIndex });
+    layout.compressed = yield* CompressedLog.open(this.#options.compute, layout.keys.log, manifest);
+    layout.manifest = manifest;
+    if (!layout.lacksIndex) return;
+    const { map, lacksIndex } = yield* this.#loadLayout(source, layout.keys, manifest);
+    // Without an index, the current map is better, because it has the verified boundaries.
+    if (!lacksIndex) Object.assign(layout, { map, lacksIndex });
   }
 
   takeLayoutCorruption(segment: RemoteSegment): boolean {

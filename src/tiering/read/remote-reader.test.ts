@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { zstdCompressSync } from 'node:zlib';
 import { ErrorCode } from '../../base/errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
@@ -300,24 +299,7 @@ test('a small cache downloads compressed frames less than twice on average', () 
     Array.from({ length: 250 }, (_, i) => harness.batch(2 * i, { valueBytes: 1500 })),
   );
   const plain = harness.object(keys.log);
-  const frameBytes = 64 << 10;
-  const frames = Array.from({ length: Math.ceil(plain.length / frameBytes) }, (_, i) =>
-    zstdCompressSync(plain.subarray(i * frameBytes, (i + 1) * frameBytes)),
-  );
-  const sizes = Buffer.alloc(9 + 4 * frames.length);
-  sizes.writeInt32BE(frames.length);
-  sizes.writeUInt8(4, 8);
-  for (const [i, { length }] of frames.entries()) sizes.writeInt32BE(length, 9 + 4 * i);
-  const chunkIndex = {
-    type: 'variable',
-    originalChunkSize: frameBytes,
-    originalFileSize: plain.length,
-    transformedChunks: zstdCompressSync(sizes).toString('base64'),
-  };
-  const manifest = JSON.parse(harness.object(keys.manifest).toString()) as object;
-  harness.store.objects
-    .set(keys.manifest, Buffer.from(JSON.stringify({ ...manifest, compression: true, chunkIndex })))
-    .set(keys.log, Buffer.concat(frames));
+  harness.compress(keys, 64 << 10);
   assertBytes(harness.consume(), plain);
   assert.ok(harness.counters.fetchBytes < 2 * harness.object(keys.log).length);
 });

@@ -175,6 +175,12 @@ async function testReads(t: TestContext, { proxy, store }: Fixture): Promise<voi
     });
   }
 
+  await t.test('the size of a short object is found even if the server omits it', async () => {
+    inject(proxy, /./, [respond(206, SMALL.subarray(-1), { 'content-range': 'bytes 299999-299999/*' })]);
+    const acrossEnd = store.get('small', { position: SMALL.length - 1, lengthBytes: 2 });
+    await assert.rejects(acrossEnd, { code: 'truncated', objectBytes: SMALL.length });
+  });
+
   await t.test('a body that trickles is abandoned', async () => {
     const trickle: Fault = ({ response }) => {
       response.writeHead(200, { 'content-length': 200 });

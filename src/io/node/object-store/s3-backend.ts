@@ -15,6 +15,7 @@ import {
   MAX_GET_BYTES,
   MAX_LISTED_KEYS,
   type S3StoreConfig,
+  ObjectStoreError,
 } from '../../object-store.ts';
 import { ConcurrencyLimiter } from '../codecs/concurrency-limiter.ts';
 import { type Backend, runLimited } from './backend.ts';
@@ -172,7 +173,7 @@ export class S3Backend implements Backend {
   async #readRange(key: string, range: ByteRange, sink: Sink): Promise<void> {
     const end = range.position + range.lengthBytes;
     let next = range.position;
-    await this.#connection.send({ action: 'read', key }, async (attempt) => {
+    const reading = this.#connection.send({ action: 'read', key }, async (attempt) => {
       if (next === end) return;
       const response = await this.#getObject(attempt, key, `bytes=${next}-${end - 1}`);
       const { start, objectBytes } = extentOf(response);
@@ -188,6 +189,15 @@ export class S3Backend implements Backend {
         if (position > end) break;
       }
       if (next < end) throw new TransferError('the response is incomplete');
+    });
+    await reading.catch((error: unknown) => {
+      // If the server omits the object's size, the end shows only when it rejects the rest of the range.
+      const endsAtNext =
+        error instanceof ObjectStoreError &&
+        error.code === 'truncated' &&
+        error.objectBytes === null &&
+        next > range.position;
+      throw endsAtNext ? truncatedError(this.#connection.urlOf(key), range, next) : error;
     });
   }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { zstdCompressSync } from 'node:zlib';
 import { VirtualClock } from '../../../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../../../sim/virtual/compute.ts';
 import { VirtualDisk } from '../../../../sim/virtual/disk.ts';
@@ -174,6 +175,28 @@ export class ReaderHarness {
       .set(keys.indexes, built.indexes)
       .set(keys.manifest, built.manifest);
     return keys;
+  }
+
+  /** Rewrites an uploaded segment as compressed frames. */
+  compress(keys: SegmentKeys, frameBytes: number): void {
+    const plain = this.object(keys.log);
+    const frames = Array.from({ length: Math.ceil(plain.length / frameBytes) }, (_, i) =>
+      zstdCompressSync(plain.subarray(i * frameBytes, (i + 1) * frameBytes)),
+    );
+    const sizes = Buffer.alloc(9 + 4 * frames.length);
+    sizes.writeInt32BE(frames.length);
+    sizes.writeUInt8(4, 8);
+    for (const [i, { length }] of frames.entries()) sizes.writeInt32BE(length, 9 + 4 * i);
+    const chunkIndex = {
+      type: 'variable',
+      originalChunkSize: frameBytes,
+      originalFileSize: plain.length,
+      transformedChunks: zstdCompressSync(sizes).toString('base64'),
+    };
+    const manifest = JSON.parse(this.object(keys.manifest).toString()) as object;
+    this.store.objects
+      .set(keys.manifest, Buffer.from(JSON.stringify({ ...manifest, compression: true, chunkIndex })))
+      .set(keys.log, Buffer.concat(frames));
   }
 
   /** Adds the metadata of the next segment, and moves the local start offset to its end. */
