@@ -19,7 +19,7 @@ import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages
 import { FindCoordinator as FIND, OffsetCommit as COMMIT, OffsetFetch as FETCH } from './helpers/apis.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestEnv, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
+import { advanceUntil, type TestEnv, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 import { test } from 'node:test';
 
 const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };
@@ -441,7 +441,13 @@ testInEnvs('a delayed JoinGroup does not block shutdown', async (env) => {
   const other = await env.connect(broker);
   const { memberId } = await env.wait(join(other, ''));
   const delayedJoin = join(other, memberId);
-  await env.advance(20);
+  const heartbeat = { groupId: 'g', generationId: leader.generationId, memberId: leader.memberId };
+  await advanceUntil(
+    env,
+    'the group rebalances',
+    async () =>
+      (await env.wait(client.call(HEARTBEAT, 4, heartbeat))).errorCode === ErrorCode.REBALANCE_IN_PROGRESS,
+  );
   const startMs = env.nowMs();
   const [response] = await env.wait(Promise.all([delayedJoin, broker.close()]));
   assert.equal(response?.errorCode, ErrorCode.NOT_COORDINATOR);

@@ -4,7 +4,7 @@ import { ConfigResourceType } from '../../src/metadata/configs/configurations-im
 import type { Broker } from '../../src/node/broker.ts';
 import { ApiVersions, IncrementalAlterConfigs } from './helpers/apis.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestEnv, testInEnvs } from './helpers/test-env.ts';
+import { advanceUntil, type TestEnv, testInEnvs } from './helpers/test-env.ts';
 
 const API_VERSIONS_REQUEST = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 
@@ -12,15 +12,14 @@ function sendRequest(client: TestClient): Promise<unknown> {
   return client.call(ApiVersions, 3, API_VERSIONS_REQUEST);
 }
 
-/** Whether a request on the connection gets a response within 200 ms. */
-async function isServed(env: TestEnv, client: TestClient): Promise<boolean> {
-  let served = false;
-  sendRequest(client).then(
-    () => (served = true),
-    () => {},
+/** Whether a request gets a response, as opposed to a closed connection. */
+function isServed(env: TestEnv, client: TestClient): Promise<boolean> {
+  return env.wait(
+    sendRequest(client).then(
+      () => true,
+      () => false,
+    ),
   );
-  for (let i = 0; i < 20 && !served; i++) await env.advance(10);
-  return served;
 }
 
 async function setClusterDefault(
@@ -86,11 +85,11 @@ testInEnvs('connections over max.connections wait for a free slot', async (env) 
   assert.deepEqual(served, [false, false, false]);
   assert.ok(waiting.every((client) => client.closeReason === null));
   first.close();
+  await advanceUntil(env, 'the slot is reused', () => served.includes(true));
   await env.advance(200);
   assert.equal(served.filter(Boolean).length, 1);
   await setClusterDefault(env, second, 'max.connections', '5');
-  await env.advance(200);
-  assert.deepEqual(served, [true, true, true]);
+  await advanceUntil(env, 'all connections are served', () => served.every(Boolean));
 });
 
 testInEnvs(
@@ -117,6 +116,7 @@ testInEnvs(
 testInEnvs('connections over max.connection.creation.rate are delayed', async (env) => {
   // The rate allows an initial burst of ten seconds' worth of connections; see `SampledRate`.
   const broker = await env.start({ 'max.connection.creation.rate': '2' });
+  const startMs = env.nowMs();
   const clients = await connect(env, broker, 22);
   let served = 0;
   for (const client of clients)
@@ -124,8 +124,10 @@ testInEnvs('connections over max.connection.creation.rate are delayed', async (e
       () => served++,
       () => {},
     );
-  await env.advance(200);
-  assert.equal(served, 20);
-  await env.advance(1500);
-  assert.equal(served, 22);
+  await advanceUntil(env, 'the burst is served', () => served >= 20);
+  const burstMs = env.nowMs() - startMs;
+  await advanceUntil(env, 'the rest are served', () => served === 22);
+  const totalMs = env.nowMs() - startMs;
+  assert.ok(totalMs >= 900, `took ${totalMs} ms`);
+  if (env.name === 'virtual') assert.ok(burstMs < 200 && totalMs < 1700, `took ${burstMs} and ${totalMs} ms`);
 });

@@ -5,7 +5,7 @@ import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
+import { advanceUntil, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 test('a response has records for at most 512 partitions, and the next fetch returns the rest, with or without a session', async () => {
   const env = createVirtualEnv();
@@ -93,7 +93,8 @@ testInEnvs('a long poll returns empty after max wait', async (env) => {
   const elapsedMs = env.nowMs() - startMs;
   assert.equal(result.errorCode, ErrorCode.NONE);
   assert.equal(result.records?.length, 0);
-  assert.ok(elapsedMs >= 299 && elapsedMs < 600, `took ${elapsedMs} ms`);
+  assert.ok(elapsedMs >= 299, `took ${elapsedMs} ms`);
+  if (env.name === 'virtual') assert.ok(elapsedMs < 320, `took ${elapsedMs} ms`);
 });
 
 /**
@@ -516,7 +517,7 @@ testInEnvs('shutdown completes delayed fetches, and the next startup loads no lo
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const waiting = harness.sendFetch('t', 0, { maxWaitMs: 50_000 });
-  await env.advance(20);
+  await advanceUntil(env, 'the fetch is delayed', () => harness.broker.counters.fetchesDelayed === 1);
   const startMs = env.nowMs();
   const closing = harness.broker.close();
   const response = await env.wait(waiting);

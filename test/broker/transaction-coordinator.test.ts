@@ -89,7 +89,7 @@ testInEnvs('an abandoned transaction is aborted when it times out', async (env) 
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '100',
   });
   await harness.createTopic('a');
-  const producer = await TransactionalProducer.open(harness, 'gone', 300);
+  const producer = await TransactionalProducer.open(harness, 'gone', 2000);
   assert.equal(await env.wait(producer.write('a', 'x', TRANSACTION_V2.produce)), ErrorCode.NONE);
   assert.equal(await lastStableOffset(harness, 'a'), 0);
   const startMs = env.nowMs();

@@ -9,6 +9,7 @@ import { Consumer } from '../../src/client/consumer/consumer.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { Broker, type FaultOptions } from '../../src/index.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
+import { eventually } from '../harness/wait.ts';
 
 const TOPIC = 'orders';
 
@@ -165,10 +166,10 @@ test('CreateTopics succeeds after an injected error on the first attempt', async
 
 test('close does not wait out an injected delay', async () => {
   await using other = await Broker.start({ topics: [TOPIC] });
-  other.failNext('Produce', { delayMs: 60_000 });
+  const fault = other.failNext('Produce', { delayMs: 60_000 });
   const producer = new Producer(ports, { bootstrap: [other.bootstrapServers] });
   const sent = producer.send({ topic: TOPIC, value: 'late' });
-  await new Promise((resolve) => setTimeout(resolve, 300));
+  await eventually('the request is delayed', () => fault.struck === 1, { timeoutMs: 10_000 });
   const startedMs = performance.now();
   await other.close();
   assert.ok(performance.now() - startedMs < 4_000);

@@ -61,6 +61,19 @@ export interface TestEnv {
   end(): Promise<void>;
 }
 
+/** Unlike a fixed delay, this does not depend on how fast a real environment runs. */
+export async function advanceUntil(
+  env: TestEnv,
+  description: string,
+  condition: () => boolean | Promise<boolean>,
+): Promise<void> {
+  const deadlineMs = env.nowMs() + 10_000;
+  while (!(await condition())) {
+    assert.ok(env.nowMs() < deadlineMs, `timed out waiting until ${description}`);
+    await env.advance(5);
+  }
+}
+
 /**
  * Registers a test once per environment. `portable` is omitted by default because, like `addon`, it uses real
  * I/O and adds little coverage.

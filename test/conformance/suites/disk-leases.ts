@@ -166,14 +166,14 @@ function revocationSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a lease is revoked when it reaches the maximum age`, (context) =>
-    withDisk(context, factory, { maxLeaseAgeMs: 200 }, async (env) => {
+    withDisk(context, factory, { maxLeaseAgeMs: 1200 }, async (env) => {
       const file = await createFile(env, 'f', 100);
       const old = file.lease(0, 10);
       const released = file.lease(10, 10);
       let calls = 0;
       old.onRevoked(() => calls++);
       released.release();
-      await env.advance(120);
+      await env.advance(1000);
       const young = file.lease(20, 10);
       await env.waitUntil(() => old.revoked, 'the revocation');
       assert.equal(calls, 1);
