@@ -23,7 +23,12 @@ export function ratiosOf(values: readonly number[], references: readonly number[
 export function formatRatio({ median: ratio, min, max }: Spread, target?: Target): string {
   const isMet =
     target === undefined || ('atMost' in target ? ratio <= target.atMost : ratio >= target.atLeast);
-  return `${ratio.toFixed(2)}× (${min.toFixed(2)} to ${max.toFixed(2)})${isMet ? '' : ' MISSED'}`;
+  return `${formatFactor(ratio)}× (${formatFactor(min)} to ${formatFactor(max)})${isMet ? '' : ' MISSED'}`;
+}
+
+/** Two decimals, without rounding a small ratio to zero. */
+export function formatFactor(ratio: number): string {
+  return ratio > 0 && ratio < 0.005 ? '<0.01' : ratio.toFixed(2);
 }
 
 /** Formats a target as `target ≤ 0.4×`. */

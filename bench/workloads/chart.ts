@@ -1,5 +1,5 @@
 /** Draws ratios as a horizontal bar chart in SVG. */
-import type { Spread } from '../ratios.ts';
+import { formatFactor, type Spread } from '../ratios.ts';
 
 export interface ChartBar {
   /** The row of the chart. */
@@ -93,10 +93,10 @@ function barElements(left: number, top: number, { median, min, max }: Spread, co
     `<path d="M${left + widthOf(min)} ${top + (BAR_HEIGHT - 1) / 2}H${left + widthOf(max)}" stroke="${INK}"/>`,
     // Keeps the rules from crossing the label.
     `<rect x="${labelLeft - 1}" y="${top}" width="38" height="${BAR_HEIGHT}" fill="#fff"/>`,
-    text(labelLeft, top + BAR_HEIGHT - 3, `${median.toFixed(2)}×`, 'font-size="11"'),
+    text(labelLeft, top + BAR_HEIGHT - 3, `${formatFactor(median)}×`, 'font-size="11"'),
   ];
 }
 
 function text(x: number, y: number, content: string, style = ''): string {
-  return `<text x="${x}" y="${y}" ${style}>${content}</text>`;
+  return `<text x="${x}" y="${y}" ${style}>${content.replaceAll('<', '&lt;')}</text>`;
 }

@@ -1,5 +1,13 @@
 /** Turns the measurements of the `workloads` benchmark into its table, chart and summary. */
-import { formatRatio, formatTarget, ratiosOf, type Spread, spreadOf, type Target } from '../ratios.ts';
+import {
+  formatFactor,
+  formatRatio,
+  formatTarget,
+  ratiosOf,
+  type Spread,
+  spreadOf,
+  type Target,
+} from '../ratios.ts';
 import type { Report } from '../report.ts';
 import { warmUpNote } from '../warm-up.ts';
 import type { Workload } from './catalog.ts';
@@ -49,7 +57,7 @@ export function workloadReport(results: readonly Result[], referenceName: string
       .filter(({ bars }) => bars.length > 0)
       .map(({ title, bars }) => {
         const { min, max } = spreadOf(bars.map(({ ratio }) => ratio.median));
-        return `- ${title}: ${min.toFixed(2)}× to ${max.toFixed(2)}× that of ${referenceName}`;
+        return `- ${title}: ${formatFactor(min)}× to ${formatFactor(max)}× that of ${referenceName}`;
       })
       .join('\n'),
   };
