@@ -12,14 +12,23 @@ function sendRequest(client: TestClient): Promise<unknown> {
   return client.call(ApiVersions, 3, API_VERSIONS_REQUEST);
 }
 
+/** Requires the condition within 200 ms, but only in virtual time, because a real machine may stall. */
+async function expectPromptly(env: TestEnv, description: string, condition: () => boolean): Promise<void> {
+  const startMs = env.nowMs();
+  await advanceUntil(env, description, condition);
+  const elapsedMs = env.nowMs() - startMs;
+  if (env.name === 'virtual') assert.ok(elapsedMs <= 200, `${description} after ${elapsedMs} ms`);
+}
+
 /** Whether a request gets a response, as opposed to a closed connection. */
-function isServed(env: TestEnv, client: TestClient): Promise<boolean> {
-  return env.wait(
-    sendRequest(client).then(
-      () => true,
-      () => false,
-    ),
+async function isServed(env: TestEnv, client: TestClient): Promise<boolean> {
+  let served: boolean | undefined;
+  sendRequest(client).then(
+    () => (served = true),
+    () => (served = false),
   );
+  await expectPromptly(env, 'the request completes', () => served !== undefined);
+  return served === true;
 }
 
 async function setClusterDefault(
@@ -85,11 +94,11 @@ testInEnvs('connections over max.connections wait for a free slot', async (env) 
   assert.deepEqual(served, [false, false, false]);
   assert.ok(waiting.every((client) => client.closeReason === null));
   first.close();
-  await advanceUntil(env, 'the slot is reused', () => served.includes(true));
+  await expectPromptly(env, 'the slot is reused', () => served.includes(true));
   await env.advance(200);
   assert.equal(served.filter(Boolean).length, 1);
   await setClusterDefault(env, second, 'max.connections', '5');
-  await advanceUntil(env, 'all connections are served', () => served.every(Boolean));
+  await expectPromptly(env, 'all connections are served', () => served.every(Boolean));
 });
 
 testInEnvs(
@@ -124,10 +133,11 @@ testInEnvs('connections over max.connection.creation.rate are delayed', async (e
       () => served++,
       () => {},
     );
-  await advanceUntil(env, 'the burst is served', () => served >= 20);
-  const burstMs = env.nowMs() - startMs;
+  await expectPromptly(env, 'the burst is served', () => served >= 20);
+  await env.advance(200);
+  if (env.name === 'virtual') assert.equal(served, 20);
   await advanceUntil(env, 'the rest are served', () => served === 22);
   const totalMs = env.nowMs() - startMs;
   assert.ok(totalMs >= 900, `took ${totalMs} ms`);
-  if (env.name === 'virtual') assert.ok(burstMs < 200 && totalMs < 1700, `took ${burstMs} and ${totalMs} ms`);
+  if (env.name === 'virtual') assert.ok(totalMs < 1700, `took ${totalMs} ms`);
 });
