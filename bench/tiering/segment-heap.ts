@@ -121,6 +121,7 @@ function segmentAt(index: number, random: Random): RemoteSegment {
     sizeBytes: SEGMENT_BYTES,
     epochs: 0,
     mayHaveAbortedTransactions: false,
+    txnIndexCrc: 0,
     customMetadata: null,
   };
 }

@@ -28,7 +28,7 @@ export function parseObjectKey(key: string): (SegmentId & { readonly suffix: str
   return { topicId, partition: Number(partition), id, suffix };
 }
 
-/** Returns null for records about entire partitions. Assumes short topic names and no tagged fields. */
+/** Returns null for records about entire partitions. Assumes short topic names and untagged updates. */
 export function parseSegmentRecord(value: Buffer): SegmentRecord | null {
   const type = value[1];
   if (type !== SEGMENT_RECORD && type !== UPDATE_RECORD) return null;

@@ -2,15 +2,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
+import { TXN_ENTRY_BYTES } from '../../src/log/index/transaction-index.ts';
 import { KEEP_LOCAL, range, startTiered } from './tiered-fixture.ts';
 
 const truncate = (bytes: Buffer) => bytes.subarray(0, -1);
 const replace = (pattern: RegExp, text: string) => (bytes: Buffer) =>
   Buffer.from(String(bytes).replace(pattern, text));
 
+function changeProducerId(indexes: Buffer): Buffer {
+  // Without a transaction index, the object ends with the text of the leader epoch checkpoint.
+  if (!String(indexes).endsWith('\n')) indexes.writeBigInt64BE(999n, indexes.length - TXN_ENTRY_BYTES + 2);
+  return indexes;
+}
+
 for (const [name, suffix, damage] of [
   ['a truncated .log object', '.log', truncate],
   ['a truncated .indexes object', '.indexes', truncate],
+  ['a corrupt transaction index', '.indexes', changeProducerId],
   ['a truncated manifest', 'manifest', truncate],
   ['a manifest with the wrong segment size', 'manifest', replace(/(?<=FileSize":)\d+/, '1000')],
   ['a manifest that lacks a field', 'manifest', replace(/"timestamp"/, '"timestamq"')],

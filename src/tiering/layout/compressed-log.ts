@@ -1,13 +1,7 @@
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
-import {
-  getConfirmed,
-  InconclusiveReadError,
-  MalformedManifestError,
-  type Manifest,
-  RemoteFormatError,
-} from './segment-objects.ts';
+import { getConfirmed, InconclusiveReadError, type Manifest, RemoteFormatError } from './segment-objects.ts';
 
 const ZSTD = 4;
 const MAX_ENCODED_SIZES_BYTES = 10 << 20;
@@ -44,8 +38,7 @@ export class CompressedLog {
       MAX_ENCODED_SIZES_BYTES,
     );
     const positions = encoded === null ? null : decodePositions(encoded, Math.ceil(sizeBytes / chunkBytes));
-    if (positions === null)
-      throw new MalformedManifestError(`The manifest of ${key} has invalid chunk sizes`);
+    if (positions === null) throw new RemoteFormatError(`The manifest of ${key} has invalid chunk sizes`);
     return new CompressedLog(compute, key, manifest, positions);
   }
 

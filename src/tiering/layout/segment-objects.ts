@@ -1,7 +1,8 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
 import { awaitResult, type Steps } from '../../base/steps.ts';
+import type { Compute } from '../../io/compute.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
-import { truncatedError } from '../../io/object-store-errors.ts';
+import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import { epochsOf, type RemoteSegment, type TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { SegmentKeys } from './object-keys.ts';
@@ -11,11 +12,12 @@ export class RemoteFormatError extends Error {
   override readonly name = 'RemoteFormatError';
 }
 
-/** Damaged, as opposed to unsupported. */
-export class MalformedManifestError extends RemoteFormatError {}
-
 /** The stored object may be intact: two downloads differ, or its format is unsupported. */
 export class InconclusiveReadError extends RemoteFormatError {}
+
+export function isStoredCorruption(error: unknown): boolean {
+  return error instanceof RemoteFormatError ? !(error instanceof InconclusiveReadError) : isTruncation(error);
+}
 
 /** In the order of the `.indexes` object. */
 const INDEX_NAMES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
@@ -121,31 +123,52 @@ export function* fetchIndexes<Name extends IndexName>(
 export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?: number): Steps<Manifest> {
   const manifest = parseManifest(keys.manifest, yield* getConfirmed(store, keys.manifest, null));
   if (sizeBytes === undefined || manifest.sizeBytes === sizeBytes) return manifest;
-  throw new MalformedManifestError(
+  throw new RemoteFormatError(
     `${keys.manifest} describes ${manifest.sizeBytes} bytes instead of ${sizeBytes}`,
   );
 }
 
+/** The CRC-32C as a signed integer, which V8 stores without boxing. */
+export function txnIndexCrcOf(compute: Compute, index: Buffer | null): number {
+  return index === null ? 0 : compute.crc32c(index, 0, index.length) | 0;
+}
+
+/**
+ * Downloads and verifies the transaction index, which is empty if the segment has none.
+ * @throws ObjectStoreError, RemoteFormatError
+ */
+export function* fetchTransactionIndex(
+  { store, compute }: { readonly store: ObjectStore; readonly compute: Compute },
+  { txnIndexCrc }: RemoteSegment,
+  keys: SegmentKeys,
+  manifest: Manifest,
+): Steps<Buffer> {
+  yield* checkIndexRanges(store, keys, manifest);
+  const { transaction } = yield* fetchIndexes(store, keys, ['transaction'], manifest);
+  if (txnIndexCrc === 0 || txnIndexCrc === txnIndexCrcOf(compute, transaction)) return transaction;
+  throw new RemoteFormatError(`The transaction index in ${keys.indexes} does not match its checksum`);
+}
+
 /**
  * Checks that the manifest's ranges cover the `.indexes` object exactly, since they could otherwise hide
- * aborted transactions.
- * @throws ObjectStoreError, MalformedManifestError
+ * aborted transactions of a segment without a checksum.
+ * @throws ObjectStoreError, RemoteFormatError
  */
-export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<void> {
+function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<void> {
   const ranges = Object.values(manifest.indexes).sort((a, b) => a.position - b.position);
   let sizeBytes = 0;
   for (const { position, lengthBytes } of ranges) {
     if (lengthBytes > 0 && position !== sizeBytes)
-      throw new MalformedManifestError(`The indexes in ${keys.manifest} are not contiguous`);
+      throw new RemoteFormatError(`The indexes in ${keys.manifest} are not contiguous`);
     sizeBytes += lengthBytes;
   }
-  if (sizeBytes === 0) throw new MalformedManifestError(`${keys.manifest} lists no indexes`);
+  if (sizeBytes === 0) throw new RemoteFormatError(`${keys.manifest} lists no indexes`);
   // One request checks both bounds, because the object may change between two.
   const outcome = yield* awaitResult<Buffer | ObjectStoreError>((done) =>
     store.get(keys.indexes, { position: sizeBytes - 1, lengthBytes: 2 }, done),
   );
   if (!(outcome instanceof ObjectStoreError))
-    throw new MalformedManifestError(`${keys.manifest} omits the end of ${keys.indexes}`);
+    throw new RemoteFormatError(`${keys.manifest} omits the end of ${keys.indexes}`);
   if (outcome.code !== 'truncated') throw outcome;
   if (outcome.objectBytes !== sizeBytes)
     throw truncatedError(keys.indexes, { position: 0, lengthBytes: sizeBytes });
@@ -156,7 +179,7 @@ export function* probeObject(store: ObjectStore, key: string, minBytes = 1): Ste
   yield* completeStore<Buffer>((done) => store.get(key, { position: minBytes - 1, lengthBytes: 1 }, done));
 }
 
-/** Manifests and indexes have no checksums, so only a second download can reveal corruption in transit. */
+/** Compares several downloads, which tells corruption in transit from corruption at rest. */
 export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange | null): Steps<Buffer> {
   const count = range !== null && range.lengthBytes < TINY_INDEX_BYTES ? 3 : 2;
   const outcomes: (Buffer | ObjectStoreError)[] = [];
@@ -176,7 +199,7 @@ export function* getConfirmed(store: ObjectStore, key: string, range: ByteRange 
 /** @throws RemoteFormatError */
 export function parseManifest(key: string, bytes: Buffer): Manifest {
   const prefix = `Cannot use the manifest ${key}: `;
-  const invalid = (why: string): Error => new MalformedManifestError(prefix + why);
+  const invalid = (why: string): Error => new RemoteFormatError(prefix + why);
   const unsupported = (why: string): Error => new InconclusiveReadError(prefix + why);
   let root: unknown;
   try {

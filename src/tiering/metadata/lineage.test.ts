@@ -8,7 +8,13 @@ import { RemotePartition } from './remote-partition.ts';
 /** Each upload is its start offset, end offset and epoch. */
 function uploaded(...uploads: [number, number, number][]) {
   const remote = new RemotePartition({ topic: 't', topicId: ZERO_UUID, partition: 0 });
-  const rest = { maxTimestampMs: 0, sizeBytes: 1, mayHaveAbortedTransactions: false, customMetadata: null };
+  const rest = {
+    maxTimestampMs: 0,
+    sizeBytes: 1,
+    mayHaveAbortedTransactions: false,
+    txnIndexCrc: 0,
+    customMetadata: null,
+  };
   for (const [i, [startOffset, endOffset, epochs]] of uploads.entries()) {
     remote.onCopyStarted({ id: String(i), startOffset, endOffset, epochs, ...rest });
     remote.onCopyFinished(String(i), null);

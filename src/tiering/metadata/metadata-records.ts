@@ -1,6 +1,6 @@
 /** Encodes the record values of `__remote_log_metadata`. */
+import { ExtendedSegmentRecord } from '../../protocol/extensions/remote-segment-record.ts';
 import { encodeMetadataRecord } from '../../protocol/metadata-record.ts';
-import { RemoteLogSegmentMetadataRecord } from '../../protocol/records/remote-log-segment-metadata-record.ts';
 import { RemoteLogSegmentMetadataUpdateRecord } from '../../protocol/records/remote-log-segment-metadata-update-record.ts';
 import { RemotePartitionDeleteMetadataRecord } from '../../protocol/records/remote-partition-delete-metadata-record.ts';
 import { toInt64 } from '../../records/int64.ts';
@@ -28,7 +28,7 @@ export function segmentRecord(
   };
   if (state !== SegmentState.COPY_STARTED)
     return encodeMetadataRecord(RemoteLogSegmentMetadataUpdateRecord, 0, update);
-  return encodeMetadataRecord(RemoteLogSegmentMetadataRecord, 0, {
+  return encodeMetadataRecord(ExtendedSegmentRecord, 0, {
     ...update,
     startOffset: segment.startOffset,
     endOffset: segment.endOffset - 1,
@@ -39,6 +39,7 @@ export function segmentRecord(
     })),
     segmentSizeInBytes: segment.sizeBytes,
     txnIndexEmpty: !segment.mayHaveAbortedTransactions,
+    txnIndexCrc: segment.txnIndexCrc,
   });
 }
 

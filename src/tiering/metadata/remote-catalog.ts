@@ -1,7 +1,7 @@
 import { intern } from '../../base/intern.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { ExtendedSegmentRecord } from '../../protocol/extensions/remote-segment-record.ts';
 import { decodeMetadataRecord } from '../../protocol/metadata-record.ts';
-import { RemoteLogSegmentMetadataRecord } from '../../protocol/records/remote-log-segment-metadata-record.ts';
 import { RemoteLogSegmentMetadataUpdateRecord } from '../../protocol/records/remote-log-segment-metadata-update-record.ts';
 import { RemotePartitionDeleteMetadataRecord } from '../../protocol/records/remote-partition-delete-metadata-record.ts';
 import type { MessageSpec } from '../../protocol/schema.ts';
@@ -10,7 +10,7 @@ import { type RemoteSegment, SegmentState, type TopicIdPartition } from './remot
 
 /** By record type. */
 const SCHEMAS: readonly MessageSpec[] = [
-  RemoteLogSegmentMetadataRecord,
+  ExtendedSegmentRecord,
   RemoteLogSegmentMetadataUpdateRecord,
   RemotePartitionDeleteMetadataRecord,
 ];
@@ -80,9 +80,9 @@ export class RemoteCatalog {
     const remote = this.getOrAdd({ topic, topicId, partition });
     remote.wasTopicKnown ||= record.brokerId === this.#host.brokerId;
     const state = record.remoteLogSegmentState;
-    if (schema === RemoteLogSegmentMetadataRecord) {
+    if (schema === ExtendedSegmentRecord) {
       if (state === SegmentState.COPY_STARTED)
-        remote.onCopyStarted(segmentOf(value as RemoteLogSegmentMetadataRecord));
+        remote.onCopyStarted(segmentOf(value as ExtendedSegmentRecord));
     } else if (state === SegmentState.COPY_FINISHED)
       remote.onCopyFinished(id, record.customMetadata?.toString('latin1') ?? null);
     else if (state === SegmentState.DELETE_FINISHED) remote.onDeleteFinished(id);
@@ -94,7 +94,7 @@ export class RemoteCatalog {
   }
 }
 
-function segmentOf(record: RemoteLogSegmentMetadataRecord): RemoteSegment {
+function segmentOf(record: ExtendedSegmentRecord): RemoteSegment {
   const { startOffset } = record;
   // Kafka omits the epochs below the log start offset, and may list epochs without records.
   const epochs = record.segmentLeaderEpochs
@@ -110,6 +110,7 @@ function segmentOf(record: RemoteLogSegmentMetadataRecord): RemoteSegment {
     sizeBytes: record.segmentSizeInBytes,
     epochs: epochs.length === 1 ? (epochs[0]?.epoch ?? -1) : epochs.slice(),
     mayHaveAbortedTransactions: !record.txnIndexEmpty,
+    txnIndexCrc: record.txnIndexCrc,
     customMetadata: null,
   };
 }

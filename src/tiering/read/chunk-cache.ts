@@ -7,7 +7,7 @@ import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { downloadAvailable } from '../../io/object-store-steps.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
-import { InconclusiveReadError, RemoteFormatError } from '../layout/segment-objects.ts';
+import { InconclusiveReadError, isStoredCorruption, RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ActivePartitions } from './active-partitions.ts';
 import type { BatchTable } from './batch-table.ts';
@@ -25,7 +25,6 @@ import {
 } from './index-cache.ts';
 import {
   isCacheFailure,
-  isStoredCorruption,
   type ReadMonitor,
   type ReadMonitorOptions,
   type SegmentSource,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '../../base/steps.ts';
+import { TXN_ENTRY_BYTES } from '../../log/index/transaction-index.ts';
 import { BatchField } from '../../records/batch.ts';
 import { legacyMessage } from '../../records/testing/legacy-message.ts';
 import { LOOKAHEAD_BYTES } from './chunk-verifier.ts';
@@ -244,6 +245,7 @@ test('read_committed waits while a manifest hides aborted transactions, and othe
     [/(?<="transaction":\{"position":)\d+,"size":68/, '74,"size":34', /not contiguous/, Infinity],
     [...noIndex, /indexes is shorter than/, 1],
     [...noIndex, /indexes does not exist/, null],
+    [...noIndex, /does not match its checksum/, -2 * TXN_ENTRY_BYTES],
   ] as const) {
     const harness = new ReaderHarness();
     const { objects } = harness.store;
@@ -266,6 +268,24 @@ test('read_committed waits while a manifest hides aborted transactions, and othe
     assert.deepEqual(served, []);
     assert.match(harness.reader.problemOf(harness.log)?.message ?? '', problem);
     objects.set(keys.manifest, manifest).set(keys.indexes, indexes);
+    harness.clock.runFor(10_000);
+    assert.deepEqual(served, [aborted]);
+  }
+});
+
+test('read_committed waits while any byte of a transaction index is corrupt', () => {
+  for (let distance = 1; distance <= TXN_ENTRY_BYTES; distance++) {
+    const harness = new ReaderHarness();
+    const aborted = [{ producerId: 1, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }];
+    const keys = harness.upload([harness.batch(0, { transactional: true, producerId: 1 })], { aborted });
+    const indexes = harness.object(keys.indexes);
+    flip(indexes, indexes.length - distance);
+    const served: unknown[] = [];
+    harness.startRead(0, { isReadCommitted: true }, (records) => served.push(records?.aborted));
+    harness.clock.runFor(3000);
+    assert.deepEqual(served, []);
+    assert.match(harness.reader.problemOf(harness.log)?.message ?? '', /does not match its checksum/);
+    flip(indexes, indexes.length - distance);
     harness.clock.runFor(10_000);
     assert.deepEqual(served, [aborted]);
   }

@@ -7,7 +7,12 @@ import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
 import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import { checkIndexRanges, fetchIndexes, fetchManifest, type Manifest } from '../layout/segment-objects.ts';
+import {
+  fetchIndexes,
+  fetchManifest,
+  fetchTransactionIndex,
+  type Manifest,
+} from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ChunkMap } from './chunk-map.ts';
 import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
@@ -153,9 +158,8 @@ export class IndexCache {
         (yield* this.#fetchOptional(source, keys, kind, manifest)) ?? NO_INDEX,
       );
     if (kind === 'transaction') {
-      yield* checkIndexRanges(store, keys, manifest);
-      const { transaction } = yield* fetchIndexes(store, keys, [kind], manifest);
-      return yield* RemoteTransactionIndex.open(segment, transaction);
+      const entries = yield* fetchTransactionIndex(this.#options, segment, keys, manifest);
+      return yield* RemoteTransactionIndex.open(segment, entries);
     }
     return yield* this.#loadLayout(source, keys, manifest);
   }

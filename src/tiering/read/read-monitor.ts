@@ -4,8 +4,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { isTruncation } from '../../io/object-store-errors.ts';
-import { InconclusiveReadError, RemoteFormatError } from '../layout/segment-objects.ts';
+import { InconclusiveReadError, isStoredCorruption, RemoteFormatError } from '../layout/segment-objects.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { TieringCounters, TieringProblem } from '../tiering-status.ts';
 
@@ -122,10 +121,6 @@ export class ReadMonitor {
       why: message,
     });
   }
-}
-
-export function isStoredCorruption(error: unknown): boolean {
-  return error instanceof RemoteFormatError ? !(error instanceof InconclusiveReadError) : isTruncation(error);
 }
 
 export function isCacheFailure(error: unknown): boolean {

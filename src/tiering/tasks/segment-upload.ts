@@ -5,7 +5,7 @@ import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { SegmentExport } from '../../log/tier/local-tier.ts';
 import { segmentKeys } from '../layout/object-keys.ts';
-import { buildSegmentObjects } from '../layout/segment-objects.ts';
+import { buildSegmentObjects, txnIndexCrcOf } from '../layout/segment-objects.ts';
 import { type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import { deleteObjects } from './remote-deleter.ts';
 import { commitState, type TieringContext } from './tiering-context.ts';
@@ -63,6 +63,7 @@ export class SegmentUpload {
       sizeBytes: source.file.lengthBytes,
       epochs: source.epochs,
       mayHaveAbortedTransactions: source.indexes.transaction !== null,
+      txnIndexCrc: txnIndexCrcOf(context.compute, source.indexes.transaction),
       customMetadata: null,
     };
     yield* commitState(context, log, [segment], SegmentState.COPY_STARTED, this.#isWanted);

@@ -1,15 +1,14 @@
 /** Checks that the store has the objects of a finished upload. */
 import type { Steps } from '../../base/steps.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { isTruncation } from '../../io/object-store-errors.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
 import { segmentKeys } from '../layout/object-keys.ts';
 import {
-  checkIndexRanges,
   fetchManifest,
-  MalformedManifestError,
+  fetchTransactionIndex,
+  isStoredCorruption,
   probeObject,
 } from '../layout/segment-objects.ts';
 import { findSegment } from '../metadata/lineage.ts';
@@ -50,31 +49,33 @@ export function* hasAnyObject(
 
 /**
  * Returns an error if the store works but lacks the segment.
- * @param checksLength whether a truncated object or a malformed manifest counts as missing
+ * @param verifies whether a truncated object, or a corrupt manifest or transaction index, counts as missing
  * @param needsIndexes false if only the batches will be read
  */
 export function* checkObjects(
   { store, keyPrefix, compute }: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
-  { checksLength = false, needsIndexes = true } = {},
+  { verifies = false, needsIndexes = true } = {},
 ): Steps<TieringError | null> {
   const keys = segmentKeys(keyPrefix, remote, segment);
   let key = keys.manifest;
   try {
     const manifest =
-      checksLength && segment.sizeBytes > 0 ? yield* fetchManifest(store, keys, segment.sizeBytes) : null;
+      verifies && segment.sizeBytes > 0 ? yield* fetchManifest(store, keys, segment.sizeBytes) : null;
     if (manifest === null) yield* probeObject(store, key);
     if (segment.sizeBytes === 0) return null;
     key = keys.indexes;
     if (needsIndexes)
-      yield* manifest === null ? probeObject(store, key) : checkIndexRanges(store, keys, manifest);
+      yield* manifest === null
+        ? probeObject(store, key)
+        : fetchTransactionIndex({ store, compute }, segment, keys, manifest);
     key = keys.log;
     const compressed = manifest && (yield* CompressedLog.open(compute, key, manifest));
     yield* probeObject(store, key, Math.max(1, compressed?.objectBytes ?? manifest?.sizeBytes ?? 1));
     return null;
   } catch (error) {
-    const isCorrupt = checksLength && (isTruncation(error) || error instanceof MalformedManifestError);
+    const isCorrupt = verifies && isStoredCorruption(error);
     if (!isCorrupt && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
     if (!remote.isFinished(segment)) return new TieringError('canceled', `${key} has been deleted`);
     return new MissingObjectError(segment, isCorrupt ? (error as Error).message : missingMessage(key));

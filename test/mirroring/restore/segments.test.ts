@@ -38,6 +38,7 @@ function upload(f: BucketFixture, log: string, startOffset: number, topicId = ID
     sizeBytes: bytes.length,
     epochs: changes(own),
     mayHaveAbortedTransactions: false,
+    txnIndexCrc: 0,
     customMetadata: null,
   };
   const leaderEpoch = Buffer.from(formatEpochCheckpoint(changes(all)));

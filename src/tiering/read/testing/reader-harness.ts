@@ -21,7 +21,7 @@ import { writeInt64 } from '../../../records/int64.ts';
 import { readLegacyEntry } from '../../../records/legacy.ts';
 import type { RemoteQuery, RemoteRecords, TimestampQuery } from '../../../replication/remote-reads.ts';
 import { type SegmentKeys, segmentKeys } from '../../layout/object-keys.ts';
-import { buildSegmentObjects } from '../../layout/segment-objects.ts';
+import { buildSegmentObjects, txnIndexCrcOf } from '../../layout/segment-objects.ts';
 import { RemotePartition } from '../../metadata/remote-partition.ts';
 import type { RemoteSegment } from '../../metadata/remote-segment.ts';
 import { TieringCounters } from '../../tiering-status.ts';
@@ -148,12 +148,13 @@ export class ReaderHarness {
       totals.sizeBytes += batch.length;
       totals.endOffset = lastOffset + 1;
     }
+    const transaction = Buffer.concat(aborted.map(encodeAborted));
     const segment = this.register({
       ...totals,
       endOffset: endOffset ?? totals.endOffset,
       mayHaveAbortedTransactions: aborted.length > 0,
+      txnIndexCrc: txnIndexCrcOf(this.compute, transaction),
     });
-    const transaction = Buffer.concat(aborted.map(encodeAborted));
     const indexes = {
       offset: hasIndex ? offset : EMPTY,
       timestamp,
@@ -207,6 +208,7 @@ export class ReaderHarness {
       maxTimestampMs: 0,
       epochs: 0,
       mayHaveAbortedTransactions: true,
+      txnIndexCrc: 0,
       customMetadata: null,
       ...fields,
     };
