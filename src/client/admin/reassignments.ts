@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
-import { responseError, type ClientError } from '../client-error.ts';
+import { ClientError, responseError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
 import {
   BalancerStatusRequest,
@@ -47,49 +47,75 @@ export interface OngoingReassignment extends TopicPartition {
  * Starts or cancels partition reassignments (KIP-455).
  * @param allowReplicationFactorChange has no effect on brokers that predate KIP-860
  * @param throttleBytesPerSecond if positive, the controller throttles the reassignments until they end
- * @throws ClientError if an entire request is rejected.
+ * @throws ClientError if the first request fails. A later failure is the result of all remaining partitions.
  */
-export async function alterReassignments(
+export async function alterReassignments<Entry extends PartitionReassignment>(
   admin: Admin,
-  reassignments: readonly PartitionReassignment[],
-  allowReplicationFactorChange = true,
+  reassignments: readonly Entry[],
+  allowReplicationFactorChange: boolean | ((entry: Entry) => boolean) = true,
   throttleBytesPerSecond = 0,
 ): Promise<ReassignmentResult[]> {
+  const groups =
+    typeof allowReplicationFactorChange === 'boolean'
+      ? new Map([[allowReplicationFactorChange, reassignments]])
+      : Map.groupBy(reassignments, allowReplicationFactorChange);
   const results: ReassignmentResult[] = [];
-  for (let start = 0; start < reassignments.length; start += MAX_REQUEST_PARTITIONS) {
-    const topics = [
-      ...Map.groupBy(reassignments.slice(start, start + MAX_REQUEST_PARTITIONS), ({ topic }) => topic),
-    ];
-    const request = {
-      timeoutMs: TIMEOUT_MS,
-      throttleBytesPerSecond,
-      topics: topics.map(([name, partitions]) => ({
-        name,
-        partitions: partitions.map(({ partition, replicas }) => ({
-          partitionIndex: partition,
-          replicas: replicas && [...replicas],
-        })),
-      })),
-    };
-    const { responses, acceptedThrottle } = await admin.requestController(
-      ALTER_REASSIGNMENTS,
-      (version) => ({
-        ...request,
-        allowReplicationFactorChange: allowReplicationFactorChange || version < 1,
-      }),
-      ({ errorCode, errorMessage }) =>
-        errorCode === ErrorCode.NONE ? null : responseError('reassign partitions', errorCode, errorMessage),
-    );
-    const isThrottleIgnored = throttleBytesPerSecond > 0 && !acceptedThrottle;
-    for (const { name: topic, partitions } of responses)
-      for (const { partitionIndex: partition, errorCode, errorMessage } of partitions) {
-        const succeeded = errorCode === ErrorCode.NONE;
-        const error = succeeded
-          ? null
-          : responseError(`reassign ${topic}:${partition}`, errorCode, errorMessage);
-        results.push({ topic, partition, error, ...(isThrottleIgnored && { isThrottleIgnored }) });
+  let sentCount = 0;
+  try {
+    for (const [isAllowed, group] of groups)
+      for (let start = 0; start < group.length; start += MAX_REQUEST_PARTITIONS) {
+        const entries = group.slice(start, start + MAX_REQUEST_PARTITIONS);
+        results.push(...(await sendReassignments(admin, entries, isAllowed, throttleBytesPerSecond)));
+        sentCount += entries.length;
       }
+  } catch (cause) {
+    if (sentCount === 0 || !(cause instanceof ClientError)) throw cause;
+    const { reason, errorCode, message } = cause;
+    for (const { topic, partition } of [...groups.values()].flat().slice(sentCount)) {
+      const error = new ClientError(reason, `${topic}:${partition}: ${message}`, { errorCode, cause });
+      results.push({ topic, partition, error });
+    }
   }
+  return results;
+}
+
+async function sendReassignments(
+  admin: Admin,
+  reassignments: readonly PartitionReassignment[],
+  allowReplicationFactorChange: boolean,
+  throttleBytesPerSecond: number,
+): Promise<ReassignmentResult[]> {
+  const topics = [...Map.groupBy(reassignments, ({ topic }) => topic)];
+  const request = {
+    timeoutMs: TIMEOUT_MS,
+    throttleBytesPerSecond,
+    topics: topics.map(([name, partitions]) => ({
+      name,
+      partitions: partitions.map(({ partition, replicas }) => ({
+        partitionIndex: partition,
+        replicas: replicas && [...replicas],
+      })),
+    })),
+  };
+  const { responses, acceptedThrottle } = await admin.requestController(
+    ALTER_REASSIGNMENTS,
+    (version) => ({
+      ...request,
+      allowReplicationFactorChange: allowReplicationFactorChange || version < 1,
+    }),
+    ({ errorCode, errorMessage }) =>
+      errorCode === ErrorCode.NONE ? null : responseError('reassign partitions', errorCode, errorMessage),
+  );
+  const results: ReassignmentResult[] = [];
+  const isThrottleIgnored = throttleBytesPerSecond > 0 && !acceptedThrottle;
+  for (const { name: topic, partitions } of responses)
+    for (const { partitionIndex: partition, errorCode, errorMessage } of partitions) {
+      const succeeded = errorCode === ErrorCode.NONE;
+      const error = succeeded
+        ? null
+        : responseError(`reassign ${topic}:${partition}`, errorCode, errorMessage);
+      results.push({ topic, partition, error, ...(isThrottleIgnored && { isThrottleIgnored }) });
+    }
   return results;
 }
 

@@ -72,9 +72,7 @@ export const REPLICA_ROUTES: readonly Route[] = [
     response: PartitionResults,
     async handle({ caller, params: { topic }, body }) {
       const moves = body.partitions.map((entry) => ({ ...entry, topic }));
-      const results: Result[] = [];
-      for (const [changesFactor, group] of Map.groupBy(moves, mayChangeFactor))
-        results.push(...(await alterReassignments(caller.admin, group, changesFactor)));
+      const results = await alterReassignments(caller.admin, moves, mayChangeFactor);
       const accepted = succeededPartitions(results);
       const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
       // The replica list starts with the target, both during the reassignment and after it.
