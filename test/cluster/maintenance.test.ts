@@ -233,3 +233,14 @@ for (const [target, expected] of [
     assert.equal(await codes(cluster, node(cluster, 4).enter(BRIEF)), expected);
     assert.deepEqual([cluster.partition('t').isr, cluster.partition('t').addingReplicas], [[1, 2], [4]]);
   });
+
+test('a move that starts during the check counts', async () => {
+  const cluster = await degradedCluster();
+  assert.equal(await codes(cluster, node(cluster, 4).enter(BRIEF)), '');
+  const report = node(cluster, 4).check();
+  // The check has listed the reassignments, and is polling the quorum.
+  await cluster.runFor(100);
+  const move = { topic: 't', partition: 0, replicas: [1, 4] };
+  await cluster.wait(alterReassignments(cluster.admin, [move], true, 1000));
+  assert.equal(await codes(cluster, report), 'no_spare_replica');
+});

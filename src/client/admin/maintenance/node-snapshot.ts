@@ -83,6 +83,8 @@ export async function takeSnapshot(
     }
   }
   if (responded.length === 0) throw failure;
+  // The metadata may also include the replicas of reassignments that have started since.
+  for (const move of await listOngoingReassignments(admin)) moves.set(partitionKeyOf(move), move);
   const partitions = Array.from(merged, ([key, partition]) => ({
     ...partition,
     target: moves.get(key)?.replicas ?? partition.replicas,
