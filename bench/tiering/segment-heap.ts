@@ -122,6 +122,7 @@ function segmentAt(index: number, random: Random): RemoteSegment {
     epochs: 0,
     mayHaveAbortedTransactions: false,
     txnIndexCrc: 0,
+    endStateCrc: 0,
     customMetadata: null,
   };
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
+import { alterReassignments } from '../../src/client/admin/reassignments.ts';
 import { TXN_ENTRY_BYTES } from '../../src/log/index/transaction-index.ts';
 import { KEEP_LOCAL, range, startTiered } from './tiered-fixture.ts';
 
@@ -37,6 +38,58 @@ for (const [name, suffix, damage] of [
     assert.deepEqual(await f.consume(), range(3, 7));
     assert.ok(f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied'));
   });
+
+/** Flips a bit near the end of an index in every upload. In `leaderEpoch`, that changes a start offset. */
+function corruptIndexes(objects: Map<string, Buffer>, name: string): void {
+  for (const [key, manifest] of objects) {
+    if (!key.endsWith('manifest')) continue;
+    const { position, size } = JSON.parse(String(manifest)).segmentIndexes[name];
+    const indexes = objects.get(key.replace(/rsm-manifest$/, 'indexes')) ?? assert.fail();
+    indexes.writeUInt8(indexes.readUInt8(position + size - 2) ^ 1, position + size - 2);
+  }
+}
+
+for (const name of ['leaderEpoch', 'producerSnapshot'])
+  test(`a corrupt ${name} index is replaced before the local copies are deleted`, async () => {
+    const f = await startTiered([1, 2], KEEP_LOCAL);
+    await f.produce(5);
+    await f.cluster.runFor(3000);
+    corruptIndexes(f.store.objects, name);
+    await f.alter({ 'local.retention.bytes': '1' });
+    for (const id of [1, 2]) await f.awaitLocalStart(4, id);
+    const line = f.cluster.node(1).log.find(({ event }) => event === 'tiering.segment_recopied');
+    assert.match(JSON.stringify(line ?? null), /indexes does not match its checksum/);
+  });
+
+test('a new replica waits while the leader epochs in the store are corrupt', async () => {
+  const f = await startTiered([2]);
+  await f.produce(5);
+  await f.awaitLocalStart(4, 2);
+  await f.cluster.runFor(3000);
+  corruptIndexes(f.store.objects, 'leaderEpoch');
+  await f.cluster.wait(alterReassignments(f.cluster.admin, [{ topic: 't', partition: 0, replicas: [2, 1] }]));
+  await f.cluster.runFor(10_000);
+  assert.deepEqual(f.cluster.partition('t').isr, [2]);
+  corruptIndexes(f.store.objects, 'leaderEpoch');
+  await f.cluster.runFor(30_000);
+  assert.deepEqual(f.cluster.partition('t').isr, [2, 1]);
+  assert.deepEqual(f.log(2).tier.epochs, f.log(1).tier.epochs);
+});
+
+test('indexes that are corrupted in transit delay local retention, but are not replaced', async () => {
+  const f = await startTiered([1], KEEP_LOCAL);
+  await f.transact(2, 'abort');
+  await f.produce(4);
+  await f.cluster.runFor(3000);
+  f.store.faults.corruptionRate = 1;
+  f.store.faults.affects = ({ key }) => key.endsWith('.indexes');
+  await f.alter({ 'local.retention.bytes': '1' });
+  await f.cluster.runFor(10_000);
+  assert.equal(f.log(1).localStartOffset, 0);
+  f.store.faults.corruptionRate = 0;
+  await f.awaitLocalStart(4, 1);
+  assert.ok(!f.cluster.node(1).log.some(({ event }) => event === 'tiering.segment_recopied'));
+});
 
 for (const missingBytes of [0, 1])
   test(`a compressed upload that lacks ${missingBytes} bytes stays readable after local retention`, async () => {

@@ -1,6 +1,5 @@
 /** A segment's `.indexes` object and its JSON manifest, in the format of Aiven's plugin. */
 import { awaitResult, type Steps } from '../../base/steps.ts';
-import type { Compute } from '../../io/compute.ts';
 import { type ByteRange, MAX_GET_BYTES, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import { isTruncation, truncatedError } from '../../io/object-store-errors.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
@@ -128,33 +127,12 @@ export function* fetchManifest(store: ObjectStore, keys: SegmentKeys, sizeBytes?
   );
 }
 
-/** The CRC-32C as a signed integer, which V8 stores without boxing. */
-export function txnIndexCrcOf(compute: Compute, index: Buffer | null): number {
-  return index === null ? 0 : compute.crc32c(index, 0, index.length) | 0;
-}
-
-/**
- * Downloads and verifies the transaction index, which is empty if the segment has none.
- * @throws ObjectStoreError, RemoteFormatError
- */
-export function* fetchTransactionIndex(
-  { store, compute }: { readonly store: ObjectStore; readonly compute: Compute },
-  { txnIndexCrc }: RemoteSegment,
-  keys: SegmentKeys,
-  manifest: Manifest,
-): Steps<Buffer> {
-  yield* checkIndexRanges(store, keys, manifest);
-  const { transaction } = yield* fetchIndexes(store, keys, ['transaction'], manifest);
-  if (txnIndexCrc === 0 || txnIndexCrc === txnIndexCrcOf(compute, transaction)) return transaction;
-  throw new RemoteFormatError(`The transaction index in ${keys.indexes} does not match its checksum`);
-}
-
 /**
  * Checks that the manifest's ranges cover the `.indexes` object exactly, since they could otherwise hide
  * aborted transactions of a segment without a checksum.
  * @throws ObjectStoreError, RemoteFormatError
  */
-function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<void> {
+export function* checkIndexRanges(store: ObjectStore, keys: SegmentKeys, manifest: Manifest): Steps<void> {
   const ranges = Object.values(manifest.indexes).sort((a, b) => a.position - b.position);
   let sizeBytes = 0;
   for (const { position, lengthBytes } of ranges) {

@@ -13,6 +13,7 @@ function uploaded(...uploads: [number, number, number][]) {
     sizeBytes: 1,
     mayHaveAbortedTransactions: false,
     txnIndexCrc: 0,
+    endStateCrc: 0,
     customMetadata: null,
   };
   for (const [i, [startOffset, endOffset, epochs]] of uploads.entries()) {

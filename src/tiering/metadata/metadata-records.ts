@@ -40,6 +40,7 @@ export function segmentRecord(
     segmentSizeInBytes: segment.sizeBytes,
     txnIndexEmpty: !segment.mayHaveAbortedTransactions,
     txnIndexCrc: segment.txnIndexCrc,
+    endStateCrc: segment.endStateCrc,
   });
 }
 

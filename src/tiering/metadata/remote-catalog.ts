@@ -111,6 +111,7 @@ function segmentOf(record: ExtendedSegmentRecord): RemoteSegment {
     epochs: epochs.length === 1 ? (epochs[0]?.epoch ?? -1) : epochs.slice(),
     mayHaveAbortedTransactions: !record.txnIndexEmpty,
     txnIndexCrc: record.txnIndexCrc,
+    endStateCrc: record.endStateCrc,
     customMetadata: null,
   };
 }

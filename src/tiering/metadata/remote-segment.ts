@@ -30,8 +30,10 @@ export interface RemoteSegment {
   readonly epochs: number | readonly EpochEntry[];
   /** Kafka before 4.0 also sets this for segments without a transaction index. */
   readonly mayHaveAbortedTransactions: boolean;
-  /** See `txnIndexCrcOf`. Zero if there is no transaction index, or if Kafka uploaded the segment. */
+  /** Zero if there is no transaction index, or if Kafka uploaded the segment. */
   readonly txnIndexCrc: number;
+  /** Covers the producer snapshot and the leader epochs. Zero if Kafka uploaded the segment. */
+  readonly endStateCrc: number;
   /** The storage plugin's bytes, as Latin-1. */
   customMetadata: string | null;
 }

@@ -6,13 +6,9 @@ import type { Compute } from '../../io/compute.ts';
 import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
+import { fetchVerified } from '../layout/index-checksums.ts';
 import { type SegmentKeys, segmentKeys } from '../layout/object-keys.ts';
-import {
-  fetchIndexes,
-  fetchManifest,
-  fetchTransactionIndex,
-  type Manifest,
-} from '../layout/segment-objects.ts';
+import { checkIndexRanges, fetchIndexes, fetchManifest, type Manifest } from '../layout/segment-objects.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
 import { ChunkMap } from './chunk-map.ts';
 import { type Cacheable, type Download, DownloadCache } from './download-cache.ts';
@@ -147,7 +143,7 @@ export class IndexCache {
 
   *#load(source: SegmentSource, kind: Kind): Steps<Indexes[Kind]> {
     const { log, segment } = source;
-    const { store, keyPrefix } = this.#options;
+    const { store, compute, keyPrefix } = this.#options;
     const keys = segmentKeys(keyPrefix, log, segment);
     // A layout can outlive a manifest that has invalid index ranges and has since been restored.
     const cached = kind === 'transaction' ? null : this.peekLayout(segment);
@@ -158,8 +154,12 @@ export class IndexCache {
         (yield* this.#fetchOptional(source, keys, kind, manifest)) ?? NO_INDEX,
       );
     if (kind === 'transaction') {
-      const entries = yield* fetchTransactionIndex(this.#options, segment, keys, manifest);
-      return yield* RemoteTransactionIndex.open(segment, entries);
+      yield* checkIndexRanges(store, keys, manifest);
+      const { transaction } = yield* fetchVerified(
+        { store, compute, segment, keys, manifest },
+        'txnIndexCrc',
+      );
+      return yield* RemoteTransactionIndex.open(segment, transaction);
     }
     return yield* this.#loadLayout(source, keys, manifest);
   }

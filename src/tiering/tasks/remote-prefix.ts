@@ -2,8 +2,8 @@ import type { Steps } from '../../base/steps.ts';
 import { parseEpochCheckpoint } from '../../log/directory/checkpoint-file.ts';
 import { decodeInSteps } from '../../log/producer/producer-snapshot.ts';
 import type { LogPrefix } from '../../log/tier/log-prefix.ts';
+import { fetchVerified } from '../layout/index-checksums.ts';
 import { segmentKeys } from '../layout/object-keys.ts';
-import { fetchIndexes } from '../layout/segment-objects.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/remote-segment.ts';
 import type { TieringContext } from './tiering-context.ts';
 
@@ -15,7 +15,10 @@ export function* fetchPrefix(
   logStartOffset: number,
 ): Steps<LogPrefix> {
   const { leaderEpoch, producerSnapshot } = yield* pools.follower.run(
-    fetchIndexes(store, segmentKeys(keyPrefix, partition, segment), ['leaderEpoch', 'producerSnapshot']),
+    fetchVerified(
+      { store, compute, segment, keys: segmentKeys(keyPrefix, partition, segment) },
+      'endStateCrc',
+    ),
   );
   yield* decodeInSteps(producerSnapshot, compute, () => null);
   const epochs = parseEpochCheckpoint(leaderEpoch.toString());

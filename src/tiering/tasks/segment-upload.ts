@@ -4,8 +4,9 @@ import type { FileSlice } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { SegmentExport } from '../../log/tier/local-tier.ts';
+import { checksumOf } from '../layout/index-checksums.ts';
 import { segmentKeys } from '../layout/object-keys.ts';
-import { buildSegmentObjects, txnIndexCrcOf } from '../layout/segment-objects.ts';
+import { buildSegmentObjects } from '../layout/segment-objects.ts';
 import { type RemoteSegment, SegmentState } from '../metadata/remote-segment.ts';
 import { deleteObjects } from './remote-deleter.ts';
 import { commitState, type TieringContext } from './tiering-context.ts';
@@ -63,7 +64,8 @@ export class SegmentUpload {
       sizeBytes: source.file.lengthBytes,
       epochs: source.epochs,
       mayHaveAbortedTransactions: source.indexes.transaction !== null,
-      txnIndexCrc: txnIndexCrcOf(context.compute, source.indexes.transaction),
+      txnIndexCrc: checksumOf(context.compute, 'txnIndexCrc', source.indexes),
+      endStateCrc: checksumOf(context.compute, 'endStateCrc', source.indexes),
       customMetadata: null,
     };
     yield* commitState(context, log, [segment], SegmentState.COPY_STARTED, this.#isWanted);

@@ -179,7 +179,7 @@ export class TieredReplica {
     return 'later';
   }
 
-  /** Replaces an upload that the store has lost, or that went to another store. */
+  /** Replaces an upload that the store has lost or corrupted, or that went to another store. */
   *#copyAgain(error: MissingObjectError): Steps<void> {
     const context = this.#context;
     const log = this.#log;
@@ -197,9 +197,10 @@ export class TieredReplica {
     yield* commitState(context, log, [error.segment], SegmentState.DELETE_STARTED, isWanted);
     this.#recopiedOffset = startOffset;
     const fields = { topic: log.topic, partition: log.partition, startOffset, endOffset };
-    context.logger.warn('Copied a segment again because the store lacked it', {
+    context.logger.warn('Copied a segment again because its upload was missing or corrupt', {
       event: 'tiering.segment_recopied',
       ...fields,
+      why: error.message,
     });
   }
 

@@ -4,13 +4,9 @@ import { ObjectStoreError } from '../../io/object-store.ts';
 import { completeStore } from '../../io/object-store-steps.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { CompressedLog } from '../layout/compressed-log.ts';
+import { verifyIndexes } from '../layout/index-checksums.ts';
 import { segmentKeys } from '../layout/object-keys.ts';
-import {
-  fetchManifest,
-  fetchTransactionIndex,
-  isStoredCorruption,
-  probeObject,
-} from '../layout/segment-objects.ts';
+import { fetchManifest, isStoredCorruption, probeObject } from '../layout/segment-objects.ts';
 import { findSegment } from '../metadata/lineage.ts';
 import type { RemotePartition } from '../metadata/remote-partition.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
@@ -49,7 +45,7 @@ export function* hasAnyObject(
 
 /**
  * Returns an error if the store works but lacks the segment.
- * @param verifies whether a truncated object, or a corrupt manifest or transaction index, counts as missing
+ * @param verifies whether a truncated object, or a corrupt manifest or index, counts as missing
  * @param needsIndexes false if only the batches will be read
  */
 export function* checkObjects(
@@ -69,7 +65,7 @@ export function* checkObjects(
     if (needsIndexes)
       yield* manifest === null
         ? probeObject(store, key)
-        : fetchTransactionIndex({ store, compute }, segment, keys, manifest);
+        : verifyIndexes({ store, compute, segment, keys, manifest });
     key = keys.log;
     const compressed = manifest && (yield* CompressedLog.open(compute, key, manifest));
     yield* probeObject(store, key, Math.max(1, compressed?.objectBytes ?? manifest?.sizeBytes ?? 1));

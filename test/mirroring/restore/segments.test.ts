@@ -39,6 +39,7 @@ function upload(f: BucketFixture, log: string, startOffset: number, topicId = ID
     epochs: changes(own),
     mayHaveAbortedTransactions: false,
     txnIndexCrc: 0,
+    endStateCrc: 0,
     customMetadata: null,
   };
   const leaderEpoch = Buffer.from(formatEpochCheckpoint(changes(all)));

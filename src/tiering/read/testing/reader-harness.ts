@@ -20,8 +20,9 @@ import { type BatchInput, buildBatch } from '../../../records/builder.ts';
 import { writeInt64 } from '../../../records/int64.ts';
 import { readLegacyEntry } from '../../../records/legacy.ts';
 import type { RemoteQuery, RemoteRecords, TimestampQuery } from '../../../replication/remote-reads.ts';
+import { checksumOf } from '../../layout/index-checksums.ts';
 import { type SegmentKeys, segmentKeys } from '../../layout/object-keys.ts';
-import { buildSegmentObjects, txnIndexCrcOf } from '../../layout/segment-objects.ts';
+import { buildSegmentObjects } from '../../layout/segment-objects.ts';
 import { RemotePartition } from '../../metadata/remote-partition.ts';
 import type { RemoteSegment } from '../../metadata/remote-segment.ts';
 import { TieringCounters } from '../../tiering-status.ts';
@@ -153,7 +154,7 @@ export class ReaderHarness {
       ...totals,
       endOffset: endOffset ?? totals.endOffset,
       mayHaveAbortedTransactions: aborted.length > 0,
-      txnIndexCrc: txnIndexCrcOf(this.compute, transaction),
+      txnIndexCrc: checksumOf(this.compute, 'txnIndexCrc', { transaction }),
     });
     const indexes = {
       offset: hasIndex ? offset : EMPTY,
@@ -209,6 +210,7 @@ export class ReaderHarness {
       epochs: 0,
       mayHaveAbortedTransactions: true,
       txnIndexCrc: 0,
+      endStateCrc: 0,
       customMetadata: null,
       ...fields,
     };
