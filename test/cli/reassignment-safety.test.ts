@@ -102,3 +102,14 @@ test('reassign fails if the reassignment it is waiting for is canceled', async (
   assert.match(stderr, /the reassignment of orders:0 was canceled or replaced/);
   assert.equal(code, 1);
 });
+
+test('reassign prints only the moves that the controller accepted', async (t) => {
+  const { cli } = await start(t);
+  await cli.text(['topics', 'create', 'logs', '-p', '1', '-r', '1']);
+  await cli.text(['policies', 'set', 'small', 'topics=orders', 'replication.factor.max=1']);
+  const { code, stdout, stderr } = await cli.call(['topics', 'reassign', 'orders', 'logs', '-r', '2']);
+  assert.equal(code, 1);
+  assert.match(stderr, /reassign orders:0: POLICY_VIOLATION/);
+  assert.match(stdout, /^TOPIC .*\nlogs +0 +\d,\d\n$/);
+  assert.equal((await cli.call(['topics', 'reassign', 'orders', '-r', '2', '--json'])).stdout, '[]\n');
+});

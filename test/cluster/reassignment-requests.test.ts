@@ -8,12 +8,18 @@ import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const move = (partition: number) => ({ topic: 't', partition, replicas: [2] });
 
-for (const [cause, plan, mayChangeFactor] of [
-  ['its size', Array.from({ length: 2001 }, (_, i) => move(i)), true],
+for (const [cause, plan, mayChangeFactor, outcomes] of [
+  [
+    'its size',
+    Array.from({ length: 2001 }, (_, i) => move(i)),
+    true,
+    [/t:1000.* more may have taken effect$/, /t:2000 was not sent$/],
+  ],
   [
     'a replication factor change',
     [move(0), move(1)],
     ({ partition }: { partition: number }) => partition > 0,
+    [/t:1 may have taken effect$/],
   ],
 ] as const)
   test(`a plan that is split for ${cause} reports the moves that started before a request failed`, async () => {
@@ -26,7 +32,11 @@ for (const [cause, plan, mayChangeFactor] of [
     assert.equal(results.length, plan.length);
     assert.deepEqual(results[0], { topic: 't', partition: 0, error: null });
     assert.equal(results.at(-1)?.error?.reason, 'CLOSED');
-    assert.match(results.at(-1)?.error?.message ?? '', new RegExp(`t:${plan.length - 1}\\b`));
+    const errors = [...new Set(results.map(({ error }) => error))].filter(
+      (error) => error?.reason === 'CLOSED',
+    );
+    assert.equal(errors.length, outcomes.length);
+    for (const [i, outcome] of outcomes.entries()) assert.match(errors[i]?.message ?? '', outcome);
     await cluster.runFor(3000);
     assert.deepEqual(cluster.partition('t').replicas, [2]);
     await assert.rejects(cluster.wait(alterReassignments(admin, plan, mayChangeFactor)), ClientError);

@@ -113,7 +113,7 @@ async function balance(
   if (flags.dryRun === true) return null;
   const question = `Reassign ${pluralize(plan.length, 'partition')} and copy ${report.formatCopies()}`;
   if (plan.length > 0 && !(await confirm(flags, question))) return null;
-  const outcome = await executePlan(session, plan, {
+  const { outcome } = await executePlan(session, plan, {
     bytesPerSecond,
     wait: flags.wait !== false,
     earlier,

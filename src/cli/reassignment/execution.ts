@@ -51,7 +51,7 @@ export async function executePlan(
   session: Session,
   plan: readonly PartitionPlacement[],
   options: ExecutionOptions,
-): Promise<Outcome> {
+): Promise<{ readonly outcome: Outcome; readonly accepted: readonly PartitionPlacement[] }> {
   const { bytesPerSecond, wait, earlier, allowReplicationFactorChange } = options;
   const journal = await ThrottleJournal.open(session);
   const submitted = await submitAndReport(session, () =>
@@ -59,19 +59,17 @@ export async function executePlan(
       ? alterReassignments(session.admin, plan, allowReplicationFactorChange)
       : submitThrottled(session, journal, { ...options, plan, bytesPerSecond }),
   );
-  const accepted = new Set(submitted.map(partitionKeyOf));
-  if (accepted.size === plan.length) await options.onAccepted?.();
-  const inProgress = [
-    ...earlier.filter((entry) => !accepted.has(partitionKeyOf(entry))),
-    ...plan.filter((entry) => accepted.has(partitionKeyOf(entry))),
-  ];
+  const acceptedKeys = new Set(submitted.map(partitionKeyOf));
+  const accepted = plan.filter((entry) => acceptedKeys.has(partitionKeyOf(entry)));
+  if (acceptedKeys.size === plan.length) await options.onAccepted?.();
+  const inProgress = [...earlier.filter((entry) => !acceptedKeys.has(partitionKeyOf(entry))), ...accepted];
   const isComplete = wait && (await waitForReassignments(session, inProgress, options));
   // An earlier command may have left a throttle, even if its journal is lost.
   if (journal.read().length > 0 || earlier.length > 0) await revertThrottleIfIdle(session, journal);
-  if (!isComplete) return wait ? 'interrupted' : 'started';
+  if (!isComplete) return { outcome: wait ? 'interrupted' : 'started', accepted };
   await verifyReassignments(session, inProgress);
   await electPreferredLeaders(session, inProgress);
-  return accepted.size === plan.length ? 'complete' : 'rejected';
+  return { outcome: acceptedKeys.size === plan.length ? 'complete' : 'rejected', accepted };
 }
 
 /** Returns a warning for each broker that is down while reassignments wait for it. */
@@ -105,7 +103,7 @@ export async function submitAndReport(
 ): Promise<TopicPartition[]> {
   const before = (await describeBalancer(session.admin))?.draining ?? [];
   const results = await submit();
-  for (const { error } of results) if (error !== null) session.fail(error);
+  for (const error of new Set(results.map((result) => result.error))) if (error !== null) session.fail(error);
   const after = before.length === 0 ? null : await describeBalancer(session.admin);
   for (const { id } of before)
     if (after?.draining.every((drain) => drain.id !== id))

@@ -62,7 +62,7 @@ export async function submitThrottled(
   );
   const resubmitted = await alterReassignments(admin, running, false, bytesPerSecond);
   const results = await alterReassignments(admin, plan, allowReplicationFactorChange, bytesPerSecond);
-  for (const { error } of resubmitted)
+  for (const error of new Set(resubmitted.map((result) => result.error)))
     if (error !== null) session.note(`Warning: Cannot throttle a running reassignment (${error.message}).`);
   if (![...resubmitted, ...results].some(({ isThrottleIgnored }) => isThrottleIgnored)) return results;
   // The controller or the forwarding broker has changed since the balancer was described.

@@ -147,13 +147,14 @@ async function executeReassignment(
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
   const plan = file?.placements ?? (await buildPlan(session, selected, flags));
   await warnAboutRisks(session, { kind: 'reassign', placements: plan });
+  let moves: readonly PartitionPlacement[] = plan;
   if (flags.dryRun !== true) {
     const earlier = (await selectedReassignments(session.admin, selected)).filter(
       ({ topic }) => flags.internal !== true || INTERNAL_REPLICATION_FACTORS.has(topic),
     );
     // Set the directories first, so that new replicas are created in them and need no second copy.
     await moveToLogDirs(session, file?.logDirs ?? []);
-    const outcome = await executePlan(session, plan, {
+    const { outcome, accepted } = await executePlan(session, plan, {
       bytesPerSecond,
       wait: flags.wait !== false,
       earlier,
@@ -161,8 +162,9 @@ async function executeReassignment(
         flags.replicationFactor !== undefined || flags.internal === true || plan === file?.placements,
     });
     if (outcome === 'interrupted') return;
+    moves = accepted;
   }
-  if (session.json) return session.out(JSON.stringify(plan, null, 2));
+  if (session.json) return session.out(JSON.stringify(moves, null, 2));
   if (plan.length === 0) {
     const inProgress = (await selectedReassignments(session.admin, selected)).length;
     if (inProgress === 0) return session.note('No reassignment needed.');
@@ -171,7 +173,8 @@ async function executeReassignment(
         'for details.',
     );
   }
-  const rows = plan.map(({ topic, partition, replicas }) => [topic, String(partition), replicas.join()]);
+  if (moves.length === 0) return undefined;
+  const rows = moves.map(({ topic, partition, replicas }) => [topic, String(partition), replicas.join()]);
   for (const line of formatTable(['TOPIC', 'PARTITION', 'REPLICAS'], rows)) session.out(line);
   return undefined;
 }

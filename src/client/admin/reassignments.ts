@@ -3,6 +3,7 @@ import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { ClientError, responseError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
+import { formatSomePartitions } from '../format-partitions.ts';
 import {
   BalancerStatusRequest,
   BalancerStatusResponse,
@@ -61,22 +62,33 @@ export async function alterReassignments<Entry extends PartitionReassignment>(
       : Map.groupBy(reassignments, allowReplicationFactorChange);
   const results: ReassignmentResult[] = [];
   let sentCount = 0;
-  try {
-    for (const [isAllowed, group] of groups)
-      for (let start = 0; start < group.length; start += MAX_REQUEST_PARTITIONS) {
-        const entries = group.slice(start, start + MAX_REQUEST_PARTITIONS);
+  for (const [isAllowed, group] of groups)
+    for (let start = 0; start < group.length; start += MAX_REQUEST_PARTITIONS) {
+      const entries = group.slice(start, start + MAX_REQUEST_PARTITIONS);
+      sentCount += entries.length;
+      try {
         results.push(...(await sendReassignments(admin, entries, isAllowed, throttleBytesPerSecond)));
-        sentCount += entries.length;
+      } catch (error) {
+        if (results.length === 0 || !(error instanceof ClientError)) throw error;
+        const unsent = [...groups.values()].flat().slice(sentCount);
+        return results.concat(
+          failAll(entries, 'may have taken effect', error),
+          failAll(unsent, 'was not sent', error),
+        );
       }
-  } catch (cause) {
-    if (sentCount === 0 || !(cause instanceof ClientError)) throw cause;
-    const { reason, errorCode, message } = cause;
-    for (const { topic, partition } of [...groups.values()].flat().slice(sentCount)) {
-      const error = new ClientError(reason, `${topic}:${partition}: ${message}`, { errorCode, cause });
-      results.push({ topic, partition, error });
     }
-  }
   return results;
+}
+
+/** The results share one error, so that it can be reported once. */
+function failAll(
+  entries: readonly TopicPartition[],
+  outcome: string,
+  cause: ClientError,
+): ReassignmentResult[] {
+  const message = `${cause.message}; the request for ${formatSomePartitions(entries)} ${outcome}`;
+  const error = new ClientError(cause.reason, message, { errorCode: cause.errorCode, cause });
+  return entries.map(({ topic, partition }) => ({ topic, partition, error }));
 }
 
 async function sendReassignments(
