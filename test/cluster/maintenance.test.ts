@@ -14,7 +14,7 @@ import {
 } from '../../src/protocol/messages/controller-registration.ts';
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import { alterReassignments } from '../../src/client/admin/reassignments.ts';
+import { alterReassignments, LIST_REASSIGNMENTS } from '../../src/client/admin/reassignments.ts';
 
 const SETTINGS = { 'min.insync.replicas': '2' };
 const STRIPED = [
@@ -244,3 +244,48 @@ test('a move that starts during the check counts', async () => {
   await cluster.wait(alterReassignments(cluster.admin, [move], true, 1000));
   assert.equal(await codes(cluster, report), 'no_spare_replica');
 });
+
+/**
+ * Checks node 1, and reassigns `t` after the check has read the brokers' metadata.
+ * @param includeSettled false to get the listing of Kafka's controller
+ */
+function checkWithLateChange(cluster: VirtualBrokers, replicas: number[] | null, includeSettled: boolean) {
+  const admin = new Admin(cluster.clientPorts, cluster.clientOptions);
+  const send = admin.requestController.bind(admin);
+  let listings = 0;
+  admin.requestController = async (call, buildRequest, errorOf) => {
+    if (call.name !== LIST_REASSIGNMENTS.name || ++listings !== 2)
+      return await send(call, buildRequest, errorOf);
+    const [result] = await alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas }]);
+    assert.equal(result?.error, null);
+    return await send(call, (version) => ({ ...buildRequest(version), includeSettled }), errorOf);
+  };
+  const client = { admin, clock: cluster.clock, bootstrapsFromControllers: false };
+  return codes(cluster, new NodeMaintenance(client, 1).check());
+}
+
+test('a move that starts and completes during the check counts', async () => {
+  const cluster = await VirtualBrokers.start(SETTINGS);
+  await cluster.createTopic('t', [[2, 1, 3]]);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+  assert.equal(await checkWithLateChange(cluster, [2, 1], true), 'no_spare_replica');
+});
+
+for (const [includeSettled, expected] of [
+  [true, 'no_spare_replica'],
+  [false, 'check_failed'],
+] as const)
+  test(`a cancellation that removes the spare replica during the check causes ${expected}`, async () => {
+    const cluster = await VirtualBrokers.startWith({
+      brokers: [1, 2, 3, 4],
+      controllers: [9],
+      settings: SETTINGS,
+    });
+    await cluster.createTopic('t', [[2, 1]]);
+    await cluster.stopNode(4);
+    await cluster.wait(
+      alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas: [2, 1, 3, 4] }]),
+    );
+    assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+    assert.equal(await checkWithLateChange(cluster, null, includeSettled), expected);
+  });

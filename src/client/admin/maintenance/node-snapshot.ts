@@ -12,7 +12,7 @@ import type { Admin } from '../admin.ts';
 import { type BrokerDescription, describeLogDirs } from '../cluster-description.ts';
 import { ResourceType } from '../configs.ts';
 import { describeQuorum, isSilent, leaderTimeMs, type QuorumReplica } from '../quorum-admin.ts';
-import { listOngoingReassignments } from '../reassignments.ts';
+import { listAssignments, listOngoingReassignments } from '../reassignments.ts';
 import { sleep } from '../../../io/sleep.ts';
 
 /** Running nodes fetch metadata at least every 500 ms. */
@@ -41,8 +41,8 @@ interface ReportedPartition {
 }
 
 export interface HostedPartition extends ReportedPartition {
-  /** The replicas once a running reassignment completes. */
-  readonly target: readonly number[];
+  /** The replicas once a running reassignment completes. Null if one has ended with an unknown result. */
+  readonly target: readonly number[] | null;
   readonly adding: readonly number[];
 }
 
@@ -67,7 +67,7 @@ export async function takeSnapshot(
   const { admin } = client;
   if (brokerIds.length === 0) return { ...(await observeQuorum(client)), unresponsive: [], partitions: [] };
   // Listed first, so that the brokers' metadata shows the result of every earlier reassignment.
-  const moves = new Map((await listOngoingReassignments(admin)).map((move) => [partitionKeyOf(move), move]));
+  const wasMoving = new Set((await listOngoingReassignments(admin)).map(partitionKeyOf));
   const quorum = await observeQuorum(client);
   const unfenced = brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
   const merged = new Map<string, ReportedPartition>();
@@ -83,17 +83,20 @@ export async function takeSnapshot(
     }
   }
   if (responded.length === 0) throw failure;
-  // The metadata may also include the replicas of reassignments that have started since.
-  for (const move of await listOngoingReassignments(admin)) moves.set(partitionKeyOf(move), move);
-  const partitions = Array.from(merged, ([key, partition]) => ({
-    ...partition,
-    target: moves.get(key)?.replicas ?? partition.replicas,
-    adding: moves.get(key)?.adding ?? [],
-    isr: partition.isr.filter((id) => responded.includes(id)),
-  }));
+  const reported = [...merged.values()];
   // A stopped broker cannot list its logs, but the other replicas can.
   const isRunning = brokerIds.every((id) => responded.includes(id));
-  await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, partitions);
+  await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, reported);
+  // Reassignments may have started, completed or been canceled since. Kafka lists only the running ones.
+  const latest = new Map(
+    (await listAssignments(admin, reported)).map((entry) => [partitionKeyOf(entry), entry]),
+  );
+  const partitions = Array.from(merged, ([key, partition]) => ({
+    ...partition,
+    target: latest.get(key)?.replicas ?? (wasMoving.has(key) ? null : partition.replicas),
+    adding: latest.get(key)?.adding ?? [],
+    isr: partition.isr.filter((id) => responded.includes(id)),
+  }));
   return { ...quorum, unresponsive: unfenced.filter((id) => !responded.includes(id)), partitions };
 }
 
@@ -189,7 +192,7 @@ function merge(merged: Map<string, ReportedPartition>, seen: ReportedPartition):
 async function rejectHiddenTopics(
   admin: Admin,
   sources: readonly number[],
-  visible: readonly HostedPartition[],
+  visible: readonly ReportedPartition[],
 ): Promise<void> {
   const others = new Set<string>();
   for (const id of sources)

@@ -59,8 +59,8 @@ export function replicationObstacles(
     ),
   );
   const lagging = new Set(
-    atRisk.flatMap(({ replicas, isr }) =>
-      replicas.filter((id) => !isr.includes(id) && !brokerIds.includes(id)),
+    atRisk.flatMap(({ replicas, target, isr }) =>
+      [...replicas, ...(target ?? [])].filter((id) => !isr.includes(id) && !brokerIds.includes(id)),
     ),
   );
   const obstacles = partitionObstacle(
@@ -77,7 +77,8 @@ export function replicationObstacles(
     });
   for (const id of brokerIds.filter((each) => unresponsive.includes(each)))
     obstacles.push({ code: 'check_failed', message: `broker ${id} is unreachable or has stale metadata` });
-  return obstacles;
+  const changed = partitions.filter(({ target }) => target === null);
+  return [...obstacles, ...partitionObstacle('check_failed', 'changed during the check', changed)];
 }
 
 export function leadershipObstacles(
@@ -130,8 +131,9 @@ function statesOf(
   { replicas, isr, target, adding }: HostedPartition,
   brokerIds: readonly number[],
 ): Pick<HostedPartition, 'replicas' | 'isr'>[] {
+  if (!target?.some((id) => brokerIds.includes(id))) return [{ replicas, isr }];
   const completed = { replicas: target, isr: target.filter((id) => isr.includes(id) || adding.includes(id)) };
-  return [{ replicas, isr }, ...(target.some((id) => brokerIds.includes(id)) ? [completed] : [])];
+  return [{ replicas, isr }, completed];
 }
 
 function partitionObstacle(
