@@ -1,8 +1,13 @@
 // Tests that `topics reassign` and `cluster unregister` do exactly what they report.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { executePlan } from '../../src/cli/reassignment/execution.ts';
+import type { Session } from '../../src/cli/session.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
+import { nodeSecrets } from '../../src/io/node/node-secrets.ts';
 import { Cli } from '../harness/clients/cli.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 
 const LEADER_RATE = 'leader.replication.throttled.rate';
@@ -112,4 +117,30 @@ test('reassign prints only the moves that the controller accepted', async (t) =>
   assert.match(stderr, /reassign orders:0: POLICY_VIOLATION/);
   assert.match(stdout, /^TOPIC .*\nlogs +0 +\d,\d\n$/);
   assert.equal((await cli.call(['topics', 'reassign', 'orders', '-r', '2', '--json'])).stdout, '[]\n');
+});
+
+test('a partly rejected plan does not count as started', async (t) => {
+  const { cluster } = await start(t);
+  const { ports, close } = realPorts();
+  const clientOptions = { bootstrap: cluster.bootstrapServers.split(','), timeoutMs: 30_000 };
+  const admin = new Admin(ports, clientOptions);
+  t.after(() => admin.close());
+  t.after(close);
+  const errors: string[] = [];
+  const session: Session = {
+    admin,
+    ports: { ...ports, secrets: nodeSecrets, openObjectStore: () => assert.fail() },
+    clientOptions,
+    timeoutMs: clientOptions.timeoutMs,
+    bootstrapsFromControllers: false,
+    json: false,
+    out: assert.fail,
+    note: assert.fail,
+    fail: ({ message }) => errors.push(message),
+    hasFailed: () => errors.length > 0,
+  };
+  const plan = ['orders', 'deleted'].map((topic) => ({ topic, partition: 0, replicas: [2] }));
+  const options = { bytesPerSecond: null, wait: false, allowReplicationFactorChange: false, earlier: [] };
+  assert.deepEqual(await executePlan(session, plan, options), { outcome: 'rejected', accepted: [plan[0]] });
+  assert.match(errors.join(), /^reassign deleted:0: UNKNOWN_TOPIC_OR_PARTITION/);
 });

@@ -113,7 +113,7 @@ async function balance(
   if (flags.dryRun === true) return null;
   const question = `Reassign ${pluralize(plan.length, 'partition')} and copy ${report.formatCopies()}`;
   if (plan.length > 0 && !(await confirm(flags, question))) return null;
-  const { outcome } = await executePlan(session, plan, {
+  const { outcome, accepted } = await executePlan(session, plan, {
     bytesPerSecond,
     wait: flags.wait !== false,
     earlier,
@@ -125,6 +125,11 @@ async function balance(
   if (outcome === 'interrupted')
     session.fail(new BrokerError('INTERRUPTED', 'interrupted; run this command again to resume'));
   if (outcome === 'started') session.note('Run this command again to wait for the reassignment and finish.');
+  if (outcome === 'rejected')
+    session.note(
+      `The controller confirmed ${accepted.length} of ${pluralize(plan.length, 'reassignment')}. Run this ` +
+        'command again to retry the others.',
+    );
   if (outcome !== 'complete') return null;
   const moved = [...earlier, ...plan];
   await electRemainingLeaders(session, moved);

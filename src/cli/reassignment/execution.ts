@@ -40,7 +40,7 @@ export interface ExecutionOptions {
   readonly onPoll?: (remaining: number) => Promise<void>;
 }
 
-/** `rejected` means that the controller rejected some partitions, which has been reported. */
+/** `rejected` means that some partitions were rejected or their request failed, which has been reported. */
 export type Outcome = 'started' | 'interrupted' | 'rejected' | 'complete';
 
 /**
@@ -61,15 +61,17 @@ export async function executePlan(
   );
   const acceptedKeys = new Set(submitted.map(partitionKeyOf));
   const accepted = plan.filter((entry) => acceptedKeys.has(partitionKeyOf(entry)));
-  if (acceptedKeys.size === plan.length) await options.onAccepted?.();
+  const isAccepted = acceptedKeys.size === plan.length;
+  if (isAccepted) await options.onAccepted?.();
   const inProgress = [...earlier.filter((entry) => !acceptedKeys.has(partitionKeyOf(entry))), ...accepted];
   const isComplete = wait && (await waitForReassignments(session, inProgress, options));
   // An earlier command may have left a throttle, even if its journal is lost.
   if (journal.read().length > 0 || earlier.length > 0) await revertThrottleIfIdle(session, journal);
-  if (!isComplete) return { outcome: wait ? 'interrupted' : 'started', accepted };
+  if (!wait) return { outcome: isAccepted ? 'started' : 'rejected', accepted };
+  if (!isComplete) return { outcome: 'interrupted', accepted };
   await verifyReassignments(session, inProgress);
   await electPreferredLeaders(session, inProgress);
-  return { outcome: acceptedKeys.size === plan.length ? 'complete' : 'rejected', accepted };
+  return { outcome: isAccepted ? 'complete' : 'rejected', accepted };
 }
 
 /** Returns a warning for each broker that is down while reassignments wait for it. */

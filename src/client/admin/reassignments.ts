@@ -48,7 +48,8 @@ export interface OngoingReassignment extends TopicPartition {
  * Starts or cancels partition reassignments (KIP-455).
  * @param allowReplicationFactorChange has no effect on brokers that predate KIP-860
  * @param throttleBytesPerSecond if positive, the controller throttles the reassignments until they end
- * @throws ClientError if the first request fails. A later failure is the result of all remaining partitions.
+ * @throws ClientError if the first request fails. If a later one fails, the results report that error for
+ * its partitions and for those not yet sent.
  */
 export async function alterReassignments<Entry extends PartitionReassignment>(
   admin: Admin,
