@@ -17,7 +17,7 @@ const COVERED = {
 type Checksum = keyof typeof COVERED;
 type Covered<C extends Checksum> = (typeof COVERED)[C][number];
 
-export interface StoredSegment {
+export interface IndexSource {
   readonly store: ObjectStore;
   readonly compute: Compute;
   readonly segment: RemoteSegment;
@@ -45,7 +45,7 @@ export function checksumOf<C extends Checksum>(
  * @throws ObjectStoreError, RemoteFormatError
  */
 export function* fetchVerified<C extends Checksum>(
-  { store, compute, segment, keys, manifest }: StoredSegment,
+  { store, compute, segment, keys, manifest }: IndexSource,
   checksum: C,
 ): Steps<Record<Covered<C>, Buffer>> {
   const names: readonly Covered<C>[] = COVERED[checksum];
@@ -57,8 +57,8 @@ export function* fetchVerified<C extends Checksum>(
 }
 
 /** @throws ObjectStoreError, RemoteFormatError */
-export function* verifyIndexes(stored: Required<StoredSegment>): Steps<void> {
-  yield* checkIndexRanges(stored.store, stored.keys, stored.manifest);
+export function* verifyIndexes(source: Required<IndexSource>): Steps<void> {
+  yield* checkIndexRanges(source.store, source.keys, source.manifest);
   for (const checksum of Object.keys(COVERED) as Checksum[])
-    if (stored.segment[checksum] !== 0) yield* fetchVerified(stored, checksum);
+    if (source.segment[checksum] !== 0) yield* fetchVerified(source, checksum);
 }

@@ -73,7 +73,7 @@ function* firstUnaffectedOffset(
 function* confirmObjects(context: TieringContext, log: PartitionLog, endOffset: number): Steps<void> {
   const remote = context.catalog.getOrAdd(log);
   for (const segment of segmentsFrom(remote, log, log.localStartOffset)) {
-    const failure = yield* checkObjects(context, remote, segment, { verifies: true });
+    const failure = yield* checkObjects(context, remote, segment, { detectsCorruption: true });
     if (failure !== null) throw failure;
     if (segment.endOffset >= endOffset) return;
   }

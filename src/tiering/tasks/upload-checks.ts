@@ -45,20 +45,22 @@ export function* hasAnyObject(
 
 /**
  * Returns an error if the store works but lacks the segment.
- * @param verifies whether a truncated object, or a corrupt manifest or index, counts as missing
+ * @param detectsCorruption whether a truncated object, or a corrupt manifest or index, counts as missing
  * @param needsIndexes false if only the batches will be read
  */
 export function* checkObjects(
   { store, keyPrefix, compute }: TieringContext,
   remote: RemotePartition,
   segment: RemoteSegment,
-  { verifies = false, needsIndexes = true } = {},
+  { detectsCorruption = false, needsIndexes = true } = {},
 ): Steps<TieringError | null> {
   const keys = segmentKeys(keyPrefix, remote, segment);
   let key = keys.manifest;
   try {
     const manifest =
-      verifies && segment.sizeBytes > 0 ? yield* fetchManifest(store, keys, segment.sizeBytes) : null;
+      detectsCorruption && segment.sizeBytes > 0
+        ? yield* fetchManifest(store, keys, segment.sizeBytes)
+        : null;
     if (manifest === null) yield* probeObject(store, key);
     if (segment.sizeBytes === 0) return null;
     key = keys.indexes;
@@ -71,7 +73,7 @@ export function* checkObjects(
     yield* probeObject(store, key, Math.max(1, compressed?.objectBytes ?? manifest?.sizeBytes ?? 1));
     return null;
   } catch (error) {
-    const isCorrupt = verifies && isStoredCorruption(error);
+    const isCorrupt = detectsCorruption && isStoredCorruption(error);
     if (!isCorrupt && !(error instanceof ObjectStoreError && error.code === 'not-found')) throw error;
     if (!remote.isFinished(segment)) return new TieringError('canceled', `${key} has been deleted`);
     return new MissingObjectError(segment, isCorrupt ? (error as Error).message : missingMessage(key));
