@@ -128,7 +128,7 @@ async function balance(
   if (outcome === 'rejected')
     session.note(
       `The controller confirmed ${accepted.length} of ${pluralize(plan.length, 'reassignment')}. Run this ` +
-        'command again to retry the others.',
+        `command again to retry the others${leaving.length > 0 ? '; until then, new topics may use the leaving brokers' : ''}.`,
     );
   if (outcome !== 'complete') return null;
   const moved = [...earlier, ...plan];
