@@ -12,6 +12,7 @@ import {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
 } from '../../src/protocol/messages/controller-registration.ts';
+import { sleep } from '../../src/io/sleep.ts';
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { alterReassignments, LIST_REASSIGNMENTS } from '../../src/client/admin/reassignments.ts';
@@ -246,46 +247,90 @@ test('a move that starts during the check counts', async () => {
 });
 
 /**
- * Checks node 1, and reassigns `t` after the check has read the brokers' metadata.
+ * Returns a node whose checks call `change` each time they have read the brokers' metadata.
  * @param includeSettled false to get the listing of Kafka's controller
  */
-function checkWithLateChange(cluster: VirtualBrokers, replicas: number[] | null, includeSettled: boolean) {
+function racingNode(
+  cluster: VirtualBrokers,
+  id: number,
+  change: (count: number) => unknown,
+  includeSettled = true,
+) {
   const admin = new Admin(cluster.clientPorts, cluster.clientOptions);
   const send = admin.requestController.bind(admin);
-  let listings = 0;
+  let count = 0;
   admin.requestController = async (call, buildRequest, errorOf) => {
-    if (call.name !== LIST_REASSIGNMENTS.name || ++listings !== 2)
-      return await send(call, buildRequest, errorOf);
-    const [result] = await alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas }]);
-    assert.equal(result?.error, null);
+    if (call.name !== LIST_REASSIGNMENTS.name) return await send(call, buildRequest, errorOf);
+    if ((buildRequest(0) as { topics: unknown }).topics !== null) await change(count++);
     return await send(call, (version) => ({ ...buildRequest(version), includeSettled }), errorOf);
   };
-  const client = { admin, clock: cluster.clock, bootstrapsFromControllers: false };
-  return codes(cluster, new NodeMaintenance(client, 1).check());
+  return new NodeMaintenance({ admin, clock: cluster.clock, bootstrapsFromControllers: false }, id);
+}
+
+async function reassign(cluster: VirtualBrokers, replicas: number[] | null, partition = 0) {
+  const [result] = await alterReassignments(cluster.admin, [{ topic: 't', partition, replicas }]);
+  assert.equal(result?.error, null);
+}
+
+/** Starts five brokers, creates `t`, and stops broker 5 so that moves to it wait. */
+async function clusterWith(assignments: number[][]) {
+  const cluster = await VirtualBrokers.startWith({
+    brokers: [1, 2, 3, 4, 5],
+    controllers: [9],
+    settings: SETTINGS,
+  });
+  await cluster.createTopic('t', assignments);
+  await cluster.stopNode(5);
+  return cluster;
 }
 
 test('a move that starts and completes during the check counts', async () => {
-  const cluster = await VirtualBrokers.start(SETTINGS);
-  await cluster.createTopic('t', [[2, 1, 3]]);
+  const cluster = await clusterWith([[2, 1, 3]]);
   assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
-  assert.equal(await checkWithLateChange(cluster, [2, 1], true), 'no_spare_replica');
+  const racing = racingNode(cluster, 1, () => reassign(cluster, [2, 1]));
+  assert.equal(await codes(cluster, racing.check()), 'no_spare_replica');
 });
 
-for (const [includeSettled, expected] of [
-  [true, 'no_spare_replica'],
-  [false, 'check_failed'],
-] as const)
-  test(`a cancellation that removes the spare replica during the check causes ${expected}`, async () => {
-    const cluster = await VirtualBrokers.startWith({
-      brokers: [1, 2, 3, 4],
-      controllers: [9],
-      settings: SETTINGS,
-    });
-    await cluster.createTopic('t', [[2, 1]]);
-    await cluster.stopNode(4);
-    await cluster.wait(
-      alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas: [2, 1, 3, 4] }]),
-    );
+for (const [controller, includeSettled] of [
+  ['Odradek', true],
+  ['Kafka', false],
+] as const) {
+  test(`a cancellation during the check counts, with ${controller}'s listing`, async () => {
+    const cluster = await clusterWith([[2, 1]]);
+    await cluster.wait(reassign(cluster, [2, 1, 3, 5]));
     assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
-    assert.equal(await checkWithLateChange(cluster, null, includeSettled), expected);
+    const racing = racingNode(cluster, 1, (count) => count === 0 && reassign(cluster, null), includeSettled);
+    assert.equal(await codes(cluster, racing.check()), 'no_spare_replica');
   });
+
+  test(`moves that keep completing do not delay maintenance, with ${controller}'s listing`, async () => {
+    const cluster = await clusterWith(Array.from({ length: 10 }, () => [2, 1, 3]));
+    for (let i = 0; i < 10; i++) await cluster.wait(reassign(cluster, [2, 1, 5], i));
+    let next = 0;
+    const completeMove = async () => {
+      const partition = next++;
+      await reassign(cluster, [2, 1, 4], partition);
+      while (cluster.partition('t', partition).replicas.length > 3) await sleep(cluster.clock, 100);
+    };
+    const racing = racingNode(cluster, 1, completeMove, includeSettled);
+    assert.equal(await codes(cluster, racing.enter({ waitMs: 0 })), '');
+    assert.equal(await codes(cluster, racing.leave({ waitMs: 0 })), '');
+  });
+}
+
+test('a partition that never stops changing fails the check', async () => {
+  const cluster = await clusterWith([[2, 1, 3]]);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+  const racing = racingNode(cluster, 1, (count) => reassign(cluster, count % 2 === 0 ? [2, 1, 5] : null));
+  assert.equal(await codes(cluster, racing.check()), 'check_failed');
+  assert.equal(await codes(cluster, racing.leave({ waitMs: 0 })), 'check_failed');
+});
+
+test('a new replica that has lost power does not count, although it is still in the ISR', async () => {
+  const cluster = await clusterWith([[2, 1, 3]]);
+  await cluster.wait(reassign(cluster, [5, 1, 4]));
+  await cluster.waitUntil('broker 4 is in sync', () => cluster.partition('t').isr.includes(4));
+  assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+  cluster.node(4).kill('power');
+  assert.equal(await codes(cluster, node(cluster, 1).check()), 'min_isr');
+});

@@ -8,16 +8,19 @@ import { partitionKeyOf } from '../../../base/partition-key.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { DESCRIBE_CONFIGS, METADATA } from '../../apis.ts';
 import { ClientError, responseError } from '../../client-error.ts';
+import type { TopicPartition } from '../../consumer-protocol.ts';
 import type { Admin } from '../admin.ts';
 import { type BrokerDescription, describeLogDirs } from '../cluster-description.ts';
 import { ResourceType } from '../configs.ts';
 import { describeQuorum, isSilent, leaderTimeMs, type QuorumReplica } from '../quorum-admin.ts';
-import { listAssignments, listOngoingReassignments } from '../reassignments.ts';
+import { listAssignments, listOngoingReassignments, type OngoingReassignment } from '../reassignments.ts';
 import { sleep } from '../../../io/sleep.ts';
 
 /** Running nodes fetch metadata at least every 500 ms. */
 const QUORUM_POLL_MS = 200;
 const MAX_QUORUM_POLLS = 10;
+/** A partition's move may start during one observation and complete during the next. */
+const MAX_OBSERVATIONS = 3;
 const MAX_TOPICS_PER_REQUEST = 1000;
 const ONE_ATTEMPT = { retryForMs: 0, readyWithinMs: 5_000 };
 
@@ -41,8 +44,9 @@ interface ReportedPartition {
 }
 
 export interface HostedPartition extends ReportedPartition {
-  /** The replicas once a running reassignment completes. Null if one has ended with an unknown result. */
-  readonly target: readonly number[] | null;
+  /** The replicas once a running reassignment completes. */
+  readonly target: readonly number[];
+  /** Excludes unresponsive brokers, which a move does not wait for if they are still in the ISR. */
   readonly adding: readonly number[];
 }
 
@@ -53,6 +57,12 @@ export interface NodeSnapshot {
   /** The unfenced brokers that have stale metadata or did not respond. */
   readonly unresponsive: readonly number[];
   readonly partitions: readonly HostedPartition[];
+  /** The node's other partitions, whose assignments changed whenever they were read. */
+  readonly changing: readonly TopicPartition[];
+}
+
+interface Observation extends Omit<NodeSnapshot, 'unresponsive'> {
+  readonly responded: readonly number[];
 }
 
 /**
@@ -64,12 +74,42 @@ export async function takeSnapshot(
   brokers: readonly BrokerDescription[],
   brokerIds: readonly number[],
 ): Promise<NodeSnapshot> {
-  const { admin } = client;
-  if (brokerIds.length === 0) return { ...(await observeQuorum(client)), unresponsive: [], partitions: [] };
-  // Listed first, so that the brokers' metadata shows the result of every earlier reassignment.
-  const wasMoving = new Set((await listOngoingReassignments(admin)).map(partitionKeyOf));
-  const quorum = await observeQuorum(client);
+  if (brokerIds.length === 0)
+    return { ...(await observeQuorum(client)), unresponsive: [], partitions: [], changing: [] };
   const unfenced = brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
+  let observation = await observe(client, unfenced, brokerIds);
+  for (let count = 1; count < MAX_OBSERVATIONS && observation.changing.length > 0; count++)
+    observation = combine(observation, await observe(client, unfenced, brokerIds));
+  const { responded, ...snapshot } = observation;
+  const unresponsive = unfenced.filter((id) => !responded.includes(id));
+  const partitions = snapshot.partitions.map((partition) => ({
+    ...partition,
+    isr: partition.isr.filter((id) => responded.includes(id)),
+    adding: partition.adding.filter((id) => !unresponsive.includes(id)),
+  }));
+  return { ...snapshot, unresponsive, partitions };
+}
+
+/** In a large reassignment some partition is always changing, so one stable observation of each suffices. */
+function combine(earlier: Observation, later: Observation): Observation {
+  const keys = new Set(later.changing.map(partitionKeyOf));
+  const isChanging = (partition: TopicPartition): boolean => keys.has(partitionKeyOf(partition));
+  return {
+    ...later,
+    partitions: [...later.partitions, ...earlier.partitions.filter(isChanging)],
+    changing: earlier.changing.filter(isChanging),
+  };
+}
+
+async function observe(
+  client: MaintenanceClient,
+  unfenced: readonly number[],
+  brokerIds: readonly number[],
+): Promise<Observation> {
+  const { admin } = client;
+  // Listed first, so that the brokers' metadata shows the result of every earlier reassignment.
+  const before = byPartition(await listOngoingReassignments(admin));
+  const quorum = await observeQuorum(client);
   const merged = new Map<string, ReportedPartition>();
   const responded: number[] = [];
   let failure = responseError('find a broker with current metadata', ErrorCode.LEADER_NOT_AVAILABLE);
@@ -87,17 +127,25 @@ export async function takeSnapshot(
   // A stopped broker cannot list its logs, but the other replicas can.
   const isRunning = brokerIds.every((id) => responded.includes(id));
   await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, reported);
-  // Reassignments may have started, completed or been canceled since. Kafka lists only the running ones.
-  const latest = new Map(
-    (await listAssignments(admin, reported)).map((entry) => [partitionKeyOf(entry), entry]),
-  );
-  const partitions = Array.from(merged, ([key, partition]) => ({
-    ...partition,
-    target: latest.get(key)?.replicas ?? (wasMoving.has(key) ? null : partition.replicas),
-    adding: latest.get(key)?.adding ?? [],
-    isr: partition.isr.filter((id) => responded.includes(id)),
-  }));
-  return { ...quorum, unresponsive: unfenced.filter((id) => !responded.includes(id)), partitions };
+  const after = byPartition(await listAssignments(admin, reported));
+  const partitions: HostedPartition[] = [];
+  const changing: TopicPartition[] = [];
+  for (const [key, partition] of merged) {
+    const settled = { ...partition, adding: [], removing: [] };
+    const assignment = before.get(key) ?? settled;
+    if (isSameAssignment(assignment, after.get(key) ?? settled))
+      partitions.push({ ...partition, target: assignment.replicas, adding: assignment.adding });
+    else changing.push(partition);
+  }
+  return { ...quorum, responded, partitions, changing };
+}
+
+function byPartition(assignments: readonly OngoingReassignment[]): Map<string, OngoingReassignment> {
+  return new Map(assignments.map((assignment) => [partitionKeyOf(assignment), assignment]));
+}
+
+function isSameAssignment(a: OngoingReassignment, b: OngoingReassignment): boolean {
+  return (['replicas', 'adding', 'removing'] as const).every((list) => a[list].join() === b[list].join());
 }
 
 async function observeQuorum({

@@ -1,5 +1,6 @@
 /** Decides whether a node is safe to stop, and whether it is back in sync. */
 import { pluralize } from '../../../base/units.ts';
+import type { TopicPartition } from '../../consumer-protocol.ts';
 import { formatSomePartitions } from '../../format-partitions.ts';
 import type { HostedPartition, NodeSnapshot } from './node-snapshot.ts';
 
@@ -50,7 +51,7 @@ export function permanentObstacles(
 /** Where there is no spare replica or voter, all the others must be in sync, to limit the outage. */
 export function replicationObstacles(
   { nodeId, brokerIds }: MaintenanceNode,
-  { partitions, voters, caughtUp, unresponsive }: NodeSnapshot,
+  { partitions, voters, caughtUp, unresponsive, changing }: NodeSnapshot,
 ): Obstacle[] {
   const atRisk = partitions.filter((partition) =>
     statesOf(partition, brokerIds).some(
@@ -59,8 +60,8 @@ export function replicationObstacles(
     ),
   );
   const lagging = new Set(
-    atRisk.flatMap(({ replicas, target, isr }) =>
-      [...replicas, ...(target ?? [])].filter((id) => !isr.includes(id) && !brokerIds.includes(id)),
+    atRisk.flatMap(({ replicas, isr }) =>
+      replicas.filter((id) => !isr.includes(id) && !brokerIds.includes(id)),
     ),
   );
   const obstacles = partitionObstacle(
@@ -77,8 +78,7 @@ export function replicationObstacles(
     });
   for (const id of brokerIds.filter((each) => unresponsive.includes(each)))
     obstacles.push({ code: 'check_failed', message: `broker ${id} is unreachable or has stale metadata` });
-  const changed = partitions.filter(({ target }) => target === null);
-  return [...obstacles, ...partitionObstacle('check_failed', 'changed during the check', changed)];
+  return [...obstacles, ...changeObstacle(changing)];
 }
 
 export function leadershipObstacles(
@@ -115,7 +115,7 @@ export function queueObstacles(
 /** A replica cannot catch up without a leader, and one that is being added protects nothing yet. */
 export function syncObstacles(
   { nodeId, brokerIds }: MaintenanceNode,
-  { partitions, caughtUp }: NodeSnapshot,
+  { partitions, caughtUp, changing }: NodeSnapshot,
 ): Obstacle[] {
   if (!caughtUp.has(nodeId))
     return [{ code: 'not_running', message: `node ${nodeId} is down or has stale metadata` }];
@@ -123,7 +123,14 @@ export function syncObstacles(
     const own = partition.replicas.filter((id) => brokerIds.includes(id));
     return partition.leaders.length > 0 && countExcept(own, [...partition.isr, ...partition.adding]) > 0;
   });
-  return partitionObstacle('out_of_sync', `not in sync on node ${nodeId}`, lagging);
+  return [
+    ...partitionObstacle('out_of_sync', `not in sync on node ${nodeId}`, lagging),
+    ...changeObstacle(changing),
+  ];
+}
+
+function changeObstacle(changing: readonly TopicPartition[]): Obstacle[] {
+  return partitionObstacle('check_failed', 'kept changing during the check', changing);
 }
 
 /** A reassignment can complete before the node stops, and remove the replicas that made that safe. */
@@ -131,15 +138,14 @@ function statesOf(
   { replicas, isr, target, adding }: HostedPartition,
   brokerIds: readonly number[],
 ): Pick<HostedPartition, 'replicas' | 'isr'>[] {
-  if (!target?.some((id) => brokerIds.includes(id))) return [{ replicas, isr }];
   const completed = { replicas: target, isr: target.filter((id) => isr.includes(id) || adding.includes(id)) };
-  return [{ replicas, isr }, completed];
+  return [{ replicas, isr }, ...(target.some((id) => brokerIds.includes(id)) ? [completed] : [])];
 }
 
 function partitionObstacle(
   code: Obstacle['code'],
   problem: string,
-  partitions: readonly HostedPartition[],
+  partitions: readonly TopicPartition[],
 ): Obstacle[] {
   if (partitions.length === 0) return [];
   return [
