@@ -136,7 +136,7 @@ test('a node without a spare is rejected immediately, and one with a hidden topi
   await assert.rejects(cluster.wait(node(cluster, 5).enter(PATIENT)), /no node 5/);
 });
 
-test("a broker without the client's listener does not pass for a dedicated controller", async () => {
+test("a broker without the client's listener passes for neither a dedicated controller nor an offline leader", async () => {
   const external = {
     listeners: 'PLAINTEXT://n1:9092,EXTERNAL://n1:9095',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -146,10 +146,12 @@ test("a broker without the client's listener does not pass for a dedicated contr
     controllers: [9],
     nodeSettings: (id) => (id === 1 ? external : {}),
   });
-  await cluster.createTopic('t', [[2]]);
+  await cluster.createTopic('t', [[2, 1]]);
   cluster.clientOptions.bootstrap = ['n1:9095'];
   const { obstacles } = await cluster.wait(node(cluster, 2).enter(BRIEF));
-  assert.match(obstacles[0]?.message ?? '', /lacks this listener/);
+  assert.match(obstacles[0]?.message ?? '', /it is fenced or lacks this listener/);
+  const left = await cluster.wait(node(cluster, 1).leave(BRIEF));
+  assert.match(left.obstacles[0]?.message ?? '', /a leader lacks this listener/);
 });
 
 test('a node that waits for a broken one does not block its restart', async () => {
@@ -333,4 +335,63 @@ test('a new replica that has lost power does not count, although it is still in 
   assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
   cluster.node(4).kill('power');
   assert.equal(await codes(cluster, node(cluster, 1).check()), 'min_isr');
+});
+
+test('a destination that loses power before it joins the ISR is no obstacle', async () => {
+  const cluster = await degradedCluster();
+  await cluster.startNode(3);
+  await cluster.wait(
+    alterReassignments(cluster.admin, [{ topic: 't', partition: 0, replicas: [1, 2, 4] }], true, 1000),
+  );
+  assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+  cluster.node(4).kill('power');
+  assert.equal(await codes(cluster, node(cluster, 1).check()), '');
+});
+
+test('an unsafe partition counts although it changes when another one is reread', async () => {
+  const cluster = await clusterWith([
+    [2, 1, 3],
+    [2, 1, 3],
+  ]);
+  await cluster.wait(reassign(cluster, [2, 1], 1));
+  const racing = racingNode(cluster, 1, (count) =>
+    reassign(cluster, count === 0 ? [2, 3, 1] : [1, 2], count),
+  );
+  assert.equal(await codes(cluster, racing.check()), 'no_spare_replica,not_in_maintenance');
+});
+
+test('a partition that moves to the node and changes again during the check counts', async () => {
+  const cluster = await clusterWith([
+    [2, 1, 3],
+    [2, 3, 4],
+  ]);
+  const racing = racingNode(cluster, 1, async (count) => {
+    await reassign(cluster, [2, 3, 1]);
+    await reassign(cluster, count === 0 ? [2, 1, 5] : [2, 1], 1);
+  });
+  assert.equal(await codes(cluster, racing.check()), 'no_spare_replica,not_in_maintenance');
+});
+
+test('a broker that restarts during the check does not count by its earlier ISR', async () => {
+  const cluster = await clusterWith([
+    [2, 1, 4],
+    [2, 1, 3],
+  ]);
+  cluster.node(3).kill('power');
+  const racing = racingNode(cluster, 1, async (count) => {
+    if (count === 0) await cluster.node(3).start();
+    await reassign(cluster, count === 0 ? [2, 4, 1] : [2, 3, 1], count);
+  });
+  assert.equal(await codes(cluster, racing.check()), 'min_isr,not_in_maintenance');
+});
+
+test('a voter that fails before a partition is reread does not count', async () => {
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [1, 8, 9] });
+  await cluster.createTopic('t', [[2, 1, 3]]);
+  const follower = (await cluster.activeController()).id === 8 ? 9 : 8;
+  const racing = racingNode(cluster, 1, async (count) => {
+    if (count === 0) cluster.node(follower).kill('power');
+    await reassign(cluster, [2, 3, 1]);
+  });
+  assert.equal(await codes(cluster, racing.check()), 'quorum,not_in_maintenance');
 });

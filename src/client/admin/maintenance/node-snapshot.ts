@@ -46,7 +46,7 @@ interface ReportedPartition {
 export interface HostedPartition extends ReportedPartition {
   /** The replicas once a running reassignment completes. */
   readonly target: readonly number[];
-  /** Excludes unresponsive brokers, which a move does not wait for if they are still in the ISR. */
+  /** Excludes brokers that are in the ISR but did not respond, since the move will not wait for them. */
   readonly adding: readonly number[];
 }
 
@@ -85,7 +85,7 @@ export async function takeSnapshot(
   const partitions = snapshot.partitions.map((partition) => ({
     ...partition,
     isr: partition.isr.filter((id) => responded.includes(id)),
-    adding: partition.adding.filter((id) => !unresponsive.includes(id)),
+    adding: partition.adding.filter((id) => responded.includes(id) || !partition.isr.includes(id)),
   }));
   return { ...snapshot, unresponsive, partitions };
 }
@@ -94,10 +94,12 @@ export async function takeSnapshot(
 function combine(earlier: Observation, later: Observation): Observation {
   const keys = new Set(later.changing.map(partitionKeyOf));
   const isChanging = (partition: TopicPartition): boolean => keys.has(partitionKeyOf(partition));
+  const stable = new Set(earlier.partitions.map(partitionKeyOf));
   return {
     ...later,
+    responded: later.responded.filter((id) => earlier.responded.includes(id)),
     partitions: [...later.partitions, ...earlier.partitions.filter(isChanging)],
-    changing: earlier.changing.filter(isChanging),
+    changing: later.changing.filter((partition) => !stable.has(partitionKeyOf(partition))),
   };
 }
 
@@ -181,15 +183,21 @@ async function partitionsSeenBy(
   const { topics } = await admin.contact(source, METADATA, request, ONE_ATTEMPT);
   const hosted = topics.flatMap(({ name, errorCode, partitions }) => {
     if (errorCode !== ErrorCode.NONE) throw responseError(`describe topic ${name}`, errorCode);
-    return partitions
-      .filter(({ replicaNodes }) => replicaNodes.some((id) => brokerIds.includes(id)))
-      .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
-        topic: name ?? '',
-        partition: partitionIndex,
-        leaders: leaderId < 0 ? [] : [leaderId],
-        replicas: [...replicaNodes],
-        isr: leaderId < 0 ? [] : [...isrNodes],
-      }));
+    const own = partitions.filter(({ replicaNodes }) => replicaNodes.some((id) => brokerIds.includes(id)));
+    // Such a partition would pass for an offline one.
+    if (own.some((partition) => partition.errorCode === ErrorCode.LISTENER_NOT_FOUND))
+      throw responseError(
+        `describe topic ${name}`,
+        ErrorCode.LISTENER_NOT_FOUND,
+        'a leader lacks this listener',
+      );
+    return own.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+      topic: name ?? '',
+      partition: partitionIndex,
+      leaders: leaderId < 0 ? [] : [leaderId],
+      replicas: [...replicaNodes],
+      isr: leaderId < 0 ? [] : [...isrNodes],
+    }));
   });
   // Each broker can have its own default, and any replica may become the leader.
   const minIsrs = await fetchMinIsrs(admin, source, [...new Set(hosted.map(({ topic }) => topic))]);
