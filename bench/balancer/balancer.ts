@@ -34,7 +34,7 @@ export function balancerReport(): Promise<Report> {
     ],
     caption:
       'Partitions have three replicas and skewed sizes. A check lasts from the first disk report to the status ' +
-      'response, and proposes moves for one of six groups. These are applied until every goal is met.',
+      'response, and proposes moves for one of 12 groups. These are applied until every goal is met.',
   });
 }
 

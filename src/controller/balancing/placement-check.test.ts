@@ -23,7 +23,7 @@ test('every partition of a large topic is planned once, whichever group it is in
     const check = new PlacementCheck({
       image,
       // Two groups.
-      replicaCount: 100_000,
+      replicaCount: 50_000,
       settings: harnessRules().balancer(image.configs),
       brokers: {
         open,

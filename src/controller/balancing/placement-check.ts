@@ -33,7 +33,7 @@ import { MoveQueue } from './move-queue.ts';
 import { isOwnedMove } from './owned-moves.ts';
 
 /** Bounds memory and GC pauses. A larger cluster is planned in groups, each balanced by itself. */
-const REPLICAS_PER_GROUP = 50_000;
+const REPLICAS_PER_GROUP = 25_000;
 /** A larger topic is divided among the groups. */
 const PARTITIONS_PER_SLICE = 4096;
 /** Shared, because a plan retains two such lists per partition. */
