@@ -100,6 +100,7 @@ isolatedTest('the health check follows the node of its own container', [], async
   for (const spec of [
     { env, args: ['sh', '-c', idle] },
     { args: ['sh', '-c', late] },
+    { args: ['sh', '-c', 'echo waiting; sleep 60; /usr/local/libexec/odradek/entrypoint --secure'] },
     { args: ['sh', '/scripts/late.sh'], mounts: { '/scripts': volume('scripts') } },
     { args: ['sh', '-c', `odradek start --data-dir /usr; ${idle}`] },
   ]) {
