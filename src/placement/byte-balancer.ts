@@ -4,7 +4,7 @@
  */
 import type { Steps } from '../base/steps.ts';
 import type { WorkBudget } from '../base/work-budget.ts';
-import type { BalanceLimits, Draft } from './placement.ts';
+import type { BalanceLimits, Draft, PlanningGroup } from './placement.ts';
 import { isNewReplica, type ReplicaLayout } from './replica-layout.ts';
 import { sortInSteps } from './sort-in-steps.ts';
 
@@ -51,6 +51,7 @@ export interface ByteImbalance {
 export class ByteBalancer {
   readonly #layout: ReplicaLayout;
   readonly #limits: BalanceLimits;
+  readonly #group: PlanningGroup;
   readonly #budget: WorkBudget;
   /** Each broker's bytes minus the average. */
   readonly #deviations = new Map<number, number>();
@@ -58,9 +59,10 @@ export class ByteBalancer {
   #toleranceBytes = 0;
   #negligibleBytes = 0;
 
-  constructor(layout: ReplicaLayout, limits: BalanceLimits, budget: WorkBudget) {
+  constructor(layout: ReplicaLayout, limits: BalanceLimits, group: PlanningGroup, budget: WorkBudget) {
     this.#layout = layout;
     this.#limits = limits;
+    this.#group = group;
     this.#budget = budget;
   }
 
@@ -71,8 +73,8 @@ export class ByteBalancer {
     const meanBytes = mean(loads);
     this.#largestFirst.clear();
     this.#toleranceBytes = Math.max(this.#limits.toleranceBytes, this.#limits.toleranceShare * meanBytes);
-    this.#negligibleBytes =
-      (NEGLIGIBLE_SHARE * this.#toleranceBytes) / mean(brokers.map((id) => distribution.count(null, id)));
+    const meanCount = mean(brokers.map((id) => distribution.count(null, id))) / this.#group.share;
+    this.#negligibleBytes = (NEGLIGIBLE_SHARE * this.#toleranceBytes) / meanCount;
     for (const [i, id] of brokers.entries()) this.#deviations.set(id, (loads[i] as number) - meanBytes);
     const significant = yield* this.#loads(this.#negligibleBytes);
     const center = mean(significant);
@@ -197,11 +199,11 @@ export class ByteBalancer {
     return sorted;
   }
 
-  /** Returns each broker's bytes in replicas of at least `minBytes`. */
+  /** Returns each broker's bytes in other groups and in replicas of at least `minBytes`. */
   *#loads(minBytes: number): Steps<number[]> {
     const loads: number[] = [];
     for (const id of this.#layout.brokers) {
-      let bytes = 0;
+      let bytes = this.#group.otherBytes.get(id) ?? 0;
       for (const { sizeBytes } of this.#layout.distribution.partitions(null, id)) {
         if (sizeBytes >= minBytes) bytes += sizeBytes;
         if (this.#budget.shouldYield(1)) yield;

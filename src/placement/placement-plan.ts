@@ -18,10 +18,12 @@ import { Distribution } from './distribution.ts';
 import {
   type BalanceLimits,
   type Draft,
+  ONLY_GROUP,
   type PartitionState,
   type PlacementGoal,
   type Plan,
   type PlannedMove,
+  type PlanningGroup,
   UNITS_PER_STEP,
   type UnplacedPartition,
 } from './placement.ts';
@@ -65,7 +67,7 @@ export function* planPlacement(partitions: readonly PartitionState[], goal: Plac
   yield* relieveFullDisks(layout, budget);
   if (goal.isRepairOnly !== true && layout.brokers.length > 1) {
     if (goal.limits === undefined) yield* balanceCounts(layout, budget);
-    else yield* balanceCountsAndBytes(layout, drafts, goal.limits, budget);
+    else yield* balanceCountsAndBytes(layout, drafts, goal.limits, goal.group ?? ONLY_GROUP, budget);
     yield* balanceLeaders(drafts, layout.brokers, budget);
   }
   const moves: PlannedMove[] = [];
@@ -92,12 +94,13 @@ function* balanceCounts(layout: ReplicaLayout, budget: WorkBudget): Steps<void> 
 
 /**
  * Evens out the counts and then the bytes, giving up even counts only if the bytes require it. The two goals
- * can undo each other's moves, so the result is kept only if it is better than the starting point.
+ * can undo each other's moves, so the result is kept only if it improves the cluster as a whole.
  */
 function* balanceCountsAndBytes(
   layout: ReplicaLayout,
   drafts: readonly Draft[],
   limits: BalanceLimits,
+  group: PlanningGroup,
   budget: WorkBudget,
 ): Steps<void> {
   const repaired = new Map<Draft, readonly number[]>();
@@ -106,17 +109,18 @@ function* balanceCountsAndBytes(
     if (budget.shouldYield(1)) yield;
   }
   layout.space.raiseCeilingsForBalancing();
-  const bytes = new ByteBalancer(layout, limits, budget);
+  const bytes = new ByteBalancer(layout, limits, group, budget);
   const before = yield* measure(layout, bytes);
   yield* balanceCounts(layout, budget);
   layout.goal = 'disk-balance';
   let after = yield* measure(layout, bytes);
-  for (const keepsCounts of [true, false]) {
-    if (after.spread <= SAFE_SPREAD) break;
-    yield* bytes.run(keepsCounts);
+  const search = group.effort === 'own-bytes' ? new ByteBalancer(layout, limits, ONLY_GROUP, budget) : bytes;
+  for (const keepsCounts of group.effort === 'uneven-counts' ? [true, false] : [true]) {
+    if (after.spread <= SAFE_SPREAD || (yield* search.measure()).spread <= SAFE_SPREAD) break;
+    yield* search.run(keepsCounts);
     after = yield* measure(layout, bytes);
   }
-  if (isImprovement(before, after)) return;
+  if (isImprovement(before, after, MIN_SQUARES_GAIN * group.share)) return;
   for (const draft of drafts) {
     draft.replicas = repaired.get(draft) ?? draft.before.replicas;
     if (budget.shouldYield(1)) yield;
@@ -133,12 +137,12 @@ function* measure({ distribution, brokers }: ReplicaLayout, bytes: ByteBalancer)
   return { ...(yield* bytes.measure()), topicSquares: distribution.topicSquares, totalSquares };
 }
 
-function isImprovement(before: Imbalance, after: Imbalance): boolean {
+function isImprovement(before: Imbalance, after: Imbalance, minGain: number): boolean {
   const hasBetterCounts =
     (after.topicSquares - before.topicSquares || after.totalSquares - before.totalSquares) < 0;
   if (before.spread <= 1) return hasBetterCounts && after.spread <= Math.max(before.spread, SAFE_SPREAD);
   const gain = before.squares - after.squares;
-  return after.spread <= 1 || gain >= MIN_SQUARES_GAIN || (hasBetterCounts && gain >= -MIN_SQUARES_GAIN / 4);
+  return after.spread <= 1 || gain >= minGain || (hasBetterCounts && gain >= -minGain / 4);
 }
 
 function hasSameBrokers(draft: Draft): boolean {

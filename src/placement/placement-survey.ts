@@ -86,6 +86,11 @@ export class PlacementSurvey {
     });
   }
 
+  /** Returns each broker's bytes in the replicas whose size is known. */
+  knownBytes(): Map<number, number> {
+    return new Map(Array.from(this.#totals, ([id, { sizeBytes }]) => [id, sizeBytes]));
+  }
+
   /** Covers all goals but `replication`. Each message assumes that the planner can do no better. */
   unmetGoals(): UnmetGoal[] {
     const messages: [Goal, string | false][] = [

@@ -70,14 +70,36 @@ export const DEFAULT_LIMITS: BalanceLimits = {
   maxDiskShare: 0.8,
 };
 
+/**
+ * How far a group of partitions goes to balance the bytes. Every group should try one level before any tries
+ * the next, or the first group would make up for what the others can fix more cheaply.
+ * - `own-bytes`: evens out its own bytes, with even counts
+ * - `cluster-bytes`: also makes up for the other groups, with even counts
+ * - `uneven-counts`: gives up even counts if the cluster's bytes require it
+ */
+export const EFFORTS = ['own-bytes', 'cluster-bytes', 'uneven-counts'] as const;
+export type Effort = (typeof EFFORTS)[number];
+
+/** Relates the partitions of a plan to the rest of the cluster. */
+export interface PlanningGroup {
+  /** Its share of the cluster's replicas. */
+  readonly share: number;
+  /** Each broker's bytes in the other groups. */
+  readonly otherBytes: ReadonlyMap<number, number>;
+  readonly effort: Effort;
+}
+
+export const ONLY_GROUP: PlanningGroup = { share: 1, otherBytes: new Map(), effort: 'uneven-counts' };
+
 export interface PlacementGoal {
   readonly brokers: readonly PlacementBroker[];
   /** The machine of each broker. A broker that is not listed is its own machine. */
   readonly machines?: ReadonlyMap<number, number>;
   /** The target replication factor, or null to keep each partition's current one. */
   readonly replicationFactor: number | null;
-  /** Enables the disk goals, which make sense only for all partitions and with known sizes. */
+  /** Enables the disk goals, which require known sizes, and either all partitions or `group`. */
   readonly limits?: BalanceLimits | undefined;
+  readonly group?: PlanningGroup;
   /** Omits the three balance goals. */
   readonly isRepairOnly?: boolean;
 }

@@ -4,7 +4,7 @@ import { finishSteps } from '../../base/steps.ts';
 import { BalancerHarness } from '../testing/balancer-harness.ts';
 import { harnessRules } from '../testing/controller-harness.ts';
 import { DiskReports } from './disk-reports.ts';
-import { PlacementCheck } from './placement-check.ts';
+import { PlacementCheck, REPLICAS_PER_GROUP } from './placement-check.ts';
 
 test('every partition of a large topic is planned once, whichever group it is in', () => {
   const harness = new BalancerHarness('off', [1, 2, 3, 4]);
@@ -22,8 +22,7 @@ test('every partition of a large topic is planned once, whichever group it is in
     const open = new Set([1]);
     const check = new PlacementCheck({
       image,
-      // Two groups.
-      replicaCount: 50_000,
+      replicaCount: 2 * REPLICAS_PER_GROUP,
       settings: harnessRules().balancer(image.configs),
       brokers: {
         open,

@@ -16,11 +16,15 @@ import { planPlacement } from '../../placement/placement-plan.ts';
 import { PartitionSample, PlacementSurvey } from '../../placement/placement-survey.ts';
 import {
   type BrokerLoad,
+  type Effort,
+  EFFORTS,
   type Goal,
+  ONLY_GROUP,
   type PartitionState,
   type PlacementBroker,
   type PlacementGoal,
   type PlannedMove,
+  type PlanningGroup,
   UNITS_PER_STEP,
   type UnmetGoal,
 } from '../../placement/placement.ts';
@@ -32,8 +36,8 @@ import type { DiskReports } from './disk-reports.ts';
 import { MoveQueue } from './move-queue.ts';
 import { isOwnedMove } from './owned-moves.ts';
 
-/** Bounds memory and GC pauses. A larger cluster is planned in groups, each balanced by itself. */
-const REPLICAS_PER_GROUP = 25_000;
+/** Bounds memory and GC pauses. A larger cluster is planned in groups, one per plan. */
+export const REPLICAS_PER_GROUP = 25_000;
 /** A larger topic is divided among the groups. */
 const PARTITIONS_PER_SLICE = 4096;
 /** Shared, because a plan retains two such lists per partition. */
@@ -120,7 +124,9 @@ export class PlacementCheck {
       if (!STAGE_GOALS[stage].some((goal) => violated.includes(goal))) continue;
       const pause = this.#pauseOf(stage);
       if (pause !== null) return result(null, pause);
-      const queue = yield* this.#plan(stage, loads);
+      let queue: MoveQueue | null = null;
+      for (const effort of stage === 'balance' && this.#groups.length > 1 ? EFFORTS : [ONLY_GROUP.effort])
+        queue ??= yield* this.#plan(stage, loads, effort);
       if (queue === null || this.#groups.length === 1) attempted.push(...STAGE_GOALS[stage]);
       if (queue !== null) return result({ stage, queue });
     }
@@ -168,7 +174,11 @@ export class PlacementCheck {
   }
 
   /** Returns the moves of the first group that has any, and applies them to the survey. */
-  *#plan(stage: Stage, loads: readonly BrokerLoad[]): Steps<MoveQueue | null> {
+  *#plan(
+    stage: Stage,
+    loads: readonly BrokerLoad[],
+    effort: Effort = ONLY_GROUP.effort,
+  ): Steps<MoveQueue | null> {
     const { topics } = this.#input.image;
     for (const group of this.#groups) {
       const partitions: PartitionState[] = [];
@@ -181,7 +191,9 @@ export class PlacementCheck {
           if (this.#budget.shouldYield(partition.replicas.length)) yield;
         }
       }
-      const { moves, unplaced } = yield* planPlacement(partitions, this.#goal(stage));
+      if (partitions.length === 0) continue;
+      const goal = { ...this.#goal(stage), group: yield* this.#describeGroup(partitions, loads, effort) };
+      const { moves, unplaced } = yield* planPlacement(partitions, goal);
       for (const { partition, cause } of isUrgent(stage) ? unplaced : []) {
         sampleOf(this.#blocked, OBSTACLES[cause]).add(partition);
         if (this.#budget.shouldYield(1)) yield;
@@ -205,6 +217,22 @@ export class PlacementCheck {
       return queue;
     }
     return null;
+  }
+
+  *#describeGroup(
+    partitions: readonly PartitionState[],
+    loads: readonly BrokerLoad[],
+    effort: Effort,
+  ): Steps<PlanningGroup> {
+    const otherBytes = this.#survey.knownBytes();
+    let count = 0;
+    for (const { replicas, sizeBytes = 0 } of partitions) {
+      for (const id of replicas) otherBytes.set(id, (otherBytes.get(id) ?? 0) - sizeBytes);
+      count += replicas.length;
+      if (this.#budget.shouldYield(replicas.length)) yield;
+    }
+    const totalCount = loads.reduce((sum, { replicaCount }) => sum + replicaCount, 0);
+    return { share: count / Math.max(count, totalCount), otherBytes, effort };
   }
 
   #plannerInput(
