@@ -337,7 +337,7 @@ test('a new replica that has lost power does not count, although it is still in 
   assert.equal(await codes(cluster, node(cluster, 1).check()), 'min_isr');
 });
 
-test('a destination that loses power before it joins the ISR is no obstacle', async () => {
+test('a destination that loses power before it joins the ISR is no obstacle once it is fenced', async () => {
   const cluster = await degradedCluster();
   await cluster.startNode(3);
   await cluster.wait(
@@ -345,7 +345,26 @@ test('a destination that loses power before it joins the ISR is no obstacle', as
   );
   assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
   cluster.node(4).kill('power');
-  assert.equal(await codes(cluster, node(cluster, 1).check()), '');
+  assert.equal(await codes(cluster, node(cluster, 1).check()), 'min_isr');
+  assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+});
+
+test('a destination that is cut off from the controller does not count, since it can complete the move', async () => {
+  const settings = { ...SETTINGS, 'replica.fetch.max.bytes': '100000' };
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3, 4], controllers: [9], settings });
+  await cluster.createTopic('t', [[2, 1, 3]]);
+  const producer = cluster.producer();
+  for (let i = 0; i < 20; i++) await cluster.wait(producer.send({ topic: 't', value: 'x'.repeat(90_000) }));
+  assert.equal(await codes(cluster, node(cluster, 1).enter(PATIENT)), '');
+  const move = { topic: 't', partition: 0, replicas: [2, 1, 4] };
+  await cluster.wait(alterReassignments(cluster.admin, [move], true, 100_000));
+  await cluster.waitUntil(
+    'most of the copy',
+    () => (cluster.broker(4).partition('t', 0)?.log?.logEndOffset ?? 0) >= 15,
+  );
+  cluster.internet.block('n4', 'n9');
+  cluster.internet.block('n9', 'n4');
+  assert.equal(await codes(cluster, node(cluster, 1).check()), 'min_isr');
 });
 
 test('an unsafe partition counts although it changes when another one is reread', async () => {

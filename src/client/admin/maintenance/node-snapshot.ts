@@ -46,7 +46,7 @@ interface ReportedPartition {
 export interface HostedPartition extends ReportedPartition {
   /** The replicas once a running reassignment completes. */
   readonly target: readonly number[];
-  /** Excludes brokers that are in the ISR but did not respond, since the move will not wait for them. */
+  /** Excludes unresponsive brokers, which may complete the move and then drop out of the ISR. */
   readonly adding: readonly number[];
 }
 
@@ -85,7 +85,7 @@ export async function takeSnapshot(
   const partitions = snapshot.partitions.map((partition) => ({
     ...partition,
     isr: partition.isr.filter((id) => responded.includes(id)),
-    adding: partition.adding.filter((id) => responded.includes(id) || !partition.isr.includes(id)),
+    adding: partition.adding.filter((id) => !unresponsive.includes(id)),
   }));
   return { ...snapshot, unresponsive, partitions };
 }
