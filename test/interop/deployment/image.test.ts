@@ -120,6 +120,7 @@ isolatedTest('a tool container is healthy, and has the locked dependencies', [],
   const tools = createContainers(t, [{ hostName, command: ['sleep', '60'] }])[0] ?? assert.fail();
   tools.start();
   await tools.waitUntilReady();
+  await Promise.all(Array.from({ length: 8 }, () => tools.exec(['/usr/local/libexec/odradek/healthcheck'])));
   await tools.exec(['test', '-x', './opt/kafka/bin/kafka-topics.sh']);
   const { stdout } = await tools.exec([
     'cat',
