@@ -4,6 +4,8 @@ import { Random } from '../../base/random.ts';
 import { finishSteps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
+import { planPlacement } from '../../placement/placement-plan.ts';
+import { DEFAULT_LIMITS } from '../../placement/placement.ts';
 import { BalancerHarness, striped } from '../testing/balancer-harness.ts';
 import { harnessRules } from '../testing/controller-harness.ts';
 import { DiskReports } from './disk-reports.ts';
@@ -83,11 +85,56 @@ test('large partitions that no group can spread evenly by itself are balanced wi
   }
 });
 
+for (const [name, sizesOf] of Object.entries({
+  'the first group does not fill an empty broker with its largest replicas': () =>
+    Array.from({ length: 12 }, (_, partition) => 100 * (1 + partition)),
+  'no group gives up even counts while another can exchange its large replicas': (topic: number) => [
+    topic < 42 ? 100 : 10_000,
+    ...Array(11).fill(100),
+  ],
+}))
+  test(name, () => {
+    const { loads, unmet } = addBroker(
+      6,
+      4,
+      Array.from({ length: 48 }, (_, topic) => sizesOf(topic)),
+    );
+    assert.deepEqual([loads.map(({ replicaCount }) => replicaCount), unmet], [Array(6).fill(192), []]);
+  });
+
 test('the other groups make up for a large partition, with uneven counts', () => {
   const { unmet } = addBroker(4, 4, [[6000], ...Array(24).fill(Array(8).fill(100))]);
   assert.deepEqual(
     unmet.map(({ goal }) => goal).filter((goal) => goal !== 'leader-balance'),
     ['replica-balance'],
+  );
+});
+
+test('a small group does its part, although it cannot reach the tolerance alone', () => {
+  const partitions = [150, 150, 100, 100].map((mib, partition) => ({
+    topic: 't',
+    partition,
+    replicas: [partition < 2 ? 0 : 1],
+    sizeBytes: mib * MIB,
+  }));
+  const otherBytes = new Map([150, 100].map((mib, id) => [id, 99 * 2 * mib * MIB]));
+  const { moves } = finishSteps(
+    planPlacement(partitions, {
+      brokers: [
+        { id: 0, rack: null },
+        { id: 1, rack: null },
+      ],
+      replicationFactor: null,
+      limits: DEFAULT_LIMITS,
+      group: { share: 0.01, otherBytes, effort: 'own-bytes' },
+    }),
+  );
+  assert.deepEqual(
+    moves.map(({ before, replicas }) => [before.sizeBytes, replicas]),
+    [
+      [150 * MIB, [1]],
+      [100 * MIB, [0]],
+    ],
   );
 });
 
