@@ -7,6 +7,7 @@ import {
   type MaintenanceReport,
   NodeMaintenance,
 } from '../../src/client/admin/maintenance/node-maintenance.ts';
+import { METADATA } from '../../src/client/apis.ts';
 import { brokersInMaintenance } from '../../src/controller/balancing/broker-lists.ts';
 import {
   ControllerRegistrationRequest,
@@ -274,6 +275,12 @@ async function reassign(cluster: VirtualBrokers, replicas: number[] | null, part
   assert.equal(result?.error, null);
 }
 
+async function completeMove(cluster: VirtualBrokers, replicas: number[], partition: number) {
+  await reassign(cluster, replicas, partition);
+  while (cluster.partition('t', partition).replicas.join() !== replicas.join())
+    await sleep(cluster.clock, 100);
+}
+
 /** Starts five brokers, creates `t`, and stops broker 5 so that moves to it wait. */
 async function clusterWith(assignments: number[][]) {
   const cluster = await VirtualBrokers.startWith({
@@ -309,12 +316,7 @@ for (const [controller, includeSettled] of [
     const cluster = await clusterWith(Array.from({ length: 10 }, () => [2, 1, 3]));
     for (let i = 0; i < 10; i++) await cluster.wait(reassign(cluster, [2, 1, 5], i));
     let next = 0;
-    const completeMove = async () => {
-      const partition = next++;
-      await reassign(cluster, [2, 1, 4], partition);
-      while (cluster.partition('t', partition).replicas.length > 3) await sleep(cluster.clock, 100);
-    };
-    const racing = racingNode(cluster, 1, completeMove, includeSettled);
+    const racing = racingNode(cluster, 1, () => completeMove(cluster, [2, 1, 4], next++), includeSettled);
     assert.equal(await codes(cluster, racing.enter({ waitMs: 0 })), '');
     assert.equal(await codes(cluster, racing.leave({ waitMs: 0 })), '');
   });
@@ -414,3 +416,65 @@ test('a voter that fails before a partition is reread does not count', async () 
   });
   assert.equal(await codes(cluster, racing.check()), 'quorum,not_in_maintenance');
 });
+
+test('a follower that leaves the ISR of a changing partition does not count, although it responds', async () => {
+  const cluster = await clusterWith([
+    [4, 1, 2],
+    [2, 1, 3],
+  ]);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+  const racing = racingNode(cluster, 1, async (count) => {
+    if (count === 0) await isolateFollower(cluster, 3, 1);
+    await reassign(cluster, count === 0 ? [4, 2, 1] : [2, 3, 1], count);
+  });
+  assert.equal(await codes(cluster, racing.check()), 'min_isr');
+});
+
+test('a partition that loses its spare replica when another one is reread counts', async () => {
+  const cluster = await clusterWith([
+    [2, 1, 3],
+    [2, 1, 3],
+  ]);
+  assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+  const racing = racingNode(cluster, 1, (count) =>
+    reassign(cluster, count === 0 ? [2, 3, 1] : [2, 1], count),
+  );
+  assert.equal(await codes(cluster, racing.check()), 'no_spare_replica');
+});
+
+for (const [outcome, expected] of [
+  ['is no obstacle', []],
+  ['counts if the new replica leaves the ISR', ['1 partition would be below']],
+] as const)
+  test(`a move that completes while the brokers are reread ${outcome}`, async () => {
+    const cluster = await clusterWith([
+      [3, 1, 2],
+      [2, 1, 3],
+    ]);
+    await cluster.wait(reassign(cluster, [2, 1, 5], 1));
+    assert.equal(await codes(cluster, node(cluster, 1).enter(BRIEF)), '');
+    const admin = new Admin(cluster.clientPorts, cluster.clientOptions);
+    const contact = admin.contact.bind(admin);
+    const changes = [
+      () => reassign(cluster, [3, 2, 1]),
+      async () => {
+        await completeMove(cluster, [2, 1, 4], 1);
+        if (expected.length > 0) await isolateFollower(cluster, 4, 1);
+        await sleep(cluster.clock, 600);
+      },
+    ];
+    admin.contact = async (id, call, ...rest) => {
+      if (id === 3 && call.name === METADATA.name) await changes.shift()?.();
+      return await contact(id, call, ...rest);
+    };
+    const client = { admin, clock: cluster.clock, bootstrapsFromControllers: false };
+    const { obstacles } = await cluster.wait(new NodeMaintenance(client, 1).check());
+    assert.deepEqual([obstacles.map(({ message }) => message.split(' min.')[0]), changes], [expected, []]);
+  });
+
+/** Cuts a follower off from its leader, and waits until it leaves the ISR. */
+async function isolateFollower(cluster: VirtualBrokers, id: number, partition: number) {
+  cluster.internet.block(`n${id}`, `n${cluster.partition('t', partition).leader}`);
+  await cluster.producer().send({ topic: 't', partition, value: 'x' });
+  while (cluster.partition('t', partition).isr.includes(id)) await sleep(cluster.clock, 100);
+}

@@ -9,6 +9,7 @@ import { electLeaders } from '../elections.ts';
 import { describeQuorum } from '../quorum-admin.ts';
 import { addToList, type MaintenanceList, readMaintenanceList, removeFromList } from './maintenance-list.ts';
 import {
+  byPartition,
   type HostedPartition,
   type MaintenanceClient,
   type NodeSnapshot,
@@ -240,7 +241,7 @@ export class NodeMaintenance {
 
   async #electPreferred(partitions: readonly HostedPartition[]): Promise<void> {
     const { brokerIds } = this.#node;
-    const displaced = partitions.filter(
+    const displaced = [...byPartition(partitions).values()].filter(
       ({ replicas: [preferred = -1], leaders, isr }) =>
         brokerIds.includes(preferred) && isr.includes(preferred) && !leaders.includes(preferred),
     );

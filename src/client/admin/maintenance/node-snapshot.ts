@@ -5,6 +5,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKeyOf } from '../../../base/partition-key.ts';
+import { sameList } from '../../../base/same-list.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { DESCRIBE_CONFIGS, METADATA } from '../../apis.ts';
 import { ClientError, responseError } from '../../client-error.ts';
@@ -56,9 +57,10 @@ export interface NodeSnapshot {
   readonly caughtUp: ReadonlySet<number>;
   /** The unfenced brokers that have stale metadata or did not respond. */
   readonly unresponsive: readonly number[];
+  /** A partition appears more than once if its replicas changed while the brokers were read. */
   readonly partitions: readonly HostedPartition[];
   /** The node's other partitions, whose assignments changed whenever they were read. */
-  readonly changing: readonly TopicPartition[];
+  readonly changing: readonly Omit<HostedPartition, 'adding'>[];
 }
 
 interface Observation extends Omit<NodeSnapshot, 'unresponsive'> {
@@ -90,15 +92,22 @@ export async function takeSnapshot(
   return { ...snapshot, unresponsive, partitions };
 }
 
-/** In a large reassignment some partition is always changing, so one stable observation of each suffices. */
+/**
+ * In a large reassignment some partition is always changing, so one stable observation of each suffices. It
+ * only tells which replicas are new: the leaders, the ISR and the target are the latest ones.
+ */
 function combine(earlier: Observation, later: Observation): Observation {
-  const keys = new Set(later.changing.map(partitionKeyOf));
-  const isChanging = (partition: TopicPartition): boolean => keys.has(partitionKeyOf(partition));
-  const stable = new Set(earlier.partitions.map(partitionKeyOf));
+  const stable = byPartition(earlier.partitions);
+  const changed = later.changing.flatMap((partition) => {
+    const known = stable.get(partitionKeyOf(partition));
+    if (known === undefined) return [];
+    const adding = partition.target.filter((id) => known.adding.includes(id) || !known.replicas.includes(id));
+    return { ...partition, adding };
+  });
   return {
     ...later,
     responded: later.responded.filter((id) => earlier.responded.includes(id)),
-    partitions: [...later.partitions, ...earlier.partitions.filter(isChanging)],
+    partitions: [...later.partitions, ...changed],
     changing: later.changing.filter((partition) => !stable.has(partitionKeyOf(partition))),
   };
 }
@@ -112,12 +121,12 @@ async function observe(
   // Listed first, so that the brokers' metadata shows the result of every earlier reassignment.
   const before = byPartition(await listOngoingReassignments(admin));
   const quorum = await observeQuorum(client);
-  const merged = new Map<string, ReportedPartition>();
+  const views = new Map<string, ReportedPartition[]>();
   const responded: number[] = [];
   let failure = responseError('find a broker with current metadata', ErrorCode.LEADER_NOT_AVAILABLE);
   for (const id of unfenced.filter((each) => quorum.caughtUp.has(each))) {
     try {
-      for (const partition of await partitionsSeenBy(admin, id, brokerIds)) merge(merged, partition);
+      for (const partition of await partitionsSeenBy(admin, id, brokerIds)) addView(views, partition);
       responded.push(id);
     } catch (error) {
       if (!(error instanceof ClientError) || !error.retriable) throw error;
@@ -125,29 +134,34 @@ async function observe(
     }
   }
   if (responded.length === 0) throw failure;
-  const reported = [...merged.values()];
+  const reported = Array.from(views.values(), (each) => each.reduce(merge));
   // A stopped broker cannot list its logs, but the other replicas can.
   const isRunning = brokerIds.every((id) => responded.includes(id));
   await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, reported);
   const after = byPartition(await listAssignments(admin, reported));
   const partitions: HostedPartition[] = [];
-  const changing: TopicPartition[] = [];
-  for (const [key, partition] of merged) {
+  const changing: Omit<HostedPartition, 'adding'>[] = [];
+  for (const partition of reported) {
+    const key = partitionKeyOf(partition);
     const settled = { ...partition, adding: [], removing: [] };
     const assignment = before.get(key) ?? settled;
-    if (isSameAssignment(assignment, after.get(key) ?? settled))
+    if (isSameAssignment(assignment, after.get(key) ?? settled)) {
       partitions.push({ ...partition, target: assignment.replicas, adding: assignment.adding });
-    else changing.push(partition);
+      continue;
+    }
+    const target = (after.get(key) ?? assignment).replicas;
+    // The merged ISR of a move that has just completed would lack both the old replica and the new one.
+    for (const view of views.get(key) ?? []) changing.push({ ...view, minIsr: partition.minIsr, target });
   }
   return { ...quorum, responded, partitions, changing };
 }
 
-function byPartition(assignments: readonly OngoingReassignment[]): Map<string, OngoingReassignment> {
-  return new Map(assignments.map((assignment) => [partitionKeyOf(assignment), assignment]));
+export function byPartition<T extends TopicPartition>(entries: readonly T[]): Map<string, T> {
+  return new Map(entries.map((entry) => [partitionKeyOf(entry), entry]));
 }
 
 function isSameAssignment(a: OngoingReassignment, b: OngoingReassignment): boolean {
-  return (['replicas', 'adding', 'removing'] as const).every((list) => a[list].join() === b[list].join());
+  return (['replicas', 'adding', 'removing'] as const).every((list) => sameList(a[list], b[list]));
 }
 
 async function observeQuorum({
@@ -232,16 +246,22 @@ async function fetchMinIsrs(
   return minIsrs;
 }
 
-function merge(merged: Map<string, ReportedPartition>, seen: ReportedPartition): void {
+/** Keeps one view of a partition for each replica list that a broker has reported. */
+function addView(views: Map<string, ReportedPartition[]>, seen: ReportedPartition): void {
   const key = partitionKeyOf(seen);
-  const { leaders, replicas, isr, minIsr } = merged.get(key) ?? seen;
-  merged.set(key, {
-    ...seen,
-    leaders: [...new Set([...leaders, ...seen.leaders])],
-    replicas: [...new Set([...replicas, ...seen.replicas])],
-    isr: isr.filter((id) => seen.isr.includes(id)),
-    minIsr: Math.max(minIsr, seen.minIsr),
-  });
+  const known = views.get(key) ?? [];
+  const same = known.find(({ replicas }) => sameList(replicas, seen.replicas));
+  views.set(key, [...known.filter((view) => view !== same), merge(same ?? seen, seen)]);
+}
+
+function merge(a: ReportedPartition, b: ReportedPartition): ReportedPartition {
+  return {
+    ...a,
+    leaders: [...new Set([...a.leaders, ...b.leaders])],
+    replicas: [...new Set([...a.replicas, ...b.replicas])],
+    isr: a.isr.filter((id) => b.isr.includes(id)),
+    minIsr: Math.max(a.minIsr, b.minIsr),
+  };
 }
 
 /** Metadata omits the topics that the principal may not describe, but DescribeLogDirs lists them. */

@@ -2,7 +2,7 @@
 import { pluralize } from '../../../base/units.ts';
 import type { TopicPartition } from '../../consumer-protocol.ts';
 import { formatSomePartitions } from '../../format-partitions.ts';
-import type { HostedPartition, NodeSnapshot } from './node-snapshot.ts';
+import { byPartition, type HostedPartition, type NodeSnapshot } from './node-snapshot.ts';
 
 export interface Obstacle {
   readonly code:
@@ -145,8 +145,9 @@ function statesOf(
 function partitionObstacle(
   code: Obstacle['code'],
   problem: string,
-  partitions: readonly TopicPartition[],
+  affected: readonly TopicPartition[],
 ): Obstacle[] {
+  const partitions = [...byPartition(affected).values()];
   if (partitions.length === 0) return [];
   return [
     {
