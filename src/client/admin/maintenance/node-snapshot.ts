@@ -60,7 +60,7 @@ export interface NodeSnapshot {
   /** A partition appears more than once if its replicas changed while the brokers were read. */
   readonly partitions: readonly HostedPartition[];
   /** The node's other partitions, whose assignments changed whenever they were read. */
-  readonly changing: readonly Omit<HostedPartition, 'adding'>[];
+  readonly changing: readonly HostedPartition[];
 }
 
 interface Observation extends Omit<NodeSnapshot, 'unresponsive'> {
@@ -101,8 +101,10 @@ function combine(earlier: Observation, later: Observation): Observation {
   const changed = later.changing.flatMap((partition) => {
     const known = stable.get(partitionKeyOf(partition));
     if (known === undefined) return [];
-    const adding = partition.target.filter((id) => known.adding.includes(id) || !known.replicas.includes(id));
-    return { ...partition, adding };
+    // The move may have completed before the brokers were read, and then its new replicas must be in sync.
+    if (sameList(partition.replicas, partition.target)) return partition;
+    const added = partition.target.filter((id) => !known.replicas.includes(id));
+    return { ...partition, adding: [...known.adding, ...added] };
   });
   return {
     ...later,
@@ -140,20 +142,29 @@ async function observe(
   await rejectHiddenTopics(admin, isRunning ? brokerIds : responded, reported);
   const after = byPartition(await listAssignments(admin, reported));
   const partitions: HostedPartition[] = [];
-  const changing: Omit<HostedPartition, 'adding'>[] = [];
+  const changing: HostedPartition[] = [];
   for (const partition of reported) {
     const key = partitionKeyOf(partition);
     const settled = { ...partition, adding: [], removing: [] };
     const assignment = before.get(key) ?? settled;
-    if (isSameAssignment(assignment, after.get(key) ?? settled)) {
+    if (isSameAssignment(assignment, after.get(key) ?? settled))
       partitions.push({ ...partition, target: assignment.replicas, adding: assignment.adding });
-      continue;
-    }
-    const target = (after.get(key) ?? assignment).replicas;
-    // The merged ISR of a move that has just completed would lack both the old replica and the new one.
-    for (const view of views.get(key) ?? []) changing.push({ ...view, minIsr: partition.minIsr, target });
+    else changing.push(...changingViews(views.get(key) ?? [], assignment, after.get(key)));
   }
   return { ...quorum, responded, partitions, changing };
+}
+
+/** Keeps the views apart: the merged ISR of a move that has just completed lacks its old and new replicas. */
+function changingViews(
+  views: readonly ReportedPartition[],
+  before: OngoingReassignment,
+  after: OngoingReassignment | undefined,
+): HostedPartition[] {
+  const { minIsr } = views.reduce(merge);
+  // Kafka does not list how a move ended, so it counts as completed unless a broker shows otherwise.
+  const canceled = views.find(({ replicas }) => before.adding.some((id) => !replicas.includes(id)));
+  const target = (after ?? canceled ?? before).replicas;
+  return views.map((view) => ({ ...view, minIsr, target, adding: after?.adding ?? [] }));
 }
 
 export function byPartition<T extends TopicPartition>(entries: readonly T[]): Map<string, T> {

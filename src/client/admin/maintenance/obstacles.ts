@@ -104,7 +104,7 @@ export function queueObstacles(
 ): Obstacle[] {
   const position = queue.findIndex((node) => node.nodeId === nodeId);
   const peers = new Set([
-    ...partitions.flatMap(({ replicas }) => replicas),
+    ...partitions.flatMap(({ replicas, target }) => [...replicas, ...target]),
     ...(voters.includes(nodeId) ? voters : []),
   ]);
   return (position < 0 ? queue : queue.slice(0, position))
