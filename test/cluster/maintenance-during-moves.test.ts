@@ -261,6 +261,12 @@ async function enteredCluster(replicas: number[], target?: number[]) {
   return cluster;
 }
 
+/** Starts broker 5, and waits until the move of partition 1 completes. */
+async function startDestination(cluster: VirtualBrokers) {
+  await cluster.node(5).start();
+  while (cluster.partition('t', 1).addingReplicas.length > 0) await sleep(cluster.clock, 100);
+}
+
 /** Returns node 1. Canceling the move of partition 0 causes a second observation, in which `change` runs. */
 function rereadingNode(
   cluster: VirtualBrokers,
@@ -319,13 +325,27 @@ for (const [controller, includeSettled] of LISTINGS) {
       cluster,
       1,
       async () => {
-        await cluster.node(5).start();
-        while (cluster.partition('t', 1).replicas.length > 3) await sleep(cluster.clock, 100);
+        await startDestination(cluster);
         await isolateFollower(cluster, 1, 1);
       },
       includeSettled,
     );
     assert.equal(await codes(cluster, racing.leave({ waitMs: 0 })), 'out_of_sync');
+  });
+
+  test(`a cancellation after the brokers are reread counts, with ${controller}'s listing`, async () => {
+    const cluster = await enteredCluster([2, 1, 3]);
+    await cluster.wait(completeMove(cluster, [2, 1], 1));
+    await cluster.wait(reassign(cluster, [2, 1, 4, 5], 1));
+    await cluster.waitUntil('broker 4 is in sync', () => cluster.partition('t', 1).isr.includes(4));
+    const racing = rereadingNode(cluster, AFTER_BROKERS, () => reassign(cluster, null, 1), includeSettled);
+    assert.equal(await codes(cluster, racing.check()), includeSettled ? 'no_spare_replica' : 'min_isr');
+  });
+
+  test(`the new replicas of a completed move count during a reread, with ${controller}'s listing`, async () => {
+    const cluster = await enteredCluster([2, 1, 3], [2, 1, 4, 5]);
+    const racing = rereadingNode(cluster, 3, () => startDestination(cluster), includeSettled);
+    assert.equal(await codes(cluster, racing.check()), '');
   });
 
   test(`the target of a canceled move is no obstacle, with ${controller}'s listing`, async () => {
@@ -382,15 +402,7 @@ test('a follower that only the last broker reports out of sync does not count', 
 test("a move that drops the spare replica counts once it completes, with Kafka's listing", async () => {
   const cluster = await enteredCluster([2, 1, 3]);
   await cluster.wait(reassign(cluster, [5, 1], 1));
-  const racing = rereadingNode(
-    cluster,
-    AFTER_BROKERS,
-    async () => {
-      await cluster.node(5).start();
-      while (cluster.partition('t', 1).replicas.length > 2) await sleep(cluster.clock, 100);
-    },
-    false,
-  );
+  const racing = rereadingNode(cluster, AFTER_BROKERS, () => startDestination(cluster), false);
   assert.equal(await codes(cluster, racing.check()), 'no_spare_replica');
 });
 

@@ -156,15 +156,23 @@ async function observe(
 
 /** Keeps the views apart: the merged ISR of a move that has just completed lacks its old and new replicas. */
 function changingViews(
-  views: readonly ReportedPartition[],
+  reported: readonly ReportedPartition[],
   before: OngoingReassignment,
   after: OngoingReassignment | undefined,
 ): HostedPartition[] {
-  const { minIsr } = views.reduce(merge);
-  // Kafka does not list how a move ended, so it counts as completed unless a broker shows otherwise.
-  const canceled = views.find(({ replicas }) => before.adding.some((id) => !replicas.includes(id)));
-  const target = (after ?? canceled ?? before).replicas;
-  return views.map((view) => ({ ...view, minIsr, target, adding: after?.adding ?? [] }));
+  const { minIsr } = reported.reduce(merge);
+  const views = reported.map((view) => ({ ...view, minIsr }));
+  if (after !== undefined)
+    return views.map((view) => ({ ...view, target: after.replicas, adding: after.adding }));
+  // Kafka does not list how a move ended, so both outcomes must be safe unless a broker shows which it was.
+  const moved = [...before.adding, ...before.removing];
+  const ended = views.find(({ replicas }) => moved.some((id) => !replicas.includes(id)));
+  return views.map((view) => ({
+    ...view,
+    isr: view.isr.filter((id) => ended !== undefined || !before.adding.includes(id)),
+    target: (ended ?? before).replicas,
+    adding: [],
+  }));
 }
 
 export function byPartition<T extends TopicPartition>(entries: readonly T[]): Map<string, T> {
