@@ -246,3 +246,6 @@ test('a crashed follower converges without a repair', (t) => runSeeds(t));
 test('a crashed follower converges despite a corrupt base offset', (t) => runSeeds(t, { movesOffset: true }));
 
 test('a follower survives an interrupted full truncation', (t) => runSeeds(t, { first: 132669, count: 1 }));
+
+test('a follower regains the records that it truncated with a corrupt batch', (t) =>
+  runSeeds(t, { first: 79420169, count: 1, movesOffset: true }));

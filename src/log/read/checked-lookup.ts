@@ -87,6 +87,18 @@ export function confirmBatch(
 }
 
 /**
+ * Finds where to cut the segment for a truncation to `offset`. Of two overlapping batches, the first goes too
+ * if it may be the one that has moved, because nothing would reveal that without the second.
+ * @throws DiskError
+ */
+export function inspectCut(log: LookupContext, segment: Segment, offset: number): Inspection {
+  const cut = inspectOffset(log, segment, offset);
+  if (cut.outcome !== 'corrupt' || cut.position === 0) return cut;
+  const previous = inspectOffset(log, segment, cut.endOffset - 1);
+  return previous.outcome === 'corrupt' ? previous : cut;
+}
+
+/**
  * Checks the batches around `offset` against each other and against the gap evidence. The CRC does not cover
  * the base offset: a corrupt one leaves a gap on one side of its batch and an overlap on the other.
  * @throws DiskError

@@ -378,6 +378,42 @@ test('a truncation does not make the place of a moved batch a legal gap', () => 
   follower.repair().assertIntact();
 });
 
+test('later gaps do not hide the records that a truncation removed with a corrupt batch', () => {
+  for (const history of [
+    [1, 3, 5, 7],
+    [0, 1, 2, 3, 4, 5, 6],
+  ])
+    for (const later of [[12], [6, 'roll', 12], [12, 'restart'], [12, 'process'], [12, 'power']] as const) {
+      const follower = new Follower()
+        .run(...history)
+        .move(3, 90)
+        .run('truncate 6', ...later);
+      // After a power loss, the log ends at a gap above the recovery point, so replication resumes there.
+      if (later[1] === 'power') {
+        assert.equal(
+          follower.harness.log().logEndOffset,
+          (history.findLast((offset) => offset < 3) ?? 0) + 1,
+        );
+        follower.run(...[...follower.batches.keys()].filter((offset) => offset >= 3));
+      } else assert.ok(!follower.canRead(3), later.join());
+      follower.repair().assertIntact();
+    }
+});
+
+test('a truncation does not keep a moved batch and remove the one that it overlaps', () => {
+  for (const history of [
+    [1, 3, 5, 7],
+    [0, 1, 2, 3, 4, 5, 6],
+  ]) {
+    const follower = new Follower()
+      .run(...history)
+      .move(3, 5)
+      .run('truncate 6');
+    assert.deepEqual([follower.canRead(3), follower.canRead(5)], [false, false]);
+    follower.run('roll', 12).repair().assertIntact();
+  }
+});
+
 test('a batch that moves across the log start offset is repaired', () => {
   const follower = new Follower().run(0, 6, 7, 12, 16, 'roll', 17);
   follower.harness.log().advanceLogStart(9);

@@ -3,7 +3,7 @@ import { finishSteps, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { type Inspection, inspectOffset } from '../read/checked-lookup.ts';
+import { type Inspection, inspectCut } from '../read/checked-lookup.ts';
 import { hasMovedBatch } from '../read/moved-batches.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
@@ -111,7 +111,7 @@ export function markMovedBeforeCut(core: LogCore, offset: number): boolean {
   const { segments, gaps } = core;
   const segment = segments.at(segments.floor(offset));
   if (segment === undefined) return false;
-  const { position, endOffset } = inspectOffset(core, segment, offset);
+  const { position, endOffset } = inspectCut(core, segment, offset);
   if (position === 0 || !checkCut(core, segment, position).hasMoved) return false;
   gaps.markMismatch(segment, position, endOffset);
   return true;

@@ -6,7 +6,7 @@ import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
-import { inspectOffset } from '../read/checked-lookup.ts';
+import { inspectCut } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { LogPrefix } from '../tier/log-prefix.ts';
@@ -222,7 +222,7 @@ export class LogTruncation {
     const { segments, producers, snapshots, scanner, gaps } = this.#core;
     const index = segments.floor(offset);
     const active = segments.at(index) as Segment;
-    const cut = inspectOffset(this.#core, active, offset);
+    const cut = inspectCut(this.#core, active, offset);
     const { outcome, position, endOffset } = cut;
     const isIntact = truncateWithDigest(this.#core, active, cut, () => {
       if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
@@ -232,8 +232,8 @@ export class LogTruncation {
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
     // A moved batch may belong in the gap below `offset`.
-    const mayLackRecords = outcome === 'corrupt' || !isIntact;
-    if (endOffset < offset && mayLackRecords) this.#reportMissingRecords(active, endOffset);
+    active.hasLostTail = endOffset < offset && (outcome === 'corrupt' || !isIntact);
+    if (active.hasLostTail) this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);

@@ -7,7 +7,7 @@ import { DiskError, type DiskFile } from '../../io/disk.ts';
 import { completeDisk, retryOnColdRead } from '../../io/disk-steps.ts';
 import { METADATA_TOPIC } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
-import { inspectOffset } from '../read/checked-lookup.ts';
+import { inspectCut } from '../read/checked-lookup.ts';
 import type { Segment } from './segment.ts';
 
 const COPY_CHUNK_BYTES = 1 << 20;
@@ -64,7 +64,7 @@ function findCut(core: LogCore, offset: number): Cut | null {
   const segment = core.segments.at(core.segments.floor(offset));
   if (core.offline || segment === undefined) return null;
   try {
-    const { position } = inspectOffset(core, segment, offset);
+    const { position } = inspectCut(core, segment, offset);
     return position < segment.sizeBytes ? { segment, position } : null;
   } catch (error) {
     // The truncation repeats the read and handles its failure.
