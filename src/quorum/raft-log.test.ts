@@ -32,7 +32,7 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
     raftLog.append({ buffer, baseOffset, endOffset: baseOffset + 1, epoch, origin: 'replica', nowMs: 0 });
   };
   const offsetsAndEpochs = (): string[] => readAll(log).map(({ offset, epoch }) => `${offset}@${epoch}`);
-  return { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed };
+  return { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed, listener };
 }
 
 test('appends queued after a truncation are kept, even if the truncation waits for a flush', () => {
@@ -72,6 +72,21 @@ test('an append that fails before a truncation does not leave a gap', () => {
     const expected = truncationOffset === 1 ? [['0@1', '1@2'], [], [1]] : [['0@1'], [1], []];
     assert.deepEqual([offsetsAndEpochs(), failures, flushed], expected);
   }
+});
+
+test('a truncation that loses earlier records to corruption is fatal', (t) => {
+  expectErrors('log.records_missing_in_segment');
+  const { harness, log, raftLog, append, listener } = openRaftLog(1);
+  const errors: Error[] = [];
+  t.mock.method(listener, 'onFatalError', (error: Error) => errors.push(error));
+  for (const offset of [0, 1, 2]) append(offset, 1);
+  harness.waitUntilIdle(log);
+  log.segments[0]?.file.write(7, Buffer.of(90));
+  raftLog.truncate(2);
+  append(2, 2);
+  harness.clock.runFor(1000);
+  assert.match(errors.join(), /is corrupt: records below offset 2 are missing/);
+  assert.equal(log.logEndOffset, 2);
 });
 
 test('the written end offset excludes records pending truncation', () => {

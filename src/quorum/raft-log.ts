@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Clock } from '../io/clock.ts';
 import type { DiskError } from '../io/disk.ts';
@@ -199,6 +200,10 @@ export class RaftLog {
     if (this.#closed) return undefined;
     this.#queue.shift();
     if (error !== null) return this.#listener.onFatalError(error);
+    if (this.#log.segments.at(-1)?.endsInLoss === true) {
+      const message = `${this.#log.path} is corrupt: records below offset ${this.#log.logEndOffset} are missing`;
+      return this.#listener.onFatalError(new BrokerError('METADATA_CORRUPT', message));
+    }
     this.#writtenEndOffset = this.#log.logEndOffset;
     return this.#processQueue();
   }

@@ -205,3 +205,18 @@ test('a move waits while the source log has unverified gaps', () => {
   replica.harness.clock.runFor(1000);
   assert.equal(replica.log.refetchOffset, 0);
 });
+
+test('a copy that has lost records does not replace the log', () => {
+  expectErrors('log.records_missing_in_segment', 'replica.move_failed');
+  const replica = new FollowerFixture(1, 1 << 30);
+  const { harness, moves, quota, log } = replica;
+  for (let i = 0; i < 50; i++) harness.produce(log, harness.batchOf(100_000));
+  quota.setLimit(100_000);
+  assert.equal(moves.move('t', 0, log.directory.path === '/a' ? '/b' : '/a'), ErrorCode.NONE);
+  harness.clock.runFor(5000);
+  harness.manager?.futures.get('t', 0)?.segments[0]?.file.write(7, Buffer.of(90));
+  log.truncateTo(1, assert.ifError);
+  harness.clock.runFor(60_000);
+  assert.equal(harness.manager?.futures.get('t', 0), null);
+  assert.equal(readAll(replica.log).length, 1);
+});

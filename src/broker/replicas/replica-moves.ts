@@ -301,6 +301,7 @@ export class ReplicaMoves {
     future.flush((error) => {
       if (this.#hasEnded(move)) return done(null);
       if (error !== null) return this.#abortFinish(move, error.message, done);
+      if (future.hasFoundLoss) return this.#abortFinish(move, 'the copy is corrupt', done);
       const from = log.path;
       return logs.futures.replaceCurrent(log, future, (failure, isPromoted) => {
         // Once the directories have been renamed, the move cannot be undone, even after an I/O error.

@@ -87,15 +87,26 @@ export function confirmBatch(
 }
 
 /**
- * Finds where to cut the segment for a truncation to `offset`. Of two overlapping batches, the first goes too
- * if it may be the one that has moved, because nothing would reveal that without the second.
+ * Finds where to cut the segment for a truncation to `offset`. It is stricter than a lookup, because the cut
+ * removes the batches that would reveal corruption later.
  * @throws DiskError
  */
 export function inspectCut(log: LookupContext, segment: Segment, offset: number): Inspection {
   const cut = inspectOffset(log, segment, offset);
-  if (cut.outcome !== 'corrupt' || cut.position === 0) return cut;
-  const previous = inspectOffset(log, segment, cut.endOffset - 1);
-  return previous.outcome === 'corrupt' ? previous : cut;
+  const { outcome, position, endOffset } = cut;
+  if (outcome === 'corrupt') {
+    // Of two overlapping batches, the first may be the one that has moved.
+    const previous = inspectOffset(log, segment, endOffset - 1);
+    return previous.outcome === 'corrupt' ? previous : cut;
+  }
+  if (endOffset >= offset) return cut;
+  // A corrupt length ends the scan early, and a corrupt last offset delta makes a batch span later ones.
+  const scanner = log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
+  const isLegal =
+    outcome === 'end'
+      ? log.gaps.explainsTailGap(endOffset, offset)
+      : scanner.next() && scanner.isValid(log.compute);
+  return isLegal ? cut : { ...cut, outcome: 'corrupt' };
 }
 
 /**

@@ -2,106 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode } from '../../base/errors.ts';
-import { runSteps } from '../../base/steps.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
-import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { repairWith } from '../testing/run-repair.ts';
+import { Follower, type Step } from '../testing/scripted-follower.ts';
 import { GapEvidence } from './gap-evidence.ts';
 
 expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
 
-/** A number replicates a record at that offset. */
-type Step = number | `truncate ${number}` | 'roll' | 'restart' | 'process' | 'power' | 'full disk';
-
 const STOPS = ['restart', 'process', 'power'] as const;
-
-class Follower {
-  readonly harness: LogHarness;
-  /** The leader's batches by offset. */
-  readonly batches = new Map<number, Buffer>();
-  batchBytes = 100;
-
-  constructor(seed = 1) {
-    this.harness = new LogHarness({
-      seed,
-      config: { cleanupPolicy: ['compact'], segmentBytes: 1 << 26 },
-    }).open();
-  }
-
-  run(...steps: readonly Step[]): this {
-    const { harness } = this;
-    for (const step of steps) {
-      const log = harness.log();
-      if (typeof step === 'number') {
-        const batch = harness.batchOf(this.batchBytes, { key: String(step) });
-        assignOffsetAndEpoch(batch, 0, step, 0);
-        this.batches.set(step, batch);
-        harness.produce(log, batch, { origin: 'replica' });
-      } else if (step === 'restart') harness.close();
-      else if (step === 'process' || step === 'power') harness.crash(step);
-      else if (step === 'roll') runSteps(harness.clock, log.sealActive(), assert.ifError);
-      else if (step === 'full disk')
-        harness.disk.faults.add({
-          operation: ['open', 'write', 'append'],
-          matches: (path) => path.includes('gap-evidence.deleted.'),
-          code: 'ENOSPC',
-        });
-      else {
-        const endOffset = Number(step.split(' ')[1]);
-        log.truncateTo(endOffset, assert.ifError);
-        for (const offset of this.batches.keys()) if (offset >= endOffset) this.batches.delete(offset);
-      }
-      if (harness.manager === null) harness.open();
-      // Long enough to flush a copied gap.
-      harness.clock.runFor(1050);
-    }
-    return this;
-  }
-
-  /** Durably corrupts a base offset. */
-  move(from: number, to: number): this {
-    const { harness } = this;
-    const { file } = harness.log().segments.findLast(({ baseOffset }) => baseOffset <= from) ?? assert.fail();
-    file.write(
-      harness.disk.readFile(file.path).indexOf(this.batches.get(from) ?? assert.fail()) + 7,
-      Buffer.of(to),
-    );
-    file.flush(assert.ifError);
-    harness.clock.runFor(50);
-    return this;
-  }
-
-  canRead(offset: number): boolean {
-    this.harness.disk.evict();
-    const options = {
-      maxBytes: 1,
-      upperBoundOffset: 99,
-      minOneBatch: true,
-      checkOffsets: 'untrusted',
-    } as const;
-    const { range, errorCode } = this.harness.log().read(offset, options);
-    range?.release();
-    return errorCode === ErrorCode.NONE;
-  }
-
-  repair(): this {
-    repairWith(this.harness, Buffer.concat([...this.batches.values()]));
-    return this;
-  }
-
-  assertIntact(): this {
-    const offsets = [...this.batches.keys()];
-    assert.deepEqual(
-      readAll(this.harness.log()).map(({ offset }) => offset),
-      offsets,
-    );
-    assert.deepEqual(
-      offsets.filter((offset) => !this.canRead(offset)),
-      [],
-    );
-    return this;
-  }
-}
 
 /** Each history leaves offset 28 after a gap. */
 const HISTORIES: readonly (readonly Step[])[] = [
@@ -376,42 +284,6 @@ test('a truncation does not make the place of a moved batch a legal gap', () => 
   const follower = new Follower().run(3, 8, 'roll', 9).move(3, 0).run('restart', 'truncate 4');
   assert.ok(!follower.canRead(3));
   follower.repair().assertIntact();
-});
-
-test('later gaps do not hide the records that a truncation removed with a corrupt batch', () => {
-  for (const history of [
-    [1, 3, 5, 7],
-    [0, 1, 2, 3, 4, 5, 6],
-  ])
-    for (const later of [[12], [6, 'roll', 12], [12, 'restart'], [12, 'process'], [12, 'power']] as const) {
-      const follower = new Follower()
-        .run(...history)
-        .move(3, 90)
-        .run('truncate 6', ...later);
-      // After a power loss, the log ends at a gap above the recovery point, so replication resumes there.
-      if (later[1] === 'power') {
-        assert.equal(
-          follower.harness.log().logEndOffset,
-          (history.findLast((offset) => offset < 3) ?? 0) + 1,
-        );
-        follower.run(...[...follower.batches.keys()].filter((offset) => offset >= 3));
-      } else assert.ok(!follower.canRead(3), later.join());
-      follower.repair().assertIntact();
-    }
-});
-
-test('a truncation does not keep a moved batch and remove the one that it overlaps', () => {
-  for (const history of [
-    [1, 3, 5, 7],
-    [0, 1, 2, 3, 4, 5, 6],
-  ]) {
-    const follower = new Follower()
-      .run(...history)
-      .move(3, 5)
-      .run('truncate 6');
-    assert.deepEqual([follower.canRead(3), follower.canRead(5)], [false, false]);
-    follower.run('roll', 12).repair().assertIntact();
-  }
 });
 
 test('a batch that moves across the log start offset is repaired', () => {

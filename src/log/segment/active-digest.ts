@@ -85,7 +85,7 @@ interface CheckedCut {
 }
 
 /** @throws DiskError */
-function checkCut(core: LogCore, segment: Segment, position: number): CheckedCut {
+function checkCut(core: LogCore, segment: Segment, position: number, endOffset: number): CheckedCut {
   const { segments, gaps } = core;
   const next = segments.at(segments.floor(segment.baseOffset) + 1);
   const [stored = null, other] =
@@ -98,7 +98,13 @@ function checkCut(core: LogCore, segment: Segment, position: number): CheckedCut
     segment.baseOffset,
   ];
   const lastSpan = { fetchOffset: markOffset, position: markPosition, lengthBytes: 1, nonBlocking: false };
-  const hasMoved = !keepsAllGaps && segment.sizeBytes > 0 && hasMovedBatch(core, segment, lastSpan);
+  // The first removed batch may start the next span, and may belong below the truncation offset.
+  const cutSpan = { ...lastSpan, fetchOffset: endOffset, position };
+  const hasMoved =
+    !keepsAllGaps &&
+    [lastSpan, cutSpan].some(
+      (span) => span.position < segment.sizeBytes && hasMovedBatch(core, segment, span),
+    );
   return { stored, other, keepsAllGaps, hasMoved };
 }
 
@@ -112,7 +118,7 @@ export function markMovedBeforeCut(core: LogCore, offset: number): boolean {
   const segment = segments.at(segments.floor(offset));
   if (segment === undefined) return false;
   const { position, endOffset } = inspectCut(core, segment, offset);
-  if (position === 0 || !checkCut(core, segment, position).hasMoved) return false;
+  if (position === 0 || !checkCut(core, segment, position, endOffset).hasMoved) return false;
   gaps.markMismatch(segment, position, endOffset);
   return true;
 }
@@ -129,7 +135,7 @@ export function truncateWithDigest(
   truncate: () => void,
 ): boolean {
   const { gaps } = core;
-  const { stored, other, keepsAllGaps, hasMoved } = checkCut(core, segment, position);
+  const { stored, other, keepsAllGaps, hasMoved } = checkCut(core, segment, position, endOffset);
   truncate();
   if (position === 0) restoreGapDigest(segment, null);
   if (keepsAllGaps) return true;

@@ -3,6 +3,7 @@ import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
 import { isOutOfDescriptors } from '../disk-errors.ts';
 import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
@@ -224,6 +225,8 @@ export class LogTruncation {
     const active = segments.at(index) as Segment;
     const cut = inspectCut(this.#core, active, offset);
     const { outcome, position, endOffset } = cut;
+    const aborted: AbortedTransaction[] = [];
+    if (endOffset < offset) active.txnIndex.collectAbortedTransactions(endOffset, endOffset, aborted);
     const isIntact = truncateWithDigest(this.#core, active, cut, () => {
       if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
       active.indexes.loadLastEntries();
@@ -231,9 +234,12 @@ export class LogTruncation {
     });
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
+    // Without their lost abort markers, these transactions would pass for committed.
+    for (const { firstOffset, lastOffset } of aborted)
+      if (lastOffset < offset) gaps.addUndecided(firstOffset, endOffset);
     // A moved batch may belong in the gap below `offset`.
-    active.hasLostTail = endOffset < offset && (outcome === 'corrupt' || !isIntact);
-    if (active.hasLostTail) this.#reportMissingRecords(active, endOffset);
+    active.endsInLoss = endOffset < offset && (outcome === 'corrupt' || !isIntact);
+    if (active.endsInLoss) this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);

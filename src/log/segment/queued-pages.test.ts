@@ -43,6 +43,14 @@ test('truncating records that consumers were sent replaces the segment durably',
   }
 });
 
+test('a segment is also replaced if a corrupt base offset moves the cut', () => {
+  expectErrors('log.records_missing_in_segment');
+  const { harness, log } = servedLog();
+  const { file, sizeBytes } = log.segments[0] ?? assert.fail();
+  file.write((sizeBytes / 20) * 3 + 7, Buffer.of(5));
+  assert.equal(truncatesInPlace(harness, 6), false);
+});
+
 test('records above the highest high watermark are truncated in place', () => {
   const { harness, log } = servedLog({ highWatermark: 15 });
   assert.equal(truncatesInPlace(harness, 15), true);

@@ -94,7 +94,7 @@ export class Segment {
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
   /** Set if a truncation met a corrupt batch, and so may have removed records below the truncation offset. */
-  hasLostTail = false;
+  endsInLoss = false;
   /** Digest of the inner gaps written so far. Null if it is unknown, as in most loaded segments. */
   gapDigest: number | null = null;
   digestMarks: DigestMark[] | null = null;
