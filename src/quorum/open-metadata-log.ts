@@ -117,7 +117,8 @@ function readCheckpoints(disk: Disk, path: string): Checkpoint[] {
 function* finishRecovery(log: PartitionLog, request: LoadRequest, requiredEndOffset: number): Steps<void> {
   const { logEndOffset, path } = log;
   if (logEndOffset < requiredEndOffset) {
-    const reason = `it ends at offset ${logEndOffset}, but was flushed up to ${requiredEndOffset}`;
+    const lastFile = log.segments.at(-1)?.file.path;
+    const reason = `it ends at offset ${logEndOffset} in ${lastFile}, but was flushed up to ${requiredEndOffset}`;
     request.beforeTruncation?.(logEndOffset, path, reason);
   }
   const baseOffset = findCorruptLastEpoch(log);

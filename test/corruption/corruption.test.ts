@@ -84,6 +84,17 @@ const TARGETED_CASES: readonly {
     outcome: 'complete',
   },
   {
+    title: 'the startup error names an emptied metadata segment',
+    mode: 'crash',
+    corrupt: (image) => ({
+      path: firstFileOf(image, '__cluster_metadata', '.log'),
+      kind: 'cut',
+      position: 0,
+      bit: 0,
+    }),
+    outcome: 'rejected',
+  },
+  {
     title: 'an emptied segment of a compacted log is not taken for compaction',
     mode: 'clean stop',
     corrupt: (image) => ({ path: firstFileOf(image, 'compacted', '.log'), kind: 'cut', position: 0, bit: 0 }),
