@@ -1,7 +1,7 @@
 import { Random } from '../../src/base/random.ts';
 import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import { aclRecords, SECURED_SETTINGS } from '../cluster/cluster-security.ts';
-import { cleanerSettings } from './compacted-topic.ts';
+import { cleanerSettings, UNCOMPACTED_INTERNAL_TOPICS } from './compacted-topic.ts';
 import { topicsWithHighEpochs } from './high-epochs.ts';
 import type { ReplicatedClusterPlan } from './replicated-cluster.ts';
 import { guaranteesDurability } from './replication-scenario.ts';
@@ -32,7 +32,7 @@ export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: num
     settings: {
       ...plan.settings,
       ...(isSecured ? SECURED_SETTINGS : {}),
-      ...(compaction === null ? {} : cleanerSettings(compaction)),
+      ...(compaction === null ? UNCOMPACTED_INTERNAL_TOPICS : cleanerSettings(compaction)),
     },
     bootstrapRecords: [
       ...(isSecured ? aclRecords() : []),

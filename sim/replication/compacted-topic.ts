@@ -24,13 +24,15 @@ export interface CompactionPlan {
   readonly deleteRetentionMs: number;
 }
 
+/** Their replicas are compared batch by batch. Even a short run can seal a segment, through a repair. */
+export const UNCOMPACTED_INTERNAL_TOPICS = { 'log.cleaner.min.compaction.lag.ms': '86400000' };
+
 /** Broker settings that make the cleaner run often and cheaply. */
 export function cleanerSettings({ pauseMs }: CompactionPlan): Record<string, string> {
   return {
     'log.cleaner.backoff.ms': String(5 * pauseMs),
     'log.cleaner.dedupe.buffer.size': String(2 << 20),
-    // Prevents compaction of the internal topics, whose replicas are compared batch by batch.
-    'log.cleaner.min.compaction.lag.ms': '86400000',
+    ...UNCOMPACTED_INTERNAL_TOPICS,
   };
 }
 
