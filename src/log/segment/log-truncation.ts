@@ -234,13 +234,13 @@ export class LogTruncation {
     });
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
-    // Without their lost abort markers, these transactions would pass for committed.
-    for (const { firstOffset, lastOffset } of aborted)
-      if (lastOffset < offset) gaps.addUndecided(firstOffset, endOffset);
     // A moved batch may belong in the gap below `offset`.
     active.endsInLoss = endOffset < offset && (outcome === 'corrupt' || !isIntact);
     if (active.endsInLoss) this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
+    // Without their lost abort markers, these transactions would pass for committed.
+    for (const { firstOffset, lastOffset } of aborted)
+      if (active.endsInLoss && lastOffset < offset) gaps.addUndecided(firstOffset, endOffset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);
   }
