@@ -120,8 +120,7 @@ export function inspectOffset(log: LookupContext, segment: Segment, offset: numb
   const segmentEnd = segmentEndOffset(log, segment);
   // Start with a batch that ends below the offset.
   let entry = offsetIndex.floorOfOffset(offset - 1);
-  while (entry >= 0 && !(verifyOffsetIndexEntry(segment, scanner, entry) && scanner.lastOffset < offset))
-    entry--;
+  while (entry >= 0 && !reachesIndexedOffset(segment, scanner, entry)) entry--;
   let position = entry < 0 ? 0 : offsetIndex.positionAt(entry);
   let previousPosition = -1;
   let endOffset = segment.baseOffset;
@@ -150,4 +149,16 @@ export function inspectOffset(log: LookupContext, segment: Segment, offset: numb
     endOffset = lastOffset + 1;
   }
   return result(gaps.explainsTailGap(offset, segmentEnd) ? 'end' : 'corrupt');
+}
+
+/**
+ * Whether a batch at or after an index entry ends at the entry's offset. If none does, the indexed batch may
+ * have a base offset that is too low, which only its predecessor reveals.
+ * @throws DiskError
+ */
+function reachesIndexedOffset(segment: Segment, scanner: BatchScanner, entry: number): boolean {
+  const indexedOffset = segment.offsetIndex.offsetAt(entry);
+  let isFound = verifyOffsetIndexEntry(segment, scanner, entry);
+  while (isFound && scanner.lastOffset < indexedOffset) isFound = scanner.next();
+  return isFound && scanner.lastOffset === indexedOffset;
 }

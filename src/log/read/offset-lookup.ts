@@ -52,11 +52,9 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
     return false;
   // Read only the header, to avoid copying record data.
   scanner.over(segment.file, position, segment.sizeBytes, BATCH_HEADER_BYTES);
+  // The batch must end exactly at the entry's offset, or a base offset that is too low would pass.
   const containsOffset =
-    scanner.next() &&
-    scanner.baseOffset <= offset &&
-    scanner.lastOffset >= offset &&
-    scanner.lastOffset <= offsetIndex.offsetAt(next);
+    scanner.next() && scanner.baseOffset <= offset && scanner.lastOffset === offsetIndex.offsetAt(next);
   scanner.setReadSize(LOOKUP_READ_BYTES);
   return containsOffset;
 }

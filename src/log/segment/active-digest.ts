@@ -92,7 +92,11 @@ function checkCut(core: LogCore, segment: Segment, position: number, endOffset: 
     next === undefined
       ? [gaps.activeDigestOf(segment)]
       : digestsOfSegment(gaps.digests, segment, next.baseOffset);
-  const keepsAllGaps = next === undefined && (stored?.[2] ?? 0) <= position;
+  // If the last digested batch has moved down, the cut would record its offsets as a legal gap.
+  const keepsAllGaps =
+    next === undefined &&
+    (stored?.[2] ?? 0) <= position &&
+    (gaps.digestedOffsetAt(segment, position) ?? endOffset) === endOffset;
   const [markPosition, markOffset] = stored?.[4]?.findLast(([at]) => at < position) ?? [
     0,
     segment.baseOffset,
