@@ -200,11 +200,14 @@ export class RaftLog {
     if (this.#closed) return undefined;
     this.#queue.shift();
     if (error !== null) return this.#listener.onFatalError(error);
-    if (this.#log.segments.at(-1)?.endsInLoss === true) {
-      const message = `${this.#log.path} is corrupt: records below offset ${this.#log.logEndOffset} are missing`;
+    const { path, segments, logEndOffset } = this.#log;
+    if ((segments.at(-1)?.lostOffset ?? null) !== null) {
+      const message =
+        `${path} is corrupt: records below offset ${logEndOffset} are missing. ` +
+        'If another controller has the metadata, move the directory away to fetch it again. Otherwise restore it';
       return this.#listener.onFatalError(new BrokerError('METADATA_CORRUPT', message));
     }
-    this.#writtenEndOffset = this.#log.logEndOffset;
+    this.#writtenEndOffset = logEndOffset;
     return this.#processQueue();
   }
 

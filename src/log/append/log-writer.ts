@@ -91,7 +91,7 @@ export class LogWriter implements AppendHost {
 
   #needsRoll(segment: Segment, entry: PendingAppend): boolean {
     // An append would turn the loss into an inner gap, which any later gap of the leader makes legal.
-    if (segment.endsInLoss) return true;
+    if (segment.lostOffset !== null) return true;
     if (entry.hasGaps && segment.gapDigest === null && segment.sizeBytes > 0) return true;
     return shouldRoll(segment, rollParamsOf(entry), this.#core.config, this.#core.scanner);
   }

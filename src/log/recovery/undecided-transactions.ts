@@ -6,8 +6,25 @@ import { onlyOpenTransactions, replayProducers } from '../producer/producer-repl
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { ReplayCursor } from '../producer/replay-cursor.ts';
 import { findOffset } from '../read/offset-lookup.ts';
+import type { OffsetRange } from '../segment/gap-evidence.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LoadContext, LoadedSegments } from './load-context.ts';
+
+/** What the search reads. Both a load and a truncation provide it. */
+export type LossSource = Pick<
+  LoadContext,
+  'scanner' | 'resources' | 'snapshots' | 'gaps' | 'localStartOffset'
+>;
+
+interface Losses {
+  /** The segment's first corrupt or missing offset. */
+  firstOffset: number | null;
+  /** The offset ranges that may hide a marker, by start offset. */
+  readonly ranges: Map<number, number>;
+  readonly undecided: OffsetRange[];
+}
+
+const noLosses = (): Losses => ({ firstOffset: null, ranges: new Map(), undecided: [] });
 
 /**
  * Records the transactions that are open where records are lost. Their transaction index entries may be lost
@@ -24,9 +41,9 @@ export function* findUndecidedTransactions(
     const { baseOffset } = segment;
     const endOffset = segments[i + 1]?.baseOffset ?? logEndOffset;
     const isInSegment = (offset: number): boolean => offset >= baseOffset && offset < endOffset;
-    const losses = new Map<number, number>();
+    const losses = noLosses();
     for (const offset of i + 1 < segments.length ? missingOffsets : [])
-      if (isInSegment(offset) && !findOffset(segment, scanner, offset)) losses.set(offset, endOffset);
+      if (isInSegment(offset) && !findOffset(segment, scanner, offset)) losses.ranges.set(offset, endOffset);
     // An index that this or an earlier load has rebuilt lacks the entries for corrupt markers.
     if (
       corruptTxnIndexes.has(baseOffset) ||
@@ -34,22 +51,39 @@ export function* findUndecidedTransactions(
       suspectOffsets.some(isInSegment)
     )
       yield* findLosses(context, segment, endOffset, losses);
-    for (const loss of losses) yield* addOpenTransactions(context, segments.slice(0, i + 1), loss);
+    if (losses.firstOffset !== null) missingOffsets.push(losses.firstOffset);
+    for (const range of losses.ranges)
+      losses.undecided.push(...(yield* openTransactionsAt(context, segments.slice(0, i + 1), range)));
+    for (const range of losses.undecided) gaps.addUndecided(...range);
   }
 }
 
-/** Reports the segment's first corruption, and adds the offset ranges that may hide a marker to `losses`. */
+/**
+ * Returns the undecided transactions for the losses in the last of `segments`.
+ * @throws DiskError
+ */
+export function* undecidedInLastSegment(
+  source: LossSource,
+  segments: readonly Segment[],
+  endOffset: number,
+): Steps<OffsetRange[]> {
+  const losses = noLosses();
+  yield* findLosses(source, segments.at(-1) as Segment, endOffset, losses);
+  for (const range of losses.ranges)
+    losses.undecided.push(...(yield* openTransactionsAt(source, segments, range)));
+  return losses.undecided;
+}
+
 function* findLosses(
-  { scanner, resources, gaps, missingOffsets, localStartOffset }: LoadContext,
+  { scanner, resources, gaps, localStartOffset }: LossSource,
   segment: Segment,
   endOffset: number,
-  losses: Map<number, number>,
+  losses: Losses,
 ): Steps<void> {
-  let firstOffset: number | undefined;
   const report = (start: number, end: number, mayHideMarker: boolean): void => {
     if (end <= localStartOffset) return;
-    firstOffset ??= start;
-    if (mayHideMarker) losses.set(start, end);
+    losses.firstOffset ??= start;
+    if (mayHideMarker) losses.ranges.set(start, end);
   };
   const cursor = new ReplayCursor({ scanner, compute: resources.environment.compute }, segment, endOffset);
   while (cursor.next()) {
@@ -61,19 +95,18 @@ function* findLosses(
     else if (status !== 'ordered') report(offset, lastOffset + 1, !cursor.isIntact && mayBeMarker(scanner));
     // If the batch began an aborted transaction, a rebuilt index does not cover it.
     if (status === 'bad-crc' && scanner.view.isTransactional && !mayBeMarker(scanner))
-      gaps.addUndecided(offset, lastOffset);
+      losses.undecided.push([offset, lastOffset]);
     yield;
   }
   if (!gaps.explainsTailGap(cursor.offset, endOffset)) report(cursor.offset, endOffset, true);
-  if (firstOffset !== undefined) missingOffsets.push(firstOffset);
 }
 
 /** @param segments the last one contains `offset` */
-function* addOpenTransactions(
-  { snapshots, scanner, resources, gaps }: LoadContext,
+function* openTransactionsAt(
+  { snapshots, scanner, resources }: LossSource,
   segments: readonly Segment[],
-  [offset, endOffset]: readonly [number, number],
-): Steps<void> {
+  [offset, endOffset]: OffsetRange,
+): Steps<OffsetRange[]> {
   const segment = segments.at(-1) as Segment;
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
   const nowMs = resources.environment.clock.wallMs();
@@ -92,8 +125,9 @@ function* addOpenTransactions(
   // A later abort marker may belong to the producer's next transaction.
   const decided = aborted.filter(({ lastOffset }) => lastOffset < endOffset);
   // The index accounts for every lost offset, so no other marker is missing.
-  if (decided.length === endOffset - offset) return;
-  for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())
-    if (hasOpenTransaction && !decided.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
-      gaps.addUndecided(currentTxnFirstOffset, offset);
+  if (decided.length === endOffset - offset) return [];
+  return [...producers.entries()]
+    .filter(({ hasOpenTransaction }) => hasOpenTransaction)
+    .map(({ currentTxnFirstOffset }): OffsetRange => [currentTxnFirstOffset, offset])
+    .filter(([start]) => !decided.some(({ firstOffset }) => firstOffset === start));
 }

@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { BatchField } from '../../records/batch.ts';
-import { buildControlBatch } from '../../records/control-records.ts';
-import { Follower } from '../testing/scripted-follower.ts';
+import { ScriptedFollower } from '../testing/scripted-follower.ts';
 import { MARK_SPAN_BYTES } from './gap-digests.ts';
 
-expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
+expectErrors(
+  'log.records_missing_in_segment',
+  'log.records_missing_between_segments',
+  'log.records_missing_at_end',
+);
 
 const SPARSE = [1, 3, 5, 7];
 const DENSE = [0, 1, 2, 3, 4, 5, 6];
@@ -15,7 +18,7 @@ const DENSE = [0, 1, 2, 3, 4, 5, 6];
 test('later gaps do not hide the records that were removed with a corrupt batch', () => {
   for (const history of [SPARSE, DENSE])
     for (const later of [[12], [6, 'roll', 12], [12, 'restart'], [12, 'process'], [12, 'power']] as const) {
-      const follower = new Follower()
+      const follower = new ScriptedFollower()
         .run(...history)
         .move(3, 90)
         .run('truncate 6', ...later);
@@ -30,7 +33,7 @@ test('later gaps do not hide the records that were removed with a corrupt batch'
 
 test('a moved batch is not kept without the one that it overlaps', () => {
   for (const history of [SPARSE, DENSE]) {
-    const follower = new Follower()
+    const follower = new ScriptedFollower()
       .run(...history)
       .move(3, 5)
       .run('truncate 6');
@@ -40,7 +43,7 @@ test('a moved batch is not kept without the one that it overlaps', () => {
 });
 
 test('a second truncation below the loss lets the segment take appends again', () => {
-  const follower = new Follower()
+  const follower = new ScriptedFollower()
     .run(...DENSE)
     .move(3, 90)
     .run('truncate 6', 'truncate 0', 0, 1);
@@ -48,7 +51,7 @@ test('a second truncation below the loss lets the segment take appends again', (
 });
 
 test('a corrupt last offset delta does not pass for a batch that contains the truncation offset', () => {
-  new Follower()
+  new ScriptedFollower()
     .run(...DENSE)
     .corrupt(1, BatchField.lastOffsetDelta + 3, 4)
     .run('truncate 5', 5)
@@ -57,7 +60,7 @@ test('a corrupt last offset delta does not pass for a batch that contains the tr
 });
 
 test('a corrupt length does not extend a legal tail gap', () => {
-  const follower = new Follower().run(0, 1, 2, 7, 'truncate 6', 'roll', 6);
+  const follower = new ScriptedFollower().run(0, 1, 2, 7, 'truncate 6', 'roll', 6);
   follower
     .corrupt(1, BatchField.batchLength + 1, 1)
     .run('truncate 3', 3)
@@ -68,7 +71,7 @@ test('a corrupt length does not extend a legal tail gap', () => {
 test('a batch that has moved past the truncation offset is found beyond the last digest mark', () => {
   for (const roll of [[], ['roll']] as const)
     for (const offset of [2, 3]) {
-      const follower = new Follower();
+      const follower = new ScriptedFollower();
       follower.replicate(1, follower.harness.batchOf(MARK_SPAN_BYTES + 100, { key: '1' }));
       follower.run(offset, 7, 9, ...roll).move(offset, 5);
       follower
@@ -78,26 +81,81 @@ test('a batch that has moved past the truncation offset is found beyond the last
     }
 });
 
-test('a transaction whose abort marker was removed is undecided until the repair', () => {
-  const follower = new Follower();
+test('a batch that has moved down does not leave a legal gap at the cut', () => {
+  for (const history of [
+    [6, 7, 8],
+    [6, 12, 'truncate 7', 7],
+  ] as const) {
+    const follower = new ScriptedFollower()
+      .run(...history)
+      .move(6, 1)
+      .run('truncate 7', 'roll', 7);
+    assert.equal(follower.canRead(6), false);
+    follower.repair().assertIntact();
+  }
+});
+
+test('an indexed batch that has moved down is not read in place of its predecessor', () => {
+  const follower = new ScriptedFollower();
+  follower.batchBytes = 10_000;
+  follower.run(...DENSE, 'restart').move(1, 0);
+  assert.ok(follower.fetch(0)?.batch.equals(follower.batches.get(0) ?? assert.fail()));
+});
+
+test('a replica that restarts cleanly right after the loss knows that it lacks records', () => {
+  const follower = new ScriptedFollower()
+    .run(...DENSE)
+    .move(3, 90)
+    .run('truncate 6', 'restart', 'restart');
+  const log = follower.harness.log();
+  assert.deepEqual([log.logEndOffset, log.corruption.hasLostRecords], [3, true]);
+  follower.catchUp().assertIntact();
+});
+
+/** Whether a transaction that ends with `first` reads as aborted after the next one ends the other way. */
+function twoTransactions(
+  first: 'ABORT' | 'COMMIT',
+  damage: (follower: ScriptedFollower) => void,
+  batchBytes = 100,
+) {
+  const follower = new ScriptedFollower();
+  follower.batchBytes = batchBytes;
   const { harness } = follower;
-  const producer = { producerId: 1, producerEpoch: 0 };
-  const data = (baseSequence: number) => harness.batch(1, { ...producer, baseSequence, transactional: true });
-  const marker = (type: 'ABORT' | 'COMMIT') =>
-    buildControlBatch(
-      { ...producer, records: [{ type, coordinatorEpoch: 0 }], timestampMs: 0 },
-      harness.compute,
-    );
-  const abortedOffsets = () => {
-    const log = harness.log();
-    const range = log.read(0, { maxBytes: 1, upperBoundOffset: 7, minOneBatch: true }).range ?? assert.fail();
-    const aborted = log.abortedTransactions(0, range, 7);
-    range.release();
-    return Array.isArray(aborted) ? aborted.map(({ firstOffset }) => firstOffset) : aborted;
-  };
-  follower.replicate(0, data(0)).run(1, 2).replicate(3, marker('ABORT')).run(4, 5);
-  follower.move(2, 90).run('truncate 5').replicate(5, data(1)).replicate(6, marker('COMMIT'));
-  assert.equal(abortedOffsets(), null);
-  follower.repair();
-  assert.deepEqual(abortedOffsets(), [0]);
+  const data = (baseSequence: number) =>
+    harness.batch(1, { producerId: 1, producerEpoch: 0, baseSequence, transactional: true });
+  const isAborted = () =>
+    follower.fetch(0)?.aborted?.some(({ firstOffset }) => firstOffset === 0) ?? 'undecided';
+  damage(follower.replicate(0, data(0)).run(1, 2).replicate(3, follower.marker(first)).run(4, 5, 6));
+  const { logEndOffset } = harness.log();
+  follower.replicate(logEndOffset, data(1));
+  follower.replicate(logEndOffset + 1, follower.marker(first === 'ABORT' ? 'COMMIT' : 'ABORT'));
+  const beforeRepair = isAborted();
+  follower.repair().assertIntact();
+  return { beforeRepair, afterRepair: isAborted() };
+}
+
+test('a transaction whose marker was removed is undecided until the repair', () => {
+  for (const first of ['ABORT', 'COMMIT'] as const)
+    for (const steps of [
+      ['truncate 5'],
+      ['truncate 5', 'truncate 4'],
+      ['truncate 5', 5, 'truncate 4'],
+    ] as const)
+      assert.deepEqual(
+        twoTransactions(first, (follower) => follower.move(2, 90).run(...steps)),
+        { beforeRepair: 'undecided', afterRepair: first === 'ABORT' },
+      );
+});
+
+test('a transaction whose marker the rebuild cannot read is undecided until the repair', () => {
+  const damage = (follower: ScriptedFollower) =>
+    follower.corrupt(3, BatchField.lastOffsetDelta + 3, 1).run('truncate 6');
+  assert.deepEqual(twoTransactions('COMMIT', damage), { beforeRepair: 'undecided', afterRepair: false });
+});
+
+test('an indexed batch that has moved below an abort marker does not undo the abort', () => {
+  assert.deepEqual(
+    twoTransactions('ABORT', (follower) => follower.move(5, 2).run('truncate 6'), 10_000),
+    { beforeRepair: true, afterRepair: true },
+  );
 });

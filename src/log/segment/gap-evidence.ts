@@ -18,7 +18,7 @@ const VERSION = 0;
 /** Stands for a digest that the batches are known to contradict. */
 const MISMATCH = -1;
 
-type OffsetRange = readonly [start: number, end: number];
+export type OffsetRange = readonly [start: number, end: number];
 
 interface StoredEvidence {
   readonly version: number;

@@ -3,13 +3,13 @@ import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
 import { isOutOfDescriptors } from '../disk-errors.ts';
 import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
-import type { AbortedTransaction } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
 import { inspectCut } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { undecidedInLastSegment } from '../recovery/undecided-transactions.ts';
 import type { LogPrefix } from '../tier/log-prefix.ts';
 import { markMovedBeforeCut, truncateWithDigest } from './active-digest.ts';
 import { removeGapEvidence } from './gap-marker.ts';
@@ -225,8 +225,6 @@ export class LogTruncation {
     const active = segments.at(index) as Segment;
     const cut = inspectCut(this.#core, active, offset);
     const { outcome, position, endOffset } = cut;
-    const aborted: AbortedTransaction[] = [];
-    if (endOffset < offset) active.txnIndex.collectAbortedTransactions(endOffset, endOffset, aborted);
     const isIntact = truncateWithDigest(this.#core, active, cut, () => {
       if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
       active.indexes.loadLastEntries();
@@ -235,14 +233,16 @@ export class LogTruncation {
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
     // A moved batch may belong in the gap below `offset`.
-    active.endsInLoss = endOffset < offset && (outcome === 'corrupt' || !isIntact);
-    if (active.endsInLoss) this.#reportMissingRecords(active, endOffset);
-    else if (endOffset < offset) this.#recordGap(endOffset, offset);
-    // Without their lost abort markers, these transactions would pass for committed.
-    for (const { firstOffset, lastOffset } of aborted)
-      if (active.endsInLoss && lastOffset < offset) gaps.addUndecided(firstOffset, endOffset);
-    snapshots.removeAbove(offset);
-    return producers.needsRebuildAfterTruncation(offset);
+    active.lostOffset = endOffset < offset && (outcome === 'corrupt' || !isIntact) ? endOffset : null;
+    snapshots.removeAbove(active.lostOffset ?? offset);
+    if (active.lostOffset === null) {
+      if (endOffset < offset) this.#recordGap(endOffset, offset);
+      return producers.needsRebuildAfterTruncation(offset);
+    }
+    this.#reportMissingRecords(active, endOffset);
+    // Any transaction may have lost its marker. The rebuild finds those that are open at the loss.
+    gaps.addUndecided(0, endOffset);
+    return true;
   }
 
   /** Deferred, because the listener may read the log. */
@@ -321,9 +321,28 @@ export class LogTruncation {
     // Copy the list: segments below the log start may be removed meanwhile, although their files outlive the
     // replay.
     const corruptOffset = yield* replayProducers(source, [...segments.all()], offsets.end);
+    const lostOffset = corruptOffset ?? segments.active.lostOffset;
+    if (lostOffset !== null) yield* this.#findUndecided(lostOffset);
     producers.replaceWith(rebuilt);
     if (corruptOffset !== null && corruptOffset >= offsets.localStart)
       this.#reportMissingRecords(segments.at(segments.floor(corruptOffset)) as Segment, corruptOffset);
+  }
+
+  /**
+   * A replay that missed a marker merges two transactions of a producer, and so misjudges the first.
+   * @throws DiskError
+   */
+  *#findUndecided(lostOffset: number): Steps<void> {
+    const { resources, snapshots, gaps, offsets, localStartOffset } = this.#core;
+    const source = { resources, snapshots, gaps, localStartOffset, scanner: newScanner() };
+    const segments = [...this.#core.segments.all()];
+    for (const [i, { baseOffset }] of segments.entries()) {
+      const endOffset = segments[i + 1]?.baseOffset ?? offsets.end;
+      if (endOffset <= lostOffset) continue;
+      const undecided = yield* undecidedInLastSegment(source, segments.slice(0, i + 1), endOffset);
+      gaps.dropUndecided((offset) => offset >= baseOffset && offset < endOffset);
+      for (const range of undecided) gaps.addUndecided(...range);
+    }
   }
 }
 

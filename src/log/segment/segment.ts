@@ -93,8 +93,8 @@ export class Segment {
   hasCorruptIndex = false;
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
-  /** Set if a truncation met a corrupt batch, and so may have removed records below the truncation offset. */
-  endsInLoss = false;
+  /** Set if a truncation met a corrupt batch, and so had to cut here, below the truncation offset. */
+  lostOffset: number | null = null;
   /** Digest of the inner gaps written so far. Null if it is unknown, as in most loaded segments. */
   gapDigest: number | null = null;
   digestMarks: DigestMark[] | null = null;

@@ -3,13 +3,15 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps } from '../../base/steps.ts';
 import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
-import { LogHarness, readAll } from './log-harness.ts';
+import { buildControlBatch } from '../../records/control-records.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+import { LogHarness } from './log-harness.ts';
 import { repairWith } from './run-repair.ts';
 
 /** A number replicates a record at that offset. */
 export type Step = number | `truncate ${number}` | 'roll' | 'restart' | 'process' | 'power' | 'full disk';
 
-export class Follower {
+export class ScriptedFollower {
   readonly harness: LogHarness;
   /** The leader's batches by offset. */
   readonly batches = new Map<number, Buffer>();
@@ -56,6 +58,12 @@ export class Follower {
     return this;
   }
 
+  marker(type: 'ABORT' | 'COMMIT', producerId = 1): Buffer {
+    const records = [{ type, coordinatorEpoch: 0 }];
+    const input = { producerId, producerEpoch: 0, records, timestampMs: this.harness.clock.wallMs() };
+    return buildControlBatch(input, this.harness.compute);
+  }
+
   /** Durably corrupts a base offset. */
   move(from: number, to: number): this {
     return this.corrupt(from, BatchField.baseOffset + 7, to);
@@ -75,34 +83,52 @@ export class Follower {
     return this;
   }
 
-  canRead(offset: number): boolean {
+  /**
+   * Reads the batch at `offset` from the device, or returns null if that fails. `aborted` is null if the
+   * fetch would fail under READ_COMMITTED.
+   */
+  fetch(offset: number): { batch: Buffer; aborted: AbortedTransaction[] | null } | null {
+    const log = this.harness.log();
     this.harness.disk.evict();
-    const options = {
-      maxBytes: 1,
-      upperBoundOffset: 99,
-      minOneBatch: true,
-      checkOffsets: 'untrusted',
-    } as const;
-    const { range, errorCode } = this.harness.log().read(offset, options);
-    range?.release();
-    return errorCode === ErrorCode.NONE;
+    const upperBoundOffset = log.logEndOffset;
+    const options = { maxBytes: 1, upperBoundOffset, minOneBatch: true, checkOffsets: 'untrusted' } as const;
+    const { range, errorCode } = log.read(offset, options);
+    if (errorCode !== ErrorCode.NONE) return null;
+    assert.ok(range !== null, `offset ${offset} was skipped`);
+    const batch = Buffer.alloc(range.lengthBytes);
+    range.read(batch, 0, 0, batch.length);
+    const aborted = log.abortedTransactions(offset, range, upperBoundOffset);
+    range.release();
+    return { batch, aborted: Array.isArray(aborted) ? aborted : null };
+  }
+
+  canRead(offset: number): boolean {
+    return this.fetch(offset) !== null;
+  }
+
+  /** Replicates the batches again that a restart has dropped or left unverified. */
+  catchUp(): this {
+    const log = this.harness.log();
+    if (log.refetchOffset !== null) log.truncateTo(log.refetchOffset, assert.ifError);
+    this.harness.clock.runFor(1050);
+    for (const [offset, batch] of this.batches) if (offset >= log.logEndOffset) this.replicate(offset, batch);
+    return this;
   }
 
   repair(): this {
-    repairWith(this.harness, Buffer.concat([...this.batches.values()]));
+    // Only a later batch confirms a gap at the end of the log.
+    const next = this.harness.batch(1);
+    assignOffsetAndEpoch(next, 0, this.harness.log().logEndOffset, 0);
+    repairWith(this.harness, Buffer.concat([...this.batches.values(), next]));
     return this;
   }
 
   assertIntact(): this {
-    const offsets = [...this.batches.keys()];
-    assert.deepEqual(
-      readAll(this.harness.log()).map(({ offset }) => offset),
-      offsets,
-    );
-    assert.deepEqual(
-      offsets.filter((offset) => !this.canRead(offset)),
-      [],
-    );
+    const { segments } = this.harness.log();
+    const stored = Buffer.concat(segments.map(({ file }) => this.harness.disk.readFile(file.path)));
+    assert.ok(stored.equals(Buffer.concat([...this.batches.values()])), 'the log differs from the leader');
+    for (const [offset, batch] of this.batches)
+      assert.ok(this.fetch(offset)?.batch.equals(batch), `offset ${offset} is unreadable`);
     return this;
   }
 }
