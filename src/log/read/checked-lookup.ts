@@ -100,12 +100,12 @@ export function inspectCut(log: LookupContext, segment: Segment, offset: number)
     return previous.outcome === 'corrupt' ? previous : cut;
   }
   if (endOffset >= offset) return cut;
-  // A corrupt length ends the scan early, and a corrupt last offset delta makes a batch span later ones.
-  const scanner = log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
-  const isLegal =
-    outcome === 'end'
-      ? log.gaps.explainsTailGap(endOffset, offset)
-      : scanner.next() && scanner.isValid(log.compute);
+  // A corrupt length or last offset delta looks like a gap, or makes a batch span later ones.
+  const isValid =
+    outcome === 'end' ||
+    (log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES).next() &&
+      log.scanner.isValid(log.compute));
+  const isLegal = isValid && inspectOffset(log, segment, endOffset).outcome !== 'corrupt';
   return isLegal ? cut : { ...cut, outcome: 'corrupt' };
 }
 
@@ -152,13 +152,14 @@ export function inspectOffset(log: LookupContext, segment: Segment, offset: numb
 }
 
 /**
- * Whether a batch at or after an index entry ends at the entry's offset. If none does, the indexed batch may
- * have a base offset that is too low, which only its predecessor reveals.
+ * Whether a batch at or after an index entry contains the entry's offset. If none does, the indexed batch may
+ * have a base offset that is too low, which only its predecessor reveals. Kafka 3 indexes several batches at
+ * once, and its cleaner uses the offset of the last retained record.
  * @throws DiskError
  */
 function reachesIndexedOffset(segment: Segment, scanner: BatchScanner, entry: number): boolean {
   const indexedOffset = segment.offsetIndex.offsetAt(entry);
   let isFound = verifyOffsetIndexEntry(segment, scanner, entry);
   while (isFound && scanner.lastOffset < indexedOffset) isFound = scanner.next();
-  return isFound && scanner.lastOffset === indexedOffset;
+  return isFound && scanner.baseOffset <= indexedOffset;
 }

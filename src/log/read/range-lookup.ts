@@ -124,7 +124,8 @@ function findBatch(log: ReadContext, segment: Segment, offset: number): LookupOu
   }
   if (segment === log.segments.active) {
     const age = tail.ageOf(offset);
-    if (age > 0) {
+    // Within a batch, `confirmBatch` could not tell a base offset that has moved to `offset`.
+    if (age > 0 && tail.baseOffsetAt(age) >= offset) {
       located.position = tail.positionAt(age);
       located.sizeBytes = (age === 1 ? segment.sizeBytes : tail.positionAt(age - 1)) - located.position;
       located.baseOffset = tail.baseOffsetAt(age);

@@ -366,9 +366,8 @@ export class LogRepair {
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
     const isBelowStart = resume.offset <= this.#core.offsets.localStart;
-    // Kept in place, a corrupt header would fail the lookups in a later gap.
-    if (isBelowStart && this.#core.gaps.mayBeSparse(source.baseOffset) && this.#replaceAll(rewrite))
-      return false;
+    // Kept in place, a corrupt header would fail the lookups that scan past it.
+    if (isBelowStart && this.#replaceAll(rewrite)) return false;
     rewrite.resumePoint = resume;
     rewrite.corruptOffset = nextOffset;
     if (isMisplaced) this.unrecoverableRanges.set(nextOffset, resume.offset);

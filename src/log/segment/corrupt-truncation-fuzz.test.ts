@@ -52,7 +52,7 @@ class History {
     this.#checkReads();
     this.steps.push('repair');
     this.follower.repair().assertIntact();
-    assert.equal(this.#checkReads(), this.follower.batches.size);
+    assert.ok(this.#checkReads(), 'a fetch fails after the repair');
   }
 
   #append(): void {
@@ -105,25 +105,33 @@ class History {
     this.follower.run(step);
   }
 
-  /** A read may fail, but not return a wrong batch or outcome. Returns the number of successful reads. */
-  #checkReads(): number {
-    const { batches, harness } = this.follower;
-    let count = 0;
-    for (const [offset, expected] of batches) {
-      const fetched = this.follower.fetch(offset);
-      // A consumer checks the CRC itself.
-      if (fetched === null || !hasValidCrc(harness.compute, viewOf(fetched.batch), fetched.batch.length))
-        continue;
-      assert.ok(fetched.batch.equals(expected), `offset ${offset} has another batch`);
-      if (fetched.aborted === null) continue;
-      count++;
-      const { isTransactional, isControl, producerId } = viewOf(expected);
-      if (!isTransactional || isControl) continue;
-      const isAborted = fetched.aborted.some((t) => t.producerId === producerId && t.firstOffset <= offset);
-      const isStable = offset < harness.log().lastStableOffset;
-      if (isStable) assert.equal(isAborted ? 'ABORT' : 'COMMIT', this.#outcome(offset), `offset ${offset}`);
+  /** Fetches at each batch, and within it or the gap before it. Returns whether every fetch succeeded. */
+  #checkReads(): boolean {
+    let isComplete = true;
+    let previousEndOffset = 0;
+    for (const [baseOffset, batch] of this.follower.batches) {
+      const { endOffset } = viewOf(batch);
+      for (const offset of new Set([baseOffset, this.#random.between(previousEndOffset, endOffset - 1)]))
+        if (!this.#checkRead(offset, batch)) isComplete = false;
+      previousEndOffset = endOffset;
     }
-    return count;
+    return isComplete;
+  }
+
+  /** A fetch may fail, but not return a wrong batch or outcome. */
+  #checkRead(offset: number, expected: Buffer): boolean {
+    const { harness } = this.follower;
+    const fetched = this.follower.fetch(offset);
+    // A consumer checks the CRC itself.
+    if (fetched === null || !hasValidCrc(harness.compute, viewOf(fetched.batch), fetched.batch.length))
+      return false;
+    assert.ok(fetched.batch.equals(expected), `offset ${offset} has another batch`);
+    if (fetched.aborted === null) return false;
+    const { baseOffset, isTransactional, isControl, producerId } = viewOf(expected);
+    if (!isTransactional || isControl || baseOffset >= harness.log().lastStableOffset) return true;
+    const isAborted = fetched.aborted.some((t) => t.producerId === producerId && t.firstOffset <= baseOffset);
+    assert.equal(isAborted ? 'ABORT' : 'COMMIT', this.#outcome(baseOffset), `offset ${offset}`);
+    return true;
   }
 
   #outcome(offset: number): string | undefined {

@@ -4,9 +4,11 @@ import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { BatchField } from '../../records/batch.ts';
 import { ScriptedFollower } from '../testing/scripted-follower.ts';
+import { BatchScanner } from './batch-scanner.ts';
 import { MARK_SPAN_BYTES } from './gap-digests.ts';
 
 expectErrors(
+  'index.rebuild_failed',
   'log.records_missing_in_segment',
   'log.records_missing_between_segments',
   'log.records_missing_at_end',
@@ -102,6 +104,70 @@ test('an indexed batch that has moved down is not read in place of its predecess
   assert.ok(follower.fetch(0)?.batch.equals(follower.batches.get(0) ?? assert.fail()));
 });
 
+test('a kept batch whose corrupt header hides later offsets does not leave a legal gap at the cut', () => {
+  // The corrupt length is 256 bytes too long, and so covers the batch at offset 4.
+  for (const [position, value] of [
+    [BatchField.lastOffsetDelta + 3, 0],
+    [BatchField.batchLength + 2, 1],
+  ] as const) {
+    const follower = new ScriptedFollower().run(0);
+    const isLength = value === 1;
+    follower.replicate(1, follower.harness.batch(isLength ? 3 : 4));
+    follower.batchBytes = 256;
+    follower
+      .run(...(isLength ? [4] : []), 5, 6)
+      .corrupt(1, position, value)
+      .run('truncate 5', 'roll', 5);
+    assert.equal(follower.canRead(4), false);
+    follower.repair().assertIntact();
+  }
+});
+
+test('a batch that has moved to a fetch offset within it is not served there', () => {
+  const follower = new ScriptedFollower().run(0, 1, 2, 3);
+  follower.replicate(4, follower.harness.batch(4)).run(8, 9).move(4, 6);
+  assert.equal(follower.canRead(6), false);
+});
+
+test('a repair removes a corrupt header below the log start offset, which later lookups would meet', () => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  for (const offset of [0, 4, 8]) follower.replicate(offset, harness.batch(harness.records(4, 3000)));
+  harness.log().highWatermark = 12;
+  harness.log().advanceLogStart(4);
+  assert.equal(follower.move(0, 90).canRead(5), false);
+  assert.ok(
+    follower
+      .repair()
+      .fetch(5)
+      ?.batch.equals(follower.batches.get(4) ?? assert.fail()),
+  );
+});
+
+test('a lookup in a gap starts at an index entry that covers several batches, as in Kafka 3', (t) => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  const offsets = Array.from({ length: 100 }, (_, i) => 10 * i);
+  for (const offset of offsets) follower.replicate(offset, harness.batch(4));
+  follower.run('roll', 1000);
+  harness.close();
+  // Each entry has the position of one batch and an offset within the next.
+  const index = Buffer.alloc(8 * 49);
+  const segment = harness.disk.readFile('/data/t-0/00000000000000000000.log');
+  for (let i = 1; i < 50; i++) {
+    index.writeInt32BE(20 * i + 11, 8 * i - 8);
+    index.writeInt32BE(segment.indexOf(follower.batches.get(20 * i) ?? assert.fail()), 8 * i - 4);
+  }
+  harness.disk.replaceFile('/data/t-0/00000000000000000000.index', index, assert.ifError);
+  harness.clock.runFor(100);
+  const log = harness.open().log();
+  const next = t.mock.method(BatchScanner.prototype, 'next');
+  const { range } = log.read(975, { maxBytes: 1, upperBoundOffset: 1001, minOneBatch: true });
+  range?.release();
+  assert.equal(range?.position, index.readInt32BE(8 * 49 - 4));
+  assert.ok(next.mock.callCount() < 20, `${next.mock.callCount()} headers were read`);
+});
+
 test('a replica that restarts cleanly right after the loss knows that it lacks records', () => {
   const follower = new ScriptedFollower()
     .run(...DENSE)
@@ -148,9 +214,38 @@ test('a transaction whose marker was removed is undecided until the repair', () 
 });
 
 test('a transaction whose marker the rebuild cannot read is undecided until the repair', () => {
+  // The index entries keep the cut from meeting the corrupt batch.
   const damage = (follower: ScriptedFollower) =>
-    follower.corrupt(3, BatchField.lastOffsetDelta + 3, 1).run('truncate 6');
-  assert.deepEqual(twoTransactions('COMMIT', damage), { beforeRepair: 'undecided', afterRepair: false });
+    follower
+      .replicate(7, follower.marker('ABORT', 2))
+      .corrupt(3, BatchField.lastOffsetDelta + 3, 1)
+      .run('truncate 7');
+  assert.deepEqual(twoTransactions('COMMIT', damage, 10_000), {
+    beforeRepair: 'undecided',
+    afterRepair: false,
+  });
+});
+
+test('an aborted transaction does not read as committed while the truncation is in progress', () => {
+  twoTransactions('ABORT', (follower) => {
+    const log = follower.move(2, 90).harness.log();
+    const seen = new Set<number | undefined>();
+    log.truncateTo(5, assert.ifError);
+    follower.harness.clock.runUntilTrue(() => {
+      seen.add(follower.fetch(0)?.aborted?.length);
+      return log.logEndOffset === 5 && !log.isTruncating;
+    });
+    assert.ok(seen.has(undefined) && !seen.has(0));
+    follower.run('truncate 5');
+  });
+});
+
+test('a loss without transactions does not block READ_COMMITTED fetches before it', () => {
+  const follower = new ScriptedFollower()
+    .run(...DENSE)
+    .move(3, 90)
+    .run('truncate 6');
+  assert.deepEqual(follower.fetch(0)?.aborted, []);
 });
 
 test('an indexed batch that has moved below an abort marker does not undo the abort', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps } from '../../base/steps.ts';
-import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
+import { assignOffsetAndEpoch, BatchField, BatchView } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { LogHarness } from './log-harness.ts';
@@ -111,7 +111,16 @@ export class ScriptedFollower {
     const log = this.harness.log();
     if (log.refetchOffset !== null) log.truncateTo(log.refetchOffset, assert.ifError);
     this.harness.clock.runFor(1050);
-    for (const [offset, batch] of this.batches) if (offset >= log.logEndOffset) this.replicate(offset, batch);
+    for (const [offset, batch] of this.batches) {
+      if (new BatchView().moveTo(batch, 0).endOffset <= log.logEndOffset) continue;
+      // As in `Follower`, an empty log that starts within a batch restarts at its base offset.
+      if (offset < log.logEndOffset) {
+        assert.equal(log.logStartOffset, log.logEndOffset);
+        log.truncateFullyAndStartAt(offset, assert.ifError);
+        this.harness.clock.runFor(1050);
+      }
+      this.replicate(offset, batch);
+    }
     return this;
   }
 
