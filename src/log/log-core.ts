@@ -26,6 +26,7 @@ import { rebuildIndexes } from './index/index-rebuild.ts';
 import type { Segment } from './segment/segment.ts';
 import { SegmentDeleter } from './segment/segment-deleter.ts';
 import { runSteps } from '../base/steps.ts';
+import { segmentEndOffset } from './read/checked-lookup.ts';
 import { TailPositions } from './read/tail-positions.ts';
 import { intern } from '../base/intern.ts';
 
@@ -426,9 +427,12 @@ export class LogCore implements SegmentOwner {
   }
 
   #rebuildIndexes(segment: Segment, rebuilding: WeakSet<Segment>): void {
-    const isSealed = (): boolean => segment !== this.segments.active;
+    const state = {
+      isSealed: (): boolean => segment !== this.segments.active,
+      endOffset: (): number => segmentEndOffset(this, segment),
+    };
     const { clock } = this.resources.environment;
-    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, this.compute);
+    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, state, this.compute);
     runSteps(clock, steps, (error, isRebuilt) => {
       // After a success or a transient error, the segment may be rebuilt again. After any other failure it
       // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.

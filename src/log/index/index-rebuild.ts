@@ -15,6 +15,12 @@ interface IndexPoint {
   readonly offsetOfMaxTimestamp: number;
 }
 
+/** Both change while the rebuild runs. */
+interface SegmentState {
+  readonly isSealed: () => boolean;
+  readonly endOffset: () => number;
+}
+
 /**
  * Rebuilds a segment's offset and time indexes from its batches, while reads and appends continue.
  * @returns false, with the indexes unchanged, if the batches are corrupt or out of order
@@ -23,7 +29,7 @@ interface IndexPoint {
 export function* rebuildIndexes(
   segment: Segment,
   indexIntervalBytes: number,
-  isSealed: () => boolean,
+  { isSealed, endOffset }: SegmentState,
   compute: Compute,
 ): Steps<boolean> {
   const scanner = newScanner();
@@ -39,7 +45,7 @@ export function* rebuildIndexes(
     while (scanner.next()) {
       const { maxTimestampHigh, maxTimestampLow, baseOffset, lastOffset, sizeBytes } = scanner;
       // Offsets that overlap or run backward indicate a corrupt header, so no valid index can be built.
-      if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
+      if (baseOffset < nextOffset || lastOffset < baseOffset || lastOffset >= endOffset()) return false;
       if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
       // Retention would act on a corrupt max timestamp.
       if (!scanner.isValid(compute)) return false;

@@ -9,6 +9,7 @@ import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
+import { segmentEndOffset } from '../read/checked-lookup.ts';
 import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -229,7 +230,7 @@ export class LogRepair {
       // Retention may have deleted earlier segments, which changes the indexes.
       const i = Math.max(segments.floor(Math.max(this.verifiedOffset, offsets.localStart)), 0);
       const segment = segments.at(i) as Segment;
-      const endOffset = this.#segmentEndOffset(segment);
+      const endOffset = segmentEndOffset(this.#core, segment);
       const bounds = { nextOffset: segment.baseOffset, endOffset };
       let digest = EMPTY_GAP_DIGEST;
       const visit = (_sizeBytes: number, previousEndOffset: number): void => {
@@ -244,11 +245,6 @@ export class LogRepair {
       isLast = segment === segments.active;
     }
     return null;
-  }
-
-  #segmentEndOffset(segment: Segment): number {
-    const { segments, offsets } = this.#core;
-    return segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? offsets.end;
   }
 
   /**
@@ -309,7 +305,7 @@ export class LogRepair {
   }
 
   #newRewrite(source: Segment, replacesAll: boolean): Rewrite {
-    const endOffset = this.#segmentEndOffset(source);
+    const endOffset = segmentEndOffset(this.#core, source);
     return {
       source,
       output: new CleanedSegment(this.#core, [source]),

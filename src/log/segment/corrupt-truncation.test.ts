@@ -226,18 +226,24 @@ test('a transaction whose marker the rebuild cannot read is undecided until the 
   });
 });
 
-test('an aborted transaction does not read as committed while the truncation is in progress', () => {
-  twoTransactions('ABORT', (follower) => {
-    const log = follower.move(2, 90).harness.log();
-    const seen = new Set<number | undefined>();
-    log.truncateTo(5, assert.ifError);
-    follower.harness.clock.runUntilTrue(() => {
-      seen.add(follower.fetch(0)?.aborted?.length);
-      return log.logEndOffset === 5 && !log.isTruncating;
-    });
-    assert.ok(seen.has(undefined) && !seen.has(0));
-    follower.run('truncate 5');
+test('an aborted transaction does not read as committed while the producer state is rebuilt', () => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  follower.replicate(
+    0,
+    harness.batch(1, { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true }),
+  );
+  // Enough batches for the rebuild to take several event loop iterations.
+  for (let offset = 1; offset <= 500; offset++) follower.replicate(offset, harness.batch(1));
+  follower.replicate(501, follower.marker('ABORT')).run(502).move(500, 90);
+  const log = harness.log();
+  const abortedCounts = new Set<number | undefined>();
+  log.truncateTo(502, assert.ifError);
+  harness.clock.runUntilTrue(() => {
+    abortedCounts.add(follower.fetch(0)?.aborted?.length);
+    return log.logEndOffset === 502 && !log.isTruncating;
   });
+  assert.deepEqual([...abortedCounts], [undefined]);
 });
 
 test('a loss without transactions does not block READ_COMMITTED fetches before it', () => {

@@ -234,7 +234,7 @@ export class LogTruncation {
     gaps.truncateFromEnd(endOffset);
     // A moved batch may belong in the gap below `offset`.
     active.lostOffset = endOffset < offset && (outcome === 'corrupt' || !isIntact) ? endOffset : null;
-    snapshots.removeAbove(active.lostOffset ?? offset);
+    snapshots.removeAbove(offset);
     if (active.lostOffset === null) {
       if (endOffset < offset) this.#recordGap(endOffset, offset);
       return producers.needsRebuildAfterTruncation(offset);
