@@ -461,7 +461,9 @@ export class LogRepair {
       const { baseOffset, endOffset } = offsetsOf(view);
       // Replicas agree on batch boundaries, so a local batch that ends within this one is misplaced.
       const overlaps = baseOffset < rewrite.nextOffset && endOffset > rewrite.nextOffset;
-      if (overlaps && this.#replaceAll(rewrite)) return;
+      // A local batch must not outlive a marker that the leader has deleted.
+      const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
+      if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
       if (baseOffset > rewrite.nextOffset) rewrite.sparseEndOffset = Math.min(baseOffset, resumeOffset);
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.
@@ -496,6 +498,10 @@ export class LogRepair {
       // Keep the recorded digest, so that a later repair can try again.
       output.segment.gapDigest = null;
     }
+    // Like a new replica, start without producers: an earlier snapshot would miss the dropped batches.
+    const { snapshots, offsets } = this.#core;
+    if (rewrite.replacesAll && source.baseOffset < offsets.localStart)
+      yield* snapshots.removeBelow(Math.min(offsets.localStart, endOffset));
     yield* restoreAbortedTransactions(
       this.#core,
       { source, output: output.segment },

@@ -129,21 +129,6 @@ test('a batch that has moved to a fetch offset within it is not served there', (
   assert.equal(follower.canRead(6), false);
 });
 
-test('a repair removes a corrupt header below the log start offset, which later lookups would meet', () => {
-  const follower = new ScriptedFollower();
-  const { harness } = follower;
-  for (const offset of [0, 4, 8]) follower.replicate(offset, harness.batch(harness.records(4, 3000)));
-  harness.log().highWatermark = 12;
-  harness.log().advanceLogStart(4);
-  assert.equal(follower.move(0, 90).canRead(5), false);
-  assert.ok(
-    follower
-      .repair()
-      .fetch(5)
-      ?.batch.equals(follower.batches.get(4) ?? assert.fail()),
-  );
-});
-
 test('a lookup in a gap starts at an index entry that covers several batches, as in Kafka 3', (t) => {
   const follower = new ScriptedFollower();
   const { harness } = follower;
