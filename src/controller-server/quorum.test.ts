@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -211,6 +212,7 @@ test("a restarted member's first image includes everything that the quorum had c
 });
 
 test('after a transient read error, a node resumes from its last published image', () => {
+  expectErrors({ event: 'log.read_failed', matching: /EMFILE/ });
   for (let seed = 1; seed <= rounds(4); seed++) {
     const quorum = new QuorumHarness(seed, 4, 3);
     quorum.createTopic('first');
