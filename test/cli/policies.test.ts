@@ -13,6 +13,8 @@ import { isEvent } from '../harness/logged-events.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 
 test('topic policies', async (t) => {
+  // The first build can outlast the time that brokers wait for their controller.
+  const released = odradekProgram(join(buildCommit('0.3.0').directory, 'dist', 'odradek.mjs'), '0.3.0');
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
     releaseVersion: '4.2',
@@ -88,9 +90,7 @@ test('topic policies', async (t) => {
   await t.test('a controller of release 0.3.0 keeps the policies, and causes a warning', async () => {
     const controller = cluster.node(9);
     await controller.process.stop();
-    controller.changeProgram(
-      odradekProgram(join(buildCommit('0.3.0').directory, 'dist', 'odradek.mjs'), '0.3.0'),
-    );
+    controller.changeProgram(released);
     await controller.process.start();
     await expect('policies set q topics=*', /^1 .*the active controller does not support topic policies/);
     await retryUntilPasses(() => expect('policies list', /^0 .*86400000.*Warning: Controller 9 has not/s));
