@@ -77,7 +77,8 @@ export function* dropExpiredProducers({ producers, snapshots }: ReplaySource, of
  * or below the high watermark is preferred, because snapshots omit completed transactions, and those with a
  * marker at or above the high watermark still limit the last stable offset.
  * @param segments all segments below `endOffset`, in order
- * @returns the offset of the first corrupt batch that was found, or null
+ * @returns the offset of the first corrupt batch that was found, or null. It needs a repair even if it is
+ * below the log start offset, because it may be the marker of a transaction that now appears to be open.
  * @throws DiskError
  */
 export function* replayProducers(

@@ -159,7 +159,7 @@ function endsLog(context: LoadContext, offset: number): boolean {
 
 function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corruptOffset: number): void {
   const { segments, logEndOffset } = loaded;
-  if (corruptOffset >= context.localStartOffset) context.missingOffsets.push(corruptOffset);
+  context.missingOffsets.push(corruptOffset);
   // A later snapshot replaces what the replay could not apply.
   const snapshotOffset = context.snapshots.offsets.findLast((offset) => offset <= logEndOffset) ?? 0;
   for (const [i, { baseOffset }] of segments.entries())

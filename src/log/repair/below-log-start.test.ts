@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { runSteps } from '../../base/steps.ts';
+import { BatchField } from '../../records/batch.ts';
 import { ScriptedFollower, type Step } from '../testing/scripted-follower.ts';
 
 expectErrors('index.rebuild_failed', 'log.records_missing_in_segment');
@@ -53,4 +55,49 @@ test('a repair that drops a deleted marker does not reopen a transaction from an
 
 test('a repair of a range that spans the log start offset keeps no batch without its marker', () => {
   assertNoOpenTransaction(withDeletedCommit().move(2, 90).run('truncate 7').repair());
+});
+
+function withCorruptDeletedCommit(): ScriptedFollower {
+  return withDeletedCommit().corrupt(3, BatchField.crc, 0xee);
+}
+
+function reportedOffsets({ harness }: ScriptedFollower): number[] {
+  const offsets: number[] = [];
+  harness.manager?.onCorruption(({ offset }) => offsets.push(offset));
+  return offsets;
+}
+
+function removeSnapshots({ harness: { disk } }: ScriptedFollower): void {
+  for (const { name } of disk.list('/data/t-0'))
+    if (name.endsWith('.snapshot')) disk.remove(`/data/t-0/${name}`);
+}
+
+test('a truncation reports a corrupt deleted marker, so that a repair ends its transaction', () => {
+  const follower = withCorruptDeletedCommit();
+  // Truncating a producer's batch forces a replay.
+  follower.replicate(8, follower.harness.batch(1, { producerId: 2, producerEpoch: 0, baseSequence: 0 }));
+  const reported = reportedOffsets(follower);
+  follower.run('truncate 8');
+  assert.deepEqual(reported, [5]);
+  assertNoOpenTransaction(follower.repair());
+});
+
+test('a startup without snapshots reports a corrupt deleted marker', () => {
+  const follower = withCorruptDeletedCommit();
+  follower.harness.close();
+  removeSnapshots(follower);
+  assert.equal(follower.harness.open().log().corruption.takeMissingOffset(), 5);
+  assertNoOpenTransaction(follower.repair());
+});
+
+test('a lost snapshot is not rebuilt for tiering past a corrupt deleted marker', () => {
+  const follower = withCorruptDeletedCommit().run('roll');
+  const { harness } = follower;
+  removeSnapshots(follower);
+  const reported = reportedOffsets(follower);
+  const errors: unknown[] = [];
+  runSteps(harness.clock, harness.log().tier.secureProducerState(8), (error) => errors.push(error));
+  harness.clock.runFor(1000);
+  assert.match(String(errors), /the batch at offset 3 is corrupt/);
+  assert.deepEqual(reported, [5]);
 });

@@ -324,8 +324,9 @@ export class LogTruncation {
     const lostOffset = corruptOffset ?? segments.active.lostOffset;
     if (lostOffset !== null) yield* this.#findUndecided(lostOffset);
     producers.replaceWith(rebuilt);
-    if (corruptOffset !== null && corruptOffset >= offsets.localStart)
-      this.#reportMissingRecords(segments.at(segments.floor(corruptOffset)) as Segment, corruptOffset);
+    if (corruptOffset === null) return;
+    const offset = Math.max(corruptOffset, offsets.localStart);
+    this.#reportMissingRecords(segments.at(segments.floor(offset)) as Segment, offset);
   }
 
   /**

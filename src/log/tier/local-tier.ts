@@ -261,8 +261,11 @@ export class LocalTier {
           highWatermark: Infinity,
         };
         const corruptOffset = yield* replayProducers(source, earlier, offset);
-        if (corruptOffset !== null && corruptOffset >= core.offsets.start)
-          throw this.#corrupt(`the batch at offset ${corruptOffset} is corrupt`);
+        if (corruptOffset !== null) {
+          const reason = `the batch at offset ${corruptOffset} is corrupt`;
+          core.reportCorruption(Math.max(corruptOffset, core.offsets.localStart), reason);
+          throw this.#corrupt(reason);
+        }
         bytes = yield* encodeInSteps([...producers.entries()], compute);
       }
     } finally {
