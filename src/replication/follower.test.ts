@@ -48,6 +48,35 @@ class ReplicaPair {
     return partition;
   }
 
+  /** Starts a repair and answers its epoch lookups. Returns the follower's log end offset. */
+  confirmEpoch(): number {
+    const { followerLog, leaderLog, harness } = this;
+    const follower = new Follower(followerLog, {
+      leaderId: 1,
+      leaderEpoch: LEADER_EPOCH,
+      beganInSync: false,
+    });
+    leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
+    followerLog.segments[0]?.file.write(BATCH_HEADER_BYTES, Buffer.alloc(8, 0xee));
+    follower.setRepairTask({
+      verifiedOffset: 0,
+      isComplete: false,
+      mayLackRecords: false,
+      replacedBatches: 0,
+      unrecoverableRanges: new Map(),
+      onComplete: () => assert.fail('the first batch is corrupt'),
+    });
+    for (let lookups = 0; follower.epochToConfirm !== null; lookups++) {
+      assert.ok(lookups < 20, 'the epoch was not confirmed');
+      const end = leaderLog.endOffsetForEpoch(follower.epochToConfirm) ?? { epoch: -1, endOffset: -1 };
+      let outcome: ErrorCode | null = null;
+      follower.processEpochEnd(end, (errorCode) => (outcome = errorCode));
+      assert.ok(harness.clock.runUntilTrue(() => outcome !== null));
+      assert.equal(outcome, ErrorCode.NONE);
+    }
+    return followerLog.logEndOffset;
+  }
+
   /** Fetches until the follower has caught up, and returns the number of fetches. */
   catchUp(leader: Partition, maxBytes = 700): number {
     const follower = new Follower(this.followerLog, {
@@ -122,6 +151,32 @@ test("a follower converges on the leader's log from any divergent history", () =
     ),
     { numRuns: 60 },
   );
+});
+
+test('a repair first truncates the log to the common prefix, however the epochs interleave', () => {
+  const writes = fc.array(fc.tuple(fc.constantFrom('leader', 'follower'), fc.nat(3)), { maxLength: 8 });
+  fc.assert(
+    fc.property(writes, (history) => {
+      const pair = new ReplicaPair();
+      for (const epoch of [1, 1, 2]) pair.write('both', epoch, 300);
+      // The first leader continues the shared epoch, and a later one may write nothing.
+      for (const [i, [to, batches]] of history.entries()) {
+        const log = to === 'leader' ? pair.leaderLog : pair.followerLog;
+        if (i > 0) log.assignEpoch(2 + i, log.logEndOffset);
+        for (let j = 0; j < batches; j++) pair.write(to, 2 + i, 300);
+      }
+      assert.equal(pair.confirmEpoch(), 3);
+    }),
+    { numRuns: 60 },
+  );
+});
+
+test('a last batch with a corrupt epoch does not hide a divergence from a repair', () => {
+  const pair = new ReplicaPair();
+  pair.write('both', 1, 300);
+  pair.write('leader', 2, 300);
+  for (const epoch of [1, LEADER_EPOCH + 1]) pair.write('follower', epoch, 300);
+  assert.equal(pair.confirmEpoch(), 1);
 });
 
 test("an empty follower adopts the leader's epoch start offsets instead of its own", () => {

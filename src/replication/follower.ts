@@ -53,6 +53,8 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
+  /** See `epochToConfirm`. */
+  #isEpochConfirmed = false;
 
   /** @param replica notified when the range of readable offsets may have changed */
   constructor(
@@ -105,6 +107,30 @@ export class Follower {
     if (this.#mustFlush) this.#flush(finish);
     else if (this.isRepairing) this.#repair?.advance(finish);
     else finish(ErrorCode.NONE, null);
+  }
+
+  /**
+   * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair's
+   * fetch reveals no divergence above its offset, and the leader's batches must not replace diverged ones:
+   * the leader epochs and the transaction index would still describe those.
+   */
+  get epochToConfirm(): number | null {
+    const { latestEpoch } = this.#log;
+    return this.isRepairing && !this.#isEpochConfirmed && latestEpoch >= 0 ? latestEpoch : null;
+  }
+
+  /** Truncates the log as a fetch at its end would. */
+  processEpochEnd(end: EpochEnd, done: FollowerCallback): void {
+    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    const finish = this.#beginOperation(done);
+    const { unconfirmedOffset, latestEpoch, logEndOffset } = this.#log;
+    let offset = unconfirmedOffset;
+    if (end.endOffset < 0) offset ??= this.#corruptEpochOffset();
+    else if (end.epoch < latestEpoch || end.endOffset < logEndOffset) offset ??= this.#truncationOffset(end);
+    if (offset !== null)
+      return this.#log.truncateTo(offset, this.#afterTruncation(finish), () => this.#ended);
+    this.#isEpochConfirmed = true;
+    return finish(ErrorCode.NONE, null);
   }
 
   /** The position for the next Fetch request. */

@@ -179,13 +179,13 @@ export class LeaderFetcher {
   /** Includes the partition in later requests once its fetch position is known. */
   #include(fetchState: PartitionFetchState): void {
     const { follower } = fetchState;
-    if (follower.isReady) {
-      this.#session.include(follower);
-      this.#throttle.onIncluded(fetchState);
-      if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
-      return this.#scheduleFetch();
-    }
-    return follower.prepare(this.#suspend(fetchState));
+    if (!follower.isReady) return follower.prepare(this.#suspend(fetchState));
+    const epoch = follower.epochToConfirm;
+    if (epoch !== null) return this.#lookups.confirmEpoch(follower, epoch, this.#suspend(fetchState));
+    this.#session.include(follower);
+    this.#throttle.onIncluded(fetchState);
+    if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
+    return this.#scheduleFetch();
   }
 
   /** Excludes the partition until the returned callback is called. The others do not wait for it. */

@@ -49,16 +49,27 @@ export class LeaderLookups {
         restore({
           logStartOffset,
           localStartOffset,
-          endOffsetForEpoch: (epoch) => awaitResult((found) => this.#findEpochEnd(follower, epoch, found)),
+          endOffsetForEpoch: (epoch) =>
+            awaitResult((found) => this.#findEpochEnd(follower, epoch, () => found(null), found)),
         }),
       ),
     );
   }
 
-  #findEpochEnd(follower: Follower, leaderEpoch: number, done: (end: EpochEnd | null) => void): void {
+  /** See `Follower.epochToConfirm`. */
+  confirmEpoch(follower: Follower, epoch: number, done: FollowerCallback): void {
+    this.#findEpochEnd(follower, epoch, done, (end) => follower.processEpochEnd(end, done));
+  }
+
+  #findEpochEnd(
+    follower: Follower,
+    leaderEpoch: number,
+    onError: FollowerCallback,
+    onEnd: (end: EpochEnd) => void,
+  ): void {
     const { brokerId, peerConnections, limits } = this.#options;
     const address = this.#options.address();
-    if (address === null) return done(null);
+    if (address === null) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
     const { topic, partition, leaderEpoch: currentLeaderEpoch } = follower;
     const request = {
       replicaId: brokerId,
@@ -70,12 +81,12 @@ export class LeaderLookups {
       request,
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
-        const result = outcome instanceof ClientError ? undefined : outcome.topics[0]?.partitions[0];
-        done(
-          result?.errorCode === ErrorCode.NONE
-            ? { epoch: result.leaderEpoch, endOffset: result.endOffset }
-            : null,
-        );
+        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
+        const result = outcome.topics[0]?.partitions[0];
+        if (result?.errorCode === ErrorCode.NONE)
+          return onEnd({ epoch: result.leaderEpoch, endOffset: result.endOffset });
+        const errorCode = result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+        return onError(errorCode, 'the leader rejected the OffsetForLeaderEpoch request');
       },
     );
   }
