@@ -25,6 +25,10 @@ class Leader {
   startOffset = 0;
   endOffset = 0;
 
+  get startEpoch(): number {
+    return this.epochs.findLast(({ startOffset }) => startOffset <= this.startOffset)?.epoch ?? -1;
+  }
+
   append(count: number, random: Random, harness: LogHarness): void {
     for (let i = 0; i < count; i++) {
       const baseOffset = this.endOffset + (random.chance(0.5) ? random.between(1, 6) : 0);

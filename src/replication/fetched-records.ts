@@ -25,6 +25,14 @@ export interface FetchedRecords {
   readonly records: Buffer;
 }
 
+/** The bounds of the leader's log. */
+export interface LeaderRange {
+  readonly startOffset: number;
+  /** The leader epoch at `startOffset`, or -1 if it is unknown. */
+  readonly startEpoch: number;
+  readonly endOffset: number;
+}
+
 /** Receives `NONE` on success. After an error, the operation may be retried. */
 export type FollowerCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;
 

@@ -32,6 +32,8 @@ export interface RepairTask {
  * records as replicated.
  */
 export class FollowerRepair {
+  /** The end of the prefix that the log has in common with the leader's, or null if it is not yet known. */
+  divergingOffset: number | null = null;
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
   readonly #repair: LogRepair;
@@ -51,10 +53,10 @@ export class FollowerRepair {
     return this.#task.isComplete;
   }
 
-  /** The position from which to fetch replacement batches, or null while the log is being scanned. */
+  /** The position from which to fetch replacement batches, or null if `advance` must be called first. */
   get position(): FollowerPosition | null {
     const { fetchOffset } = this.#repair;
-    if (fetchOffset < 0) return null;
+    if (fetchOffset < 0 || this.#truncationOffset !== null) return null;
     const { logStartOffset } = this.#log;
     return {
       fetchOffset,
@@ -64,9 +66,21 @@ export class FollowerRepair {
     };
   }
 
+  /**
+   * The leader's batches must not replace diverged ones, since the leader epochs and the transaction index
+   * would still describe those. Other ranges are repaired first, because a truncation after a corrupt header
+   * also removes the valid batches in between.
+   */
+  get #truncationOffset(): number | null {
+    const offset = this.divergingOffset ?? Infinity;
+    return offset < Math.min(this.#repair.fetchEndOffset, this.#log.logEndOffset) ? offset : null;
+  }
+
   /** Scans the log until it finds a corrupt batch or the repair is complete. */
   advance(done: FollowerCallback): void {
-    this.#repair.advance((errorCode, message) => this.#completeStep(errorCode, message, done));
+    const offset = this.#truncationOffset;
+    if (offset !== null) return this.#truncateTo(offset, done);
+    return this.#repair.advance((errorCode, message) => this.#completeStep(errorCode, message, done));
   }
 
   /** Processes the leader's response to a fetch at `position`. The response must not report divergence. */
@@ -85,11 +99,14 @@ export class FollowerRepair {
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
     const { fetchOffset } = this.#repair;
     if (fetchOffset < 0 || endOffset > fetchOffset) return done(ErrorCode.NONE, null);
+    return this.#truncateTo(fetchOffset, done);
+  }
+
+  #truncateTo(offset: number, done: FollowerCallback): void {
     this.#task.mayLackRecords = true;
-    return this.#log.truncateTo(fetchOffset, (error) => {
-      if (error === null) this.restart(done);
-      else done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-    });
+    const onTruncated = (error: Error | null): void =>
+      error === null ? this.restart(done) : done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
+    this.#log.truncateTo(offset, onTruncated, () => this.#isStopped);
   }
 
   onLogDiscarded(): void {

@@ -48,8 +48,8 @@ class ReplicaPair {
     return partition;
   }
 
-  /** Starts a repair and answers its epoch lookups. Returns the follower's log end offset. */
-  confirmEpoch(): number {
+  /** Starts a repair of the batch at `corruptOffset` and returns the log end offset at its first fetch. */
+  startRepair(corruptOffset: number): number {
     const { followerLog, leaderLog, harness } = this;
     const follower = new Follower(followerLog, {
       leaderId: 1,
@@ -57,20 +57,28 @@ class ReplicaPair {
       beganInSync: false,
     });
     leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
-    followerLog.segments[0]?.file.write(BATCH_HEADER_BYTES, Buffer.alloc(8, 0xee));
+    const batchBytes = followerLog.sizeBytes / followerLog.logEndOffset;
+    followerLog.segments[0]?.file.write(
+      corruptOffset * batchBytes + BATCH_HEADER_BYTES,
+      Buffer.alloc(8, 0xee),
+    );
     follower.setRepairTask({
       verifiedOffset: 0,
       isComplete: false,
       mayLackRecords: false,
       replacedBatches: 0,
       unrecoverableRanges: new Map(),
-      onComplete: () => assert.fail('the first batch is corrupt'),
+      onComplete: () => undefined,
     });
-    for (let lookups = 0; follower.epochToConfirm !== null; lookups++) {
-      assert.ok(lookups < 20, 'the epoch was not confirmed');
-      const end = leaderLog.endOffsetForEpoch(follower.epochToConfirm) ?? { epoch: -1, endOffset: -1 };
+    for (let steps = 0; !follower.isReady || follower.epochToConfirm !== null; steps++) {
+      assert.ok(steps < 20, 'the follower never fetches');
       let outcome: ErrorCode | null = null;
-      follower.processEpochEnd(end, (errorCode) => (outcome = errorCode));
+      if (follower.isReady) {
+        const end = leaderLog.endOffsetForEpoch(follower.epochToConfirm ?? assert.fail());
+        follower.processEpochEnd(end ?? { epoch: -1, endOffset: -1 });
+        continue;
+      }
+      follower.prepare((errorCode) => (outcome = errorCode));
       assert.ok(harness.clock.runUntilTrue(() => outcome !== null));
       assert.equal(outcome, ErrorCode.NONE);
     }
@@ -100,7 +108,7 @@ class ReplicaPair {
       };
       if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
-        follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
+        follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
       } else {
         assert.equal(errorName(result.errorCode), 'NONE');
         const records = Buffer.alloc(result.lengthBytes);
@@ -153,10 +161,10 @@ test("a follower converges on the leader's log from any divergent history", () =
   );
 });
 
-test('a repair first truncates the log to the common prefix, however the epochs interleave', () => {
+test('a repair truncates a diverged log first only if a diverged batch is corrupt', () => {
   const writes = fc.array(fc.tuple(fc.constantFrom('leader', 'follower'), fc.nat(3)), { maxLength: 8 });
   fc.assert(
-    fc.property(writes, (history) => {
+    fc.property(writes, fc.nat(), (history, choice) => {
       const pair = new ReplicaPair();
       for (const epoch of [1, 1, 2]) pair.write('both', epoch, 300);
       // The first leader continues the shared epoch, and a later one may write nothing.
@@ -165,7 +173,9 @@ test('a repair first truncates the log to the common prefix, however the epochs 
         if (i > 0) log.assignEpoch(2 + i, log.logEndOffset);
         for (let j = 0; j < batches; j++) pair.write(to, 2 + i, 300);
       }
-      assert.equal(pair.confirmEpoch(), 3);
+      const { logEndOffset } = pair.followerLog;
+      const corruptOffset = choice % logEndOffset;
+      assert.equal(pair.startRepair(corruptOffset), corruptOffset < 3 ? logEndOffset : 3);
     }),
     { numRuns: 60 },
   );
@@ -176,7 +186,7 @@ test('a last batch with a corrupt epoch does not hide a divergence from a repair
   pair.write('both', 1, 300);
   pair.write('leader', 2, 300);
   for (const epoch of [1, LEADER_EPOCH + 1]) pair.write('follower', epoch, 300);
-  assert.equal(pair.confirmEpoch(), 1);
+  assert.equal(pair.startRepair(1), 1);
 });
 
 test("an empty follower adopts the leader's epoch start offsets instead of its own", () => {
@@ -404,7 +414,7 @@ test('an out-of-range response that requires no truncation returns an error, so 
   const log = new LogHarness().open().log();
   const results: string[] = [];
   const follower = new Follower(log, { leaderId: 1, leaderEpoch: 0, beganInSync: true });
-  follower.handleOffsetOutOfRange({ startOffset: 0, endOffset: 5 }, (errorCode) =>
+  follower.handleOffsetOutOfRange({ startOffset: 0, startEpoch: -1, endOffset: 5 }, (errorCode) =>
     results.push(errorName(errorCode)),
   );
   assert.deepEqual(results, ['OFFSET_OUT_OF_RANGE']);

@@ -7,7 +7,13 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
-import type { FetchedRecords, FollowerCallback, FollowerPosition, Restoration } from './fetched-records.ts';
+import type {
+  FetchedRecords,
+  FollowerCallback,
+  FollowerPosition,
+  LeaderRange,
+  Restoration,
+} from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
@@ -53,8 +59,8 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
-  /** See `epochToConfirm`. */
-  #isEpochConfirmed = false;
+  /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
+  #maxCommonOffset = Infinity;
 
   /** @param replica notified when the range of readable offsets may have changed */
   constructor(
@@ -110,27 +116,24 @@ export class Follower {
   }
 
   /**
-   * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair's
-   * fetch reveals no divergence above its offset, and the leader's batches must not replace diverged ones:
-   * the leader epochs and the transaction index would still describe those.
+   * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair
+   * must know where the log diverges, which a fetch below that offset does not reveal.
    */
   get epochToConfirm(): number | null {
-    const { latestEpoch } = this.#log;
-    return this.isRepairing && !this.#isEpochConfirmed && latestEpoch >= 0 ? latestEpoch : null;
+    const isNeeded = this.isRepairing && this.#repair?.divergingOffset === null;
+    return isNeeded ? this.#log.epochOfOffset(this.#commonOffset - 1) : null;
   }
 
-  /** Truncates the log as a fetch at its end would. */
-  processEpochEnd(end: EpochEnd, done: FollowerCallback): void {
-    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    const finish = this.#beginOperation(done);
-    const { unconfirmedOffset, latestEpoch, logEndOffset } = this.#log;
-    let offset = unconfirmedOffset;
-    if (end.endOffset < 0) offset ??= this.#corruptEpochOffset();
-    else if (end.epoch < latestEpoch || end.endOffset < logEndOffset) offset ??= this.#truncationOffset(end);
-    if (offset !== null)
-      return this.#log.truncateTo(offset, this.#afterTruncation(finish), () => this.#ended);
-    this.#isEpochConfirmed = true;
-    return finish(ErrorCode.NONE, null);
+  /** Processes the leader's end offset for `epochToConfirm`. */
+  processEpochEnd(end: EpochEnd): void {
+    if (this.#ended || this.#repair === null) return;
+    const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
+    if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
+    else this.#repair.divergingOffset = this.#commonOffset;
+  }
+
+  get #commonOffset(): number {
+    return Math.min(this.#maxCommonOffset, this.#log.unconfirmedOffset ?? this.#log.logEndOffset);
   }
 
   /** The position for the next Fetch request. */
@@ -230,6 +233,17 @@ export class Follower {
     return [...log.producers()].some(({ hasOpenTransaction }) => hasOpenTransaction);
   }
 
+  /** If so, each local record is either deleted on the leader or diverged. */
+  #mayDivergeAtStart({ startOffset, startEpoch }: LeaderRange): boolean {
+    const log = this.#log;
+    if (log.logEndOffset <= startOffset) return this.#mayHaveDivergedBelow(startOffset);
+    // Epochs alone prove nothing, since a copy of a compacted log lacks those that have no batch left.
+    if ((this.#repair?.divergingOffset ?? log.highWatermark) > startOffset) return false;
+    return (
+      log.logStartOffset < startOffset && startEpoch >= 0 && log.epochOfOffset(startOffset) !== startEpoch
+    );
+  }
+
   #verify(gaps: UnverifiedGaps, fetched: FetchedRecords, done: FollowerCallback): void {
     if (gaps.compare(fetched.records)) this.#applyLeaderOffsets(fetched, () => done(ErrorCode.NONE, null));
     else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
@@ -257,21 +271,20 @@ export class Follower {
     return this.#log.truncateTo(this.fetchOffset, this.#afterTruncation(finish));
   }
 
-  /**
-   * Handles a fetch position that is outside the leader's log.
-   * @param leader the start and end offsets of the leader's log
-   */
-  handleOffsetOutOfRange(
-    leader: { readonly startOffset: number; readonly endOffset: number },
-    done: FollowerCallback,
-  ): void {
+  /** Handles a fetch position that is outside the leader's log. */
+  handleOffsetOutOfRange(leader: LeaderRange, done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
     const { logEndOffset } = this.#log;
     const onTruncated = this.#afterTruncation(finish);
-    // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
-    // repaired.
     const { fetchOffset } = this;
     const isRefetching = this.isRefetching || this.#stalledOffset !== null;
+    // Advancing the log start offset would hide a divergence below it, and keep its producer state.
+    if (isRefetching && this.#mayDivergeAtStart(leader)) {
+      this.#repair?.onLogDiscarded();
+      return this.#restartAt(leader.startOffset, onTruncated);
+    }
+    // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
+    // repaired.
     if (isRefetching) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset)

@@ -145,7 +145,9 @@ test('verification follows a leader that has compacted, truncated or deleted the
     assert.deepEqual(copy.catchUp().offsets, [...copy.batches.keys()]);
   }
   const copy = new Copy().append(3, 8, 12, 16).crash('process', { 12: 14 });
-  copy.step((follower, done) => follower.handleOffsetOutOfRange({ startOffset: 10, endOffset: 17 }, done));
+  copy.step((follower, done) =>
+    follower.handleOffsetOutOfRange({ startOffset: 10, startEpoch: -1, endOffset: 17 }, done),
+  );
   assert.deepEqual(copy.catchUp().offsets, [12, 16]);
 });
 
@@ -231,7 +233,9 @@ test('a corrupt flushed batch is left to a repair', () => {
 
 test("a batch that moves past the leader's log end offset leaves no gap in its place", () => {
   const copy = new Copy().append(8).crash('process', { 8: 20 });
-  copy.step((follower, done) => follower.handleOffsetOutOfRange({ startOffset: 5, endOffset: 9 }, done));
+  copy.step((follower, done) =>
+    follower.handleOffsetOutOfRange({ startOffset: 5, startEpoch: -1, endOffset: 9 }, done),
+  );
   assert.deepEqual(copy.catchUp().offsets, [8]);
 });
 

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { BatchField } from '../../src/records/batch.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 expectErrors('replica.corrupt');
 
-async function start(replicas: number[]) {
+async function start(replicas: number[], configs = {}) {
   const cluster = await VirtualBrokers.start({
     'auto.leader.rebalance.enable': 'false',
     'min.insync.replicas': '1',
@@ -15,7 +16,7 @@ async function start(replicas: number[]) {
     'transaction.state.log.min.isr': '1',
     'transaction.state.log.num.partitions': '3',
   });
-  await cluster.createTopic('t', [replicas]);
+  await cluster.createTopic('t', [replicas], configs);
   const log = cluster.broker(2).partition('t', 0)?.log ?? assert.fail();
   const plain = cluster.producer({ acks: 1, idempotent: false });
   const send = async (values: string[], producer = plain) => {
@@ -29,9 +30,17 @@ async function start(replicas: number[]) {
     }
     await cluster.runFor(1000);
   };
-  const corrupt = async (value: string) => {
-    const { file } = log.segments[0] ?? assert.fail();
-    file.write(cluster.disk(2).readFile(file.path).indexOf(value), Buffer.of(0));
+  /** Overwrites the first byte of the record's value, or a byte of its batch's header. */
+  const overwrite = (id: number, value: string, headerPosition?: number) => {
+    const { file } = cluster.broker(id).partition('t', 0)?.log?.segments[0] ?? assert.fail();
+    const bytes = cluster.disk(id).readFile(file.path);
+    const position = bytes.indexOf(value);
+    let start = 0;
+    for (let end = 0; end <= position; end += 12 + bytes.readInt32BE(end + 8)) start = end;
+    file.write(headerPosition === undefined ? position : start + headerPosition, Buffer.of(0x41));
+  };
+  const corrupt = async (value: string, headerPosition?: number) => {
+    overwrite(2, value, headerPosition);
     log.corruption.report(log.logStartOffset, 'test');
     await cluster.waitUntil('broker 1 leads', () => cluster.partition('t').leader === 1);
     await cluster.runFor(2000);
@@ -47,14 +56,14 @@ async function start(replicas: number[]) {
     const consumer = new Consumer(cluster.clientPorts, options);
     consumer.assign([{ topic: 't', partition: 0, offset }]);
     const values: string[] = [];
-    while (values.at(-1) !== 'last')
+    for (let fetches = 0; fetches < 10 && values.at(-1) !== 'last'; fetches++)
       for (const { records } of await cluster.wait(consumer.fetch(1000)))
         values.push(...records.map(({ value }) => String(value)));
     return values;
   };
   await send(['first', 'deleted', 'kept']);
   await cluster.wait(cluster.admin.deleteRecords([{ topic: 't', partition: 0, offset: 2 }]));
-  return { cluster, log, send, disconnect, corrupt, watchRecords, consume };
+  return { cluster, log, send, disconnect, overwrite, corrupt, watchRecords, consume };
 }
 
 for (const victim of ['deleted', 'old-1'])
@@ -113,3 +122,61 @@ test('a crash during a repair does not apply a diverged abort marker to a commit
     'last',
   ]);
 });
+
+test("a corrupt header before the divergence does not cost a batch that the leader's copy lacks", async () => {
+  const { cluster, log, send, disconnect, overwrite, corrupt, consume } = await start([2, 1]);
+  await send(['between', 'only-on-2', 'common']);
+  await disconnect(2);
+  await send(['old-1', 'old-2']);
+  overwrite(1, 'only-on-2');
+  await corrupt('kept', BatchField.baseOffset + 7);
+  await send(['last']);
+  cluster.internet.heal();
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
+  await cluster.stopNode(1);
+  assert.equal(log.corruption.repairCount, 1);
+  assert.deepEqual(await consume(2), ['kept', 'between', 'only-on-2', 'common', 'last']);
+});
+
+test('a replica that was truncated at a corrupt header is not elected in place of a complete one', async () => {
+  expectErrors('log.records_missing_in_segment', 'replica.unrepairable');
+  const { cluster, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1], {
+    'min.insync.replicas': '2',
+  });
+  await send(['last']);
+  await disconnect(2);
+  await send(['old-1', 'old-2']);
+  const recordsChange = watchRecords();
+  await corrupt('kept', BatchField.batchLength + 1);
+  cluster.internet.heal();
+  await recordsChange();
+  cluster.node(1).kill('process');
+  await cluster.runFor(20_000);
+  assert.equal(cluster.partition('t').leader, -1);
+  await cluster.startNode(1);
+  await cluster.waitUntil('both are in sync', () => cluster.partition('t').isr.length === 2);
+  assert.deepEqual(await consume(2), ['kept', 'last']);
+});
+
+for (const tail of [['old-1'], ['old-1', 'old-2']])
+  test(`a diverged transaction does not hang if the leader deletes below 6 and the log ends at ${5 + tail.length}`, async () => {
+    const { cluster, log, send, disconnect, corrupt } = await start([2, 1], {
+      'internal.segment.bytes': '1024',
+    });
+    await send(['kept'.padEnd(900)]);
+    const producer = cluster.producer({ transactionalId: 'a' });
+    await cluster.wait(producer.begin());
+    await disconnect(2);
+    void producer.send({ topic: 't', value: 'diverged' }).catch(() => {});
+    await cluster.waitUntil('the transaction is open', () => log.logEndOffset === 5);
+    await send(tail);
+    await corrupt('kept');
+    // Broker 1 aborts the transaction.
+    await cluster.wait(cluster.producer({ transactionalId: 'a' }).begin());
+    await send(['new-1', 'new-2']);
+    await cluster.wait(cluster.admin.deleteRecords([{ topic: 't', partition: 0, offset: 6 }]));
+    cluster.internet.heal();
+    await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
+    await cluster.runFor(2000);
+    assert.deepEqual([log.logStartOffset, log.lastStableOffset], [6, log.logEndOffset]);
+  });

@@ -87,7 +87,8 @@ class FollowerFixture {
     const startOffset = logEndOffset + 10;
     const divergingEpoch = { epoch: this.#epoch, endOffset };
     const isApplied = this.#withFollower((follower, done) => {
-      if (isRestart) follower.handleOffsetOutOfRange({ startOffset, endOffset: startOffset }, done);
+      if (isRestart)
+        follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset: startOffset }, done);
       else follower.processResponse({ ...EMPTY_FETCH, divergingEpoch }, 0, done);
     });
     if (!isApplied) return;

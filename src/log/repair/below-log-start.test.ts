@@ -90,14 +90,23 @@ test('a startup without snapshots reports a corrupt deleted marker', () => {
   assertNoOpenTransaction(follower.repair());
 });
 
-test('a lost snapshot is not rebuilt for tiering past a corrupt deleted marker', () => {
-  const follower = withCorruptDeletedCommit().run('roll');
-  const { harness } = follower;
+/** Rebuilds the snapshot at the end of the log for tiering, and returns the error. */
+function rebuildSnapshot(follower: ScriptedFollower): unknown {
+  const { harness } = follower.run('roll');
   removeSnapshots(follower);
-  const reported = reportedOffsets(follower);
-  const errors: unknown[] = [];
-  runSteps(harness.clock, harness.log().tier.secureProducerState(8), (error) => errors.push(error));
+  let outcome: unknown;
+  runSteps(harness.clock, harness.log().tier.secureProducerState(8), (error) => (outcome = error));
   harness.clock.runFor(1000);
-  assert.match(String(errors), /the batch at offset 3 is corrupt/);
+  return outcome;
+}
+
+test('a corrupt deleted batch that leaves no transaction open does not block tiering', () => {
+  assert.equal(rebuildSnapshot(withDeletedCommit().corrupt(0, BatchField.crc, 0xee)), null);
+});
+
+test('a lost snapshot is not rebuilt for tiering past a corrupt deleted marker', () => {
+  const follower = withCorruptDeletedCommit();
+  const reported = reportedOffsets(follower);
+  assert.match(String(rebuildSnapshot(follower)), /the batch at offset 3 is corrupt/);
   assert.deepEqual(reported, [5]);
 });

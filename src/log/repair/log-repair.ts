@@ -122,6 +122,11 @@ export class LogRepair {
     );
   }
 
+  /** The end of the range that the leader's batches will replace, or -1 if none are needed. */
+  get fetchEndOffset(): number {
+    return this.#rewrite?.resumePoint?.offset ?? -1;
+  }
+
   /** Whether the repair has reached the end of the log. */
   get isComplete(): boolean {
     return this.#isComplete;

@@ -317,6 +317,8 @@ test("a follower refetches a last batch whose leader epoch is above the leader's
   harness.crash('process');
   flip(harness, pathOf(12), 3 * BATCH_BYTES + BatchField.partitionLeaderEpoch + 2, 1);
   const follower = new Follower(harness.open().log(), { leaderId: 2, leaderEpoch: 1, beganInSync: false });
-  wait(harness, (done) => follower.handleOffsetOutOfRange({ startOffset: 0, endOffset: 20 }, done));
+  wait(harness, (done) =>
+    follower.handleOffsetOutOfRange({ startOffset: 0, startEpoch: -1, endOffset: 20 }, done),
+  );
   assert.deepEqual(follower.position, { fetchOffset: 15, lastFetchedEpoch: 0, logStartOffset: 0 });
 });

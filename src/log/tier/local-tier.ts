@@ -261,7 +261,13 @@ export class LocalTier {
           highWatermark: Infinity,
         };
         const corruptOffset = yield* replayProducers(source, earlier, offset);
-        if (corruptOffset !== null) {
+        // A deleted batch matters only if it may be the marker of a transaction that is left open.
+        const matters = (at: number): boolean =>
+          at >= core.offsets.start ||
+          [...producers.entries()].some(
+            (entry) => entry.hasOpenTransaction && entry.currentTxnFirstOffset < at,
+          );
+        if (corruptOffset !== null && matters(corruptOffset)) {
           const reason = `the batch at offset ${corruptOffset} is corrupt`;
           core.reportCorruption(Math.max(corruptOffset, core.offsets.localStart), reason);
           throw this.#corrupt(reason);

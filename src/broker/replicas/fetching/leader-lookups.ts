@@ -58,7 +58,10 @@ export class LeaderLookups {
 
   /** See `Follower.epochToConfirm`. */
   confirmEpoch(follower: Follower, epoch: number, done: FollowerCallback): void {
-    this.#findEpochEnd(follower, epoch, done, (end) => follower.processEpochEnd(end, done));
+    this.#findEpochEnd(follower, epoch, done, (end) => {
+      follower.processEpochEnd(end);
+      done(ErrorCode.NONE, null);
+    });
   }
 
   #findEpochEnd(
@@ -96,10 +99,10 @@ export class LeaderLookups {
    * and end offsets.
    */
   handleOutOfRange(follower: Follower, done: FollowerCallback): void {
-    this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (startOffset) =>
+    this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (startOffset, startEpoch) =>
       this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) => {
         if (follower.ended) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-        else follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
+        else follower.handleOffsetOutOfRange({ startOffset, startEpoch, endOffset }, done);
       }),
     );
   }
@@ -122,7 +125,7 @@ export class LeaderLookups {
     { topic, partition, leaderEpoch }: Follower,
     timestamp: number,
     onError: FollowerCallback,
-    onOffset: (offset: number) => void,
+    onOffset: (offset: number, leaderEpoch: number) => void,
   ): void {
     const { brokerId, peerConnections, limits } = this.#options;
     const address = this.#options.address();
@@ -146,7 +149,7 @@ export class LeaderLookups {
         const errorCode = result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
         if (errorCode !== ErrorCode.NONE)
           return onError(errorCode, 'the leader rejected the ListOffsets request');
-        return onOffset(result?.offset ?? 0);
+        return onOffset(result?.offset ?? 0, result?.leaderEpoch ?? -1);
       },
     );
   }
