@@ -102,11 +102,23 @@ export class FollowerRepair {
     return this.#truncateTo(fetchOffset, done);
   }
 
+  /** Swaps in the batches replaced so far, skipping the corrupt ones from `offset` on, and then truncates. */
   #truncateTo(offset: number, done: FollowerCallback): void {
-    this.#task.mayLackRecords = true;
+    const repair = this.#repair;
+    const { unrecoverableRanges } = this.#task;
     const onTruncated = (error: Error | null): void =>
-      error === null ? this.restart(done) : done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-    this.#log.truncateTo(offset, onTruncated, () => this.#isStopped);
+      error === null ? this.advance(done) : done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
+    const next: FollowerCallback = (errorCode, message) => {
+      const canContinue = errorCode === ErrorCode.NONE && !this.#isStopped;
+      if (canContinue && repair.replacedBatches > 0 && repair.fetchOffset >= offset)
+        return repair.skipCorruptBatch(next);
+      for (const [start, end] of unrecoverableRanges) if (end > offset) unrecoverableRanges.delete(start);
+      repair.rewind(Math.min(repair.verifiedOffset, offset));
+      if (!canContinue) return this.#completeStep(errorCode, message, done);
+      this.#task.mayLackRecords = true;
+      return this.#log.truncateTo(offset, onTruncated, () => this.#isStopped);
+    };
+    next(ErrorCode.NONE, null);
   }
 
   onLogDiscarded(): void {

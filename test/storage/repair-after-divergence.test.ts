@@ -123,30 +123,35 @@ test('a crash during a repair does not apply a diverged abort marker to a commit
   ]);
 });
 
-test("a corrupt header before the divergence does not cost a batch that the leader's copy lacks", async () => {
-  const { cluster, log, send, disconnect, overwrite, corrupt, consume } = await start([2, 1]);
-  await send(['between', 'only-on-2', 'common']);
-  await disconnect(2);
-  await send(['old-1', 'old-2']);
-  overwrite(1, 'only-on-2');
-  await corrupt('kept', BatchField.baseOffset + 7);
-  await send(['last']);
-  cluster.internet.heal();
-  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
-  await cluster.stopNode(1);
-  assert.equal(log.corruption.repairCount, 1);
-  assert.deepEqual(await consume(2), ['kept', 'between', 'only-on-2', 'common', 'last']);
-});
+for (const field of ['baseOffset', 'batchLength'] as const)
+  for (const tail of ['intact', 'corrupt'])
+    test(`a corrupt ${field} before a diverged tail that is ${tail} does not cost the only copy of a batch`, async () => {
+      const { cluster, send, disconnect, overwrite, corrupt, consume } = await start([2, 1]);
+      await send(['between', 'only-on-2', 'common']);
+      await disconnect(2);
+      await send(['old-1', 'old-2']);
+      overwrite(1, 'only-on-2');
+      if (tail === 'corrupt') overwrite(2, 'old-1');
+      await corrupt('kept', BatchField[field] + 2);
+      await send(['last']);
+      cluster.internet.heal();
+      await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
+      await cluster.stopNode(1);
+      assert.deepEqual(await consume(2), ['kept', 'between', 'only-on-2', 'common', 'last']);
+      assert.match(await cluster.metrics(2), /^odradek_unrepairable_replicas.* 0$/m);
+    });
 
 test('a replica that was truncated at a corrupt header is not elected in place of a complete one', async () => {
   expectErrors('log.records_missing_in_segment', 'replica.unrepairable');
-  const { cluster, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1], {
+  const { cluster, send, disconnect, overwrite, corrupt, watchRecords, consume } = await start([2, 1], {
     'min.insync.replicas': '2',
   });
   await send(['last']);
   await disconnect(2);
   await send(['old-1', 'old-2']);
   const recordsChange = watchRecords();
+  // The range that needs repair then spans the divergence.
+  overwrite(2, 'old-1', BatchField.batchLength + 1);
   await corrupt('kept', BatchField.batchLength + 1);
   cluster.internet.heal();
   await recordsChange();
