@@ -32,8 +32,6 @@ export interface RepairTask {
  * records as replicated.
  */
 export class FollowerRepair {
-  /** The end of the prefix that the log has in common with the leader's, or null if it is not yet known. */
-  divergingOffset: number | null = null;
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
   readonly #repair: LogRepair;
@@ -53,6 +51,15 @@ export class FollowerRepair {
     return this.#task.isComplete;
   }
 
+  /** See `LogRepair.divergingOffset`. It must be set before the first fetch. */
+  get divergingOffset(): number | null {
+    return this.#repair.divergingOffset;
+  }
+
+  set divergingOffset(offset: number) {
+    this.#repair.divergingOffset = offset;
+  }
+
   /** The position from which to fetch replacement batches, or null if `advance` must be called first. */
   get position(): FollowerPosition | null {
     const { fetchOffset } = this.#repair;
@@ -66,14 +73,10 @@ export class FollowerRepair {
     };
   }
 
-  /**
-   * The leader's batches must not replace diverged ones, since the leader epochs and the transaction index
-   * would still describe those. Other ranges are repaired first, because a truncation after a corrupt header
-   * also removes the valid batches in between.
-   */
+  /** The diverging offset, once the repair has reached it. */
   get #truncationOffset(): number | null {
     const offset = this.divergingOffset ?? Infinity;
-    return offset < Math.min(this.#repair.fetchEndOffset, this.#log.logEndOffset) ? offset : null;
+    return offset <= this.#repair.fetchOffset && offset < this.#log.logEndOffset ? offset : null;
   }
 
   /** Scans the log until it finds a corrupt batch or the repair is complete. */
@@ -102,23 +105,15 @@ export class FollowerRepair {
     return this.#truncateTo(fetchOffset, done);
   }
 
-  /** Swaps in the batches replaced so far, skipping the corrupt ones from `offset` on, and then truncates. */
   #truncateTo(offset: number, done: FollowerCallback): void {
-    const repair = this.#repair;
-    const { unrecoverableRanges } = this.#task;
+    this.#task.mayLackRecords = true;
     const onTruncated = (error: Error | null): void =>
       error === null ? this.advance(done) : done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-    const next: FollowerCallback = (errorCode, message) => {
-      const canContinue = errorCode === ErrorCode.NONE && !this.#isStopped;
-      if (canContinue && repair.replacedBatches > 0 && repair.fetchOffset >= offset)
-        return repair.skipCorruptBatch(next);
-      for (const [start, end] of unrecoverableRanges) if (end > offset) unrecoverableRanges.delete(start);
-      repair.rewind(Math.min(repair.verifiedOffset, offset));
-      if (!canContinue) return this.#completeStep(errorCode, message, done);
-      this.#task.mayLackRecords = true;
+    this.#repair.prepareTruncation(offset, (errorCode, message) => {
+      if (errorCode !== ErrorCode.NONE || this.#isStopped)
+        return this.#completeStep(errorCode, message, done);
       return this.#log.truncateTo(offset, onTruncated, () => this.#isStopped);
-    };
-    next(ErrorCode.NONE, null);
+    });
   }
 
   onLogDiscarded(): void {

@@ -67,23 +67,28 @@ async function start(replicas: number[], configs = {}) {
 }
 
 for (const victim of ['deleted', 'old-1'])
-  test(`a failover during the repair of '${victim}' leaves no records of the lost leader`, async () => {
-    const { cluster, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1, 3]);
-    await disconnect(2, 3);
-    await send(['old-1', 'old-2', 'old-3']);
-    const recordsChange = watchRecords();
-    await corrupt(victim);
-    await send(['new-1', 'new-2', 'new-3']);
-    cluster.internet.heal();
-    cluster.internet.block('n1', 'n3');
-    await recordsChange();
-    cluster.node(1).kill('process');
-    cluster.internet.heal();
-    await cluster.waitUntil('broker 2 follows 3', () => cluster.partition('t').isr.join() === '3,2');
-    await send(['last']);
-    await cluster.stopNode(3);
-    assert.deepEqual(await consume(2), ['kept', 'old-1', 'old-2', 'old-3', 'last']);
-  });
+  for (const event of ['failover', 'crash and failover'])
+    test(`a ${event} during the repair of '${victim}' leaves no records of the lost leader`, async () => {
+      const { cluster, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1, 3]);
+      await disconnect(2, 3);
+      await send(['old-1', 'old-2', 'old-3']);
+      const recordsChange = watchRecords();
+      await corrupt(victim);
+      await send(['new-1', 'new-2', 'new-3']);
+      cluster.internet.heal();
+      cluster.internet.block('n1', 'n3');
+      await recordsChange();
+      cluster.node(1).kill('process');
+      cluster.internet.heal();
+      if (event !== 'failover') {
+        cluster.node(2).kill('process');
+        await cluster.startNode(2);
+      }
+      await cluster.waitUntil('broker 2 follows 3', () => cluster.partition('t').isr.join() === '3,2');
+      await send(['last']);
+      await cluster.stopNode(3);
+      assert.deepEqual(await consume(2), ['kept', 'old-1', 'old-2', 'old-3', 'last']);
+    });
 
 test('a crash during a repair does not apply a diverged abort marker to a committed transaction', async () => {
   const { cluster, log, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1]);
@@ -126,6 +131,8 @@ test('a crash during a repair does not apply a diverged abort marker to a commit
 for (const field of ['baseOffset', 'batchLength'] as const)
   for (const tail of ['intact', 'corrupt'])
     test(`a corrupt ${field} before a diverged tail that is ${tail} does not cost the only copy of a batch`, async () => {
+      // The leader may find its own corrupt batch while it is the only replica in sync.
+      expectErrors('replica.unrepairable');
       const { cluster, send, disconnect, overwrite, corrupt, consume } = await start([2, 1]);
       await send(['between', 'only-on-2', 'common']);
       await disconnect(2);
@@ -141,25 +148,20 @@ for (const field of ['baseOffset', 'batchLength'] as const)
       assert.match(await cluster.metrics(2), /^odradek_unrepairable_replicas.* 0$/m);
     });
 
-test('a replica that was truncated at a corrupt header is not elected in place of a complete one', async () => {
-  expectErrors('log.records_missing_in_segment', 'replica.unrepairable');
-  const { cluster, send, disconnect, overwrite, corrupt, watchRecords, consume } = await start([2, 1], {
-    'min.insync.replicas': '2',
-  });
-  await send(['last']);
+test('a diverged segment that is unreadable is replaced before it is truncated', async () => {
+  const { cluster, log, send, disconnect, corrupt, watchRecords, consume } = await start([2, 1]);
   await disconnect(2);
   await send(['old-1', 'old-2']);
   const recordsChange = watchRecords();
-  // The range that needs repair then spans the divergence.
-  overwrite(2, 'old-1', BatchField.batchLength + 1);
-  await corrupt('kept', BatchField.batchLength + 1);
+  await corrupt('old-1');
+  const source = log.segments[0] ?? assert.fail();
+  const matches = (path: string) => path === source.file.path && log.segments[0] === source;
+  cluster.disk(2).faults.add({ operation: 'read', matches });
+  await send(['last']);
   cluster.internet.heal();
   await recordsChange();
-  cluster.node(1).kill('process');
-  await cluster.runFor(20_000);
-  assert.equal(cluster.partition('t').leader, -1);
-  await cluster.startNode(1);
-  await cluster.waitUntil('both are in sync', () => cluster.partition('t').isr.length === 2);
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
+  await cluster.stopNode(1);
   assert.deepEqual(await consume(2), ['kept', 'last']);
 });
 

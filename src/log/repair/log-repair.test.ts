@@ -4,7 +4,7 @@ import { BATCH_SIZE_THRESHOLDS } from '../../../sim/core/batch-sizes.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { rounds } from '../../../test/harness/rounds.ts';
-import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
+import { BatchField } from '../../records/batch.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { CorruptionReport } from './corruption-report.ts';
@@ -134,20 +134,6 @@ test('corruption of any single byte of a batch is detected and repaired', () => 
     assert.ok(contentOf(pair.follower).equals(expected), `byte ${position - 80}`);
     assert.ok(repair.replacedBatches >= 1);
   }
-});
-
-test("the repair of a corrupt length does not resume at a batch that is a record's value", () => {
-  const pair = new ReplicaPair(1, 1 << 20);
-  const { harness, leader, follower } = pair;
-  const inner = harness.batch(1);
-  assignOffsetAndEpoch(inner, 0, 1, 0);
-  const outer = harness.batch([1, 2].map(() => ({ key: null, value: inner, timestampMs: 1 })));
-  for (const log of [leader, follower]) harness.produce(log, Buffer.from(outer), { leaderEpoch: 0 });
-  for (let i = 0; i < 3; i++) pair.write(100);
-  pair.corrupt(BatchField.batchLength + 1);
-  const repair = pair.repair();
-  pair.step((done) => repair.advance(done));
-  assert.deepEqual([repair.fetchOffset, repair.fetchEndOffset], [0, 2]);
 });
 
 test('an interrupted repair leaves the log unchanged', () => {

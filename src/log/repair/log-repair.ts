@@ -3,22 +3,21 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { ChunkReader } from '../cleaner/chunk-reader.ts';
-import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
-import { newScanner } from '../log-resources.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
 import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
-import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
 import { restoreAbortedTransactions } from './restored-transactions.ts';
+import { addBatch, findLocalBatch, newRewrite, type Rewrite, SegmentOverflowError } from './rewrite.ts';
 import {
   findNextValidBatch,
   fitsAfterGap,
+  hasValidBatchAt,
   hasValidCrc,
   isValidBatch,
   mayFollowMovedBatch,
@@ -51,28 +50,6 @@ export type UnrecoverableRanges = Map<number, number>;
  */
 export type RepairCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;
 
-/** The state of a segment that is being rewritten. */
-interface Rewrite {
-  readonly source: Segment;
-  readonly output: CleanedSegment;
-  /** Base offset of the next segment. */
-  readonly endOffset: number;
-  /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
-  readonly replacesAll: boolean;
-  /** The current position in the source segment. */
-  position: number;
-  /** End offset of the last batch added to the output. */
-  nextOffset: number;
-  /** Start offset of the corrupt range being replaced. */
-  corruptOffset: number;
-  /** The end of the last gap that the leader has confirmed, or 0. */
-  sparseEndOffset: number;
-  /** Whether the leader has supplied a transaction marker. */
-  hasNewMarkers: boolean;
-  /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
-  resumePoint: ResumePoint | null;
-}
-
 /**
  * Replaces the corrupt batches of a log with the leader's copies. As in compaction, a corrupt segment is
  * rewritten to temporary files and swapped in when complete, so an interrupted repair never loses data.
@@ -92,6 +69,11 @@ export class LogRepair {
   verifiedOffset: number;
   /** The offset to fetch from the leader, or -1 if no batches are needed. */
   fetchOffset = -1;
+  /**
+   * Where the log diverges from the leader's, or null if that is not known. The leader's later batches are
+   * never taken, since the leader epochs and the transaction index would still describe the local ones.
+   */
+  divergingOffset: number | null = null;
   replacedBatches = 0;
   readonly #core: LogCore;
   readonly #context: RepairContext;
@@ -122,11 +104,6 @@ export class LogRepair {
     );
   }
 
-  /** The end of the range that the leader's batches will replace, or -1 if none are needed. */
-  get fetchEndOffset(): number {
-    return this.#rewrite?.resumePoint?.offset ?? -1;
-  }
-
   /** Whether the repair has reached the end of the log. */
   get isComplete(): boolean {
     return this.#isComplete;
@@ -149,6 +126,27 @@ export class LogRepair {
   /** Leaves the corrupt batch in place because no replica has a valid copy, and continues like `advance`. */
   skipCorruptBatch(done: RepairCallback): void {
     this.#run(this.#skipCorruptBatch(), done);
+  }
+
+  /**
+   * Prepares a truncation to `offset`, which must not be above `fetchOffset`, by swapping in the segment as
+   * rewritten so far. A truncation of the corrupt segment could fail, or remove the valid batches that follow
+   * a corrupt header. The next step checks the log again.
+   */
+  prepareTruncation(offset: number, done: RepairCallback): void {
+    this.#run(this.#prepareTruncation(offset), done);
+  }
+
+  *#prepareTruncation(offset: number): Steps<void> {
+    this.#checkNotAborted();
+    const { verifiedOffset } = this;
+    const rewrite = this.#rewrite;
+    if (rewrite !== null && rewrite.source.baseOffset <= offset) {
+      // The recorded digest stays, so that the missing tail cannot pass for a legal gap.
+      rewrite.output.segment.gapDigest = null;
+      yield* this.#finishRewrite(rewrite);
+    }
+    this.rewind(Math.min(verifiedOffset, offset));
   }
 
   /**
@@ -306,23 +304,7 @@ export class LogRepair {
   *#startRewrite(corruptSegment: Segment): Steps<void> {
     if (corruptSegment === this.#core.segments.active) yield* this.#context.seal();
     this.#checkNotAborted();
-    this.#rewrite = this.#newRewrite(corruptSegment, false);
-  }
-
-  #newRewrite(source: Segment, replacesAll: boolean): Rewrite {
-    const endOffset = segmentEndOffset(this.#core, source);
-    return {
-      source,
-      output: new CleanedSegment(this.#core, [source]),
-      endOffset,
-      replacesAll,
-      position: 0,
-      nextOffset: source.baseOffset,
-      corruptOffset: source.baseOffset,
-      sparseEndOffset: 0,
-      hasNewMarkers: false,
-      resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
-    };
+    this.#rewrite = newRewrite(this.#core, corruptSegment, false);
   }
 
   #hasMisplacedBatch({ output, endOffset, replacesAll }: Rewrite): boolean {
@@ -335,7 +317,7 @@ export class LogRepair {
     if (replacesAll || this.unrecoverableRanges.has(source.baseOffset)) return false;
     this.#checkNotAborted();
     this.#endRewrite();
-    this.#rewrite = this.#newRewrite(source, true);
+    this.#rewrite = newRewrite(this.#core, source, true);
     this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.localStart);
     return true;
   }
@@ -371,6 +353,7 @@ export class LogRepair {
     if (isBelowStart && this.#replaceAll(rewrite)) return false;
     rewrite.resumePoint = resume;
     rewrite.corruptOffset = nextOffset;
+    rewrite.replacedBytes = 0;
     if (isMisplaced) this.unrecoverableRanges.set(nextOffset, resume.offset);
     // Records below the log start offset need no repair, and the leader may no longer have them.
     if (isBelowStart || this.unrecoverableRanges.has(nextOffset)) yield* this.#copyCorruptBytes(rewrite);
@@ -387,8 +370,15 @@ export class LogRepair {
       this.#endRewrite();
     } else if (rewrite !== null && rewrite.resumePoint !== null) {
       this.#checkNotAborted();
-      const { nextOffset, corruptOffset, resumePoint } = rewrite;
-      const localBatch = this.#findLocalBatch(rewrite);
+      const { source, nextOffset, corruptOffset, resumePoint, replacedBytes } = rewrite;
+      // A corrupt length hides the batches up to the next index entry, but the leader's copies locate them.
+      const hidden = { position: rewrite.position + replacedBytes, offset: nextOffset };
+      if (replacedBytes > 0 && hasValidBatchAt(this.#core, source, hidden, resumePoint)) {
+        rewrite.resumePoint = hidden;
+        this.#resumeCopying(rewrite, nextOffset);
+        return yield* this.#advance();
+      }
+      const localBatch = findLocalBatch(rewrite);
       // Without a readable header, it is unknown which corrupt bytes the leader's batches have already
       // replaced. In that case, mark the whole range as unrecoverable and restart the rewrite.
       const isPartlyReplaced = localBatch === null && nextOffset > corruptOffset;
@@ -399,7 +389,7 @@ export class LogRepair {
       if (isPartlyReplaced) this.#endRewrite();
       else yield* this.#copyCorruptBytes(rewrite);
     }
-    yield* this.#advance();
+    return yield* this.#advance();
   }
 
   /**
@@ -408,7 +398,7 @@ export class LogRepair {
    */
   *#copyCorruptBytes(rewrite: Rewrite): Steps<void> {
     const { source, output } = rewrite;
-    const localBatch = this.#findLocalBatch(rewrite);
+    const localBatch = findLocalBatch(rewrite);
     const start = localBatch?.start ?? rewrite.position;
     const end = localBatch ?? (rewrite.resumePoint as ResumePoint);
     const bytes = Buffer.allocUnsafe(end.position - start);
@@ -417,26 +407,6 @@ export class LogRepair {
     yield* this.#write(rewrite);
     rewrite.resumePoint = end;
     this.#resumeCopying(rewrite, end.offset);
-  }
-
-  /**
-   * Locates the corrupt local batch at `nextOffset` by its header. Returns its start, end position and end
-   * offset, or null if there is no plausible header.
-   */
-  #findLocalBatch({
-    source,
-    position,
-    nextOffset,
-    resumePoint,
-  }: Rewrite): (ResumePoint & { start: number }) | null {
-    const scanner = newScanner().over(source.file, position, (resumePoint as ResumePoint).position);
-    while (scanner.next() && scanner.baseOffset <= nextOffset) {
-      const { baseOffset, lastOffset, position: start, endPosition } = scanner;
-      if (baseOffset < nextOffset) continue;
-      const isPlausible = lastOffset >= baseOffset && lastOffset < (resumePoint as ResumePoint).offset;
-      return isPlausible ? { start, position: endPosition, offset: lastOffset + 1 } : null;
-    }
-    return null;
   }
 
   #resumeCopying(rewrite: Rewrite, nextOffset: number): void {
@@ -454,6 +424,7 @@ export class LogRepair {
     const { compute } = this.#core.resources.environment;
     const view = this.#view;
     const startOffset = rewrite.nextOffset;
+    const divergingOffset = this.divergingOffset ?? Infinity;
     let isRangeReplaced = false;
     let isCorrupt = false;
     for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length; ) {
@@ -469,6 +440,10 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
+      if (Math.min(endOffset, resumeOffset) > divergingOffset) {
+        this.fetchOffset = Math.max(this.fetchOffset, divergingOffset);
+        break;
+      }
       if (baseOffset > rewrite.nextOffset) rewrite.sparseEndOffset = Math.min(baseOffset, resumeOffset);
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.
@@ -476,6 +451,7 @@ export class LogRepair {
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
         addBatch(rewrite, records, position, sizeBytes);
         this.replacedBatches++;
+        rewrite.replacedBytes += sizeBytes;
         // Recovery cannot see an epoch that starts in a gap.
         const fillsGap = magic === CURRENT_MAGIC && rewrite.position === rewrite.source.sizeBytes;
         if (fillsGap && this.#core.epochs.restore(view.partitionLeaderEpoch, baseOffset))
@@ -565,22 +541,6 @@ class CorruptLeaderBatchError extends Error {
   constructor(offset: number) {
     super(`The leader's batch at offset ${offset} is corrupt`);
   }
-}
-
-/** Thrown if the leader has more data for a segment's offsets than an index can address. */
-class SegmentOverflowError extends Error {
-  constructor(path: string) {
-    super(`${path} would exceed 2 GiB; stop the broker and remove this replica's partition directory`);
-  }
-}
-
-/** @throws SegmentOverflowError */
-function addBatch(rewrite: Rewrite, buffer: Buffer, start: number, sizeBytes: number): void {
-  const { source, output } = rewrite;
-  if (output.segment.sizeBytes + sizeBytes > MAX_INDEX_VALUE)
-    throw new SegmentOverflowError(source.file.path);
-  output.addBatch(buffer, start, sizeBytes);
-  rewrite.nextOffset = output.endOffset;
 }
 
 function* noOp(): Steps<void> {

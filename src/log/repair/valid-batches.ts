@@ -4,7 +4,7 @@ import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
   MIN_LEGACY_LENGTH,
-  BatchView,
+  type BatchView,
   CURRENT_MAGIC,
   isCrcValid,
   NONE,
@@ -121,8 +121,8 @@ export function mayFollowMovedBatch(
 
 /**
  * Finds the next valid batch after the corrupt one at `position`. Tries the corrupt batch's length field
- * first, then the offset index entries and the bytes before them. Unreadable bytes are skipped in growing
- * strides, because each failed read may be slow.
+ * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
+ * read may be slow.
  * @throws DiskError
  */
 export function findNextValidBatch(
@@ -166,41 +166,32 @@ export function findNextValidBatch(
   });
   if (next !== null) return next;
   const { offsetIndex } = segment;
-  let indexed: ResumePoint | null = null;
-  for (let i = 0; i < offsetIndex.count && indexed === null; i++) {
+  for (let i = 0; i < offsetIndex.count; i++) {
     const candidate = offsetIndex.positionAt(i);
-    if (candidate >= readableFrom) indexed = attempt(candidate, () => validBatchAt(candidate));
+    const found = candidate >= readableFrom ? attempt(candidate, () => validBatchAt(candidate)) : null;
+    if (found !== null) return found;
   }
-  const end = indexed ?? { position: segment.sizeBytes, offset: bounds.endOffset };
-  const findUnindexed = (): ResumePoint | null => {
-    for (const candidate of findRunBefore(core, segment, readableFrom, end)) {
-      const found = validBatchAt(candidate);
-      if (found !== null) return found;
-    }
-    return null;
-  };
-  return attempt(readableFrom, findUnindexed) ?? end;
+  return { position: segment.sizeBytes, offset: bounds.endOffset };
 }
 
 /**
- * Returns the positions from `from` on of the unindexed batches that directly precede `end`, in order. Both
- * the lengths and the offsets must be contiguous, since a record's value may look like a batch.
+ * Whether a valid batch starts exactly at `start` and ends by `end`. An unreadable one is not valid.
  * @throws DiskError
  */
-function findRunBefore({ config }: LogCore, { file }: Segment, from: number, end: ResumePoint): number[] {
-  // A batch that starts any later would have an index entry.
-  const maxBytes = Math.min(config.indexIntervalBytes, CHUNK_BYTES) + BATCH_HEADER_BYTES;
-  const bytes = Buffer.alloc(Math.max(Math.min(maxBytes, end.position - from), 0));
-  file.read(from, bytes, 0, bytes.length);
-  const view = new BatchView();
-  const positions: number[] = [];
-  let next = end;
-  for (let i = bytes.length - BATCH_HEADER_BYTES; i >= 0; i--) {
-    const { magic, sizeBytes } = view.moveTo(bytes, i);
-    if (magic !== CURRENT_MAGIC || from + i + sizeBytes !== next.position || view.endOffset !== next.offset)
-      continue;
-    next = { position: from + i, offset: view.baseOffset };
-    positions.push(next.position);
+export function hasValidBatchAt(
+  core: LogCore,
+  { file }: Segment,
+  start: ResumePoint,
+  end: ResumePoint,
+): boolean {
+  try {
+    const scanner = newScanner().over(file, start.position, end.position);
+    if (start.position >= end.position || !scanner.next() || scanner.magic !== CURRENT_MAGIC) return false;
+    return (
+      scanner.baseOffset === start.offset && scanner.lastOffset < end.offset && scanner.isValid(core.compute)
+    );
+  } catch (error) {
+    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+    return false;
   }
-  return positions.reverse();
 }

@@ -1,0 +1,84 @@
+import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
+import type { LogCore } from '../log-core.ts';
+import { newScanner } from '../log-resources.ts';
+import { segmentEndOffset } from '../read/checked-lookup.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { ResumePoint } from './valid-batches.ts';
+
+/** The state of a segment that is being rewritten. */
+export interface Rewrite {
+  readonly source: Segment;
+  readonly output: CleanedSegment;
+  /** Base offset of the next segment. */
+  readonly endOffset: number;
+  /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
+  readonly replacesAll: boolean;
+  /** The current position in the source segment. */
+  position: number;
+  /** End offset of the last batch added to the output. */
+  nextOffset: number;
+  /** Start offset of the corrupt range being replaced. */
+  corruptOffset: number;
+  /** Size of the leader's batches that have been added for that range. */
+  replacedBytes: number;
+  /** The end of the last gap that the leader has confirmed, or 0. */
+  sparseEndOffset: number;
+  /** Whether the leader has supplied a transaction marker. */
+  hasNewMarkers: boolean;
+  /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
+  resumePoint: ResumePoint | null;
+}
+
+export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean): Rewrite {
+  const endOffset = segmentEndOffset(core, source);
+  return {
+    source,
+    output: new CleanedSegment(core, [source]),
+    endOffset,
+    replacesAll,
+    position: 0,
+    nextOffset: source.baseOffset,
+    corruptOffset: source.baseOffset,
+    replacedBytes: 0,
+    sparseEndOffset: 0,
+    hasNewMarkers: false,
+    resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
+  };
+}
+
+/**
+ * Locates the corrupt local batch at `nextOffset` by its header. Returns its start, end position and end
+ * offset, or null if there is no plausible header.
+ */
+export function findLocalBatch({
+  source,
+  position,
+  nextOffset,
+  resumePoint,
+}: Rewrite): (ResumePoint & { start: number }) | null {
+  const scanner = newScanner().over(source.file, position, (resumePoint as ResumePoint).position);
+  while (scanner.next() && scanner.baseOffset <= nextOffset) {
+    const { baseOffset, lastOffset, position: start, endPosition } = scanner;
+    if (baseOffset < nextOffset) continue;
+    const isPlausible = lastOffset >= baseOffset && lastOffset < (resumePoint as ResumePoint).offset;
+    return isPlausible ? { start, position: endPosition, offset: lastOffset + 1 } : null;
+  }
+  return null;
+}
+
+/** Thrown if the leader has more data for a segment's offsets than an index can address. */
+export class SegmentOverflowError extends Error {
+  constructor(path: string) {
+    super(`${path} would exceed 2 GiB; stop the broker and remove this replica's partition directory`);
+  }
+}
+
+/** @throws SegmentOverflowError */
+export function addBatch(rewrite: Rewrite, buffer: Buffer, start: number, sizeBytes: number): void {
+  const { source, output } = rewrite;
+  if (output.segment.sizeBytes + sizeBytes > MAX_INDEX_VALUE)
+    throw new SegmentOverflowError(source.file.path);
+  output.addBatch(buffer, start, sizeBytes);
+  rewrite.nextOffset = output.endOffset;
+}
