@@ -8,7 +8,7 @@ import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
-import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
@@ -142,8 +142,11 @@ export class LogRepair {
     const { verifiedOffset } = this;
     const rewrite = this.#rewrite;
     if (rewrite !== null && rewrite.source.baseOffset <= offset) {
-      // The recorded digest stays, so that the missing tail cannot pass for a legal gap.
-      rewrite.output.segment.gapDigest = null;
+      const { segment } = rewrite.output;
+      const [recorded] = digestsOfSegment(this.#core.gaps.digests, rewrite.source, rewrite.endOffset);
+      // Only the digest of the whole segment can reveal that a copied batch had moved.
+      if (recorded !== undefined && segment.gapDigest !== null && !rewrite.replacesAll)
+        segment.gapDigest = recorded[3];
       yield* this.#finishRewrite(rewrite);
     }
     this.rewind(Math.min(verifiedOffset, offset));
