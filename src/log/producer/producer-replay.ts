@@ -85,6 +85,7 @@ export function* replayProducers(
   source: ReplaySource,
   segments: readonly Segment[],
   endOffset: number,
+  onCorruptBatch?: (offset: number) => void,
 ): Steps<number | null> {
   const { producers, snapshots, scanner, nowMs, filter } = source;
   // An earlier snapshot would reopen the transactions whose markers were in the deleted segments.
@@ -108,7 +109,10 @@ export function* replayProducers(
     cursor.trySkipTo(replayFromOffset);
     while (replayFromOffset < segmentEnd && cursor.next()) {
       const { status, isIntact } = cursor;
-      if (status !== 'ordered') corruptOffset ??= cursor.offset;
+      if (status !== 'ordered') {
+        corruptOffset ??= cursor.offset;
+        onCorruptBatch?.(cursor.offset);
+      }
       if (!isIntact) {
         const offset = Math.max(cursor.offset, replayFromOffset);
         replayFromOffset = (yield* loadSnapshotAbove(source, offset, endOffset)) ?? replayFromOffset;

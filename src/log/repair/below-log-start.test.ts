@@ -110,3 +110,8 @@ test('a lost snapshot is not rebuilt for tiering past a corrupt deleted marker',
   assert.match(String(rebuildSnapshot(follower)), /the batch at offset 3 is corrupt/);
   assert.deepEqual(reported, [5]);
 });
+
+test('a harmless corrupt deleted batch does not hide a later corrupt batch from tiering', () => {
+  const follower = withCorruptDeletedCommit().move(1, 90);
+  assert.match(String(rebuildSnapshot(follower)), /the batch at offset 3 is corrupt/);
+});

@@ -260,15 +260,21 @@ export class LocalTier {
           nowMs,
           highWatermark: Infinity,
         };
-        const corruptOffset = yield* replayProducers(source, earlier, offset);
+        let lastCorruptOffset = -1;
+        const corruptOffset = yield* replayProducers(
+          source,
+          earlier,
+          offset,
+          (at) => (lastCorruptOffset = at),
+        );
         // A deleted batch matters only if it may be the marker of a transaction that is left open.
-        const matters = (at: number): boolean =>
-          at >= core.offsets.start ||
-          [...producers.entries()].some(
-            (entry) => entry.hasOpenTransaction && entry.currentTxnFirstOffset < at,
-          );
-        if (corruptOffset !== null && matters(corruptOffset)) {
-          const reason = `the batch at offset ${corruptOffset} is corrupt`;
+        const mayLackMarker = (entry: ProducerEntry): boolean =>
+          entry.hasOpenTransaction && entry.currentTxnFirstOffset < lastCorruptOffset;
+        if (
+          corruptOffset !== null &&
+          (lastCorruptOffset >= core.offsets.start || [...producers.entries()].some(mayLackMarker))
+        ) {
+          const reason = `the batch at offset ${lastCorruptOffset} is corrupt`;
           core.reportCorruption(Math.max(corruptOffset, core.offsets.localStart), reason);
           throw this.#corrupt(reason);
         }
