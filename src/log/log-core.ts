@@ -23,6 +23,7 @@ import type { SegmentList } from './segment/segment-list.ts';
 import { isOutOfDescriptors, isResourceExhausted } from './disk-errors.ts';
 import { SnapshotStore } from './producer/snapshot-store.ts';
 import { rebuildIndexes } from './index/index-rebuild.ts';
+import type { UnrecoverableRanges } from './repair/corruption-report.ts';
 import type { Segment } from './segment/segment.ts';
 import { SegmentDeleter } from './segment/segment-deleter.ts';
 import { runSteps } from '../base/steps.ts';
@@ -120,6 +121,8 @@ export class LogCore implements SegmentOwner {
   truncationCount = 0;
   /** The lowest truncation offset since the last call to `PartitionLog.takeTruncationOffset`. */
   minTruncationOffset: number | null = null;
+  /** What repairs have left in place. A truncation updates it, since its offsets will be written again. */
+  unrecoverableRanges: UnrecoverableRanges | null = null;
   /** Whether the log was taken offline because its files may be inconsistent. */
   broken = false;
   closed = false;

@@ -213,7 +213,7 @@ export class PartitionLog extends ReadableLog {
    */
   truncateTo(offset: number, done: DiskCallback, isCanceled?: () => boolean): void {
     assert(offset >= 0, 'the truncation offset must not be negative');
-    this.#getTruncation().truncateTo(offset, done, isCanceled);
+    this.#getTruncation().truncateTo(offset, done, { isCanceled });
   }
 
   /**
@@ -447,6 +447,7 @@ export class PartitionLog extends ReadableLog {
   get corruption(): LogCorruption {
     return new LogCorruption(this.#core, {
       seal: () => this.sealActive(),
+      truncation: () => this.#getTruncation(),
       markedOffset: () => this.corruption.markedOffset,
     });
   }

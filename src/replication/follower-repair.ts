@@ -1,6 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import type { UnrecoverableRanges, LogRepair } from '../log/repair/log-repair.ts';
+import type { UnrecoverableRanges } from '../log/repair/corruption-report.ts';
+import type { LogRepair } from '../log/repair/log-repair.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
@@ -79,7 +80,10 @@ export class FollowerRepair {
     return offset <= this.#repair.fetchOffset && offset < this.#log.logEndOffset ? offset : null;
   }
 
-  /** Scans the log until it finds a corrupt batch or the repair is complete. */
+  /**
+   * Scans the log until it finds a corrupt batch or the repair is complete. First truncates the log if the
+   * repair has reached the divergence.
+   */
   advance(done: FollowerCallback): void {
     const offset = this.#truncationOffset;
     if (offset !== null) return this.#truncateTo(offset, done);
@@ -107,13 +111,7 @@ export class FollowerRepair {
 
   #truncateTo(offset: number, done: FollowerCallback): void {
     this.#task.mayLackRecords = true;
-    const onTruncated = (error: Error | null): void =>
-      error === null ? this.advance(done) : done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-    this.#repair.prepareTruncation(offset, (errorCode, message) => {
-      if (errorCode !== ErrorCode.NONE || this.#isStopped)
-        return this.#completeStep(errorCode, message, done);
-      return this.#log.truncateTo(offset, onTruncated, () => this.#isStopped);
-    });
+    this.#repair.truncateTo(offset, (errorCode, message) => this.#completeStep(errorCode, message, done));
   }
 
   onLogDiscarded(): void {

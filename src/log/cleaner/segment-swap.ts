@@ -1,5 +1,5 @@
 import { DiskError } from '../../io/disk.ts';
-import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../directory/file-names.ts';
+import { CLEANED_SUFFIX, DELETED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from '../directory/file-names.ts';
 import type { CleanedSegment } from './cleaned-segment.ts';
 import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
 import type { LogCore } from '../log-core.ts';
@@ -14,6 +14,11 @@ export interface SegmentSwap {
   readonly output: CleanedSegment;
   /** Base offset of the segment after the sources. */
   readonly endOffset: number;
+  /**
+   * Whether the output lacks the tail of its source; see `LogTruncation.swapAndTruncateTo`. Later segments
+   * are then renamed to `.deleted` before step 2, so that a crash leaves a shorter log rather than a gap.
+   */
+  readonly endsLog?: boolean;
   /** Throws if the sources have changed. */
   readonly check: () => void;
 }
@@ -46,8 +51,15 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     // The evidence for the new segment's gaps must be durable before the gaps are.
     yield* completeDisk((done) => core.saveGaps(done));
     yield* renameDurably(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
-    yield* renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
-    check();
+    const commit = (): Steps<void> =>
+      renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
+    if (swap.endsLog === true) {
+      check();
+      yield* runRequired(core, [() => renameDurably(core, () => markDeletedFrom(core, endOffset)), commit]);
+    } else {
+      yield* commit();
+      check();
+    }
     core.segments.replace(sources, cleaned);
     output.isSwappedIn = true;
     core.pendingSegment = null;
@@ -62,18 +74,31 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
   }
 }
 
-function* completeSwap(
+/** The segments stay readable until the truncation removes them. */
+function markDeletedFrom({ segments }: LogCore, offset: number): void {
+  for (const segment of segments.all().toReversed())
+    if (segment.baseOffset >= offset) segment.renameLog(LOG_SUFFIX, LOG_SUFFIX + DELETED_SUFFIX);
+}
+
+function completeSwap(
   core: LogCore,
   deleter: SegmentDeleter,
   cleaned: Segment,
   sources: ReadonlySet<Segment>,
 ): Steps<void> {
-  const steps = [
+  return runRequired(core, [
     () => deleter.renameQueued({ mayUnlink: false, isDue: (segment) => sources.has(segment) }),
     () => flushPartitionDirectory(core),
     () => renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, '')),
-    () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),
-  ];
+    function* () {
+      yield* renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
+      core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
+    },
+  ]);
+}
+
+/** Runs steps that cannot be undone, and takes the log offline if one fails. */
+function* runRequired(core: LogCore, steps: readonly (() => Steps<void>)[]): Steps<void> {
   const onDelayed = (error: DiskError): void =>
     core.logger.warn('Segment swap ran out of disk space or file descriptors; retrying', {
       event: 'log.swap_delayed',
@@ -81,7 +106,6 @@ function* completeSwap(
     });
   try {
     for (const step of steps) yield* retryWhileExhausted(core, step, onDelayed);
-    core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
     // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
     // a truncation would use the names of the files that are left.

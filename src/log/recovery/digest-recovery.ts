@@ -25,7 +25,8 @@ export function* recoverGapDigest(
   options: RecoveryOptions,
 ): Steps<number> {
   const active = options.gaps.activeDigestOf(segment);
-  const stored = active ?? digestOfUnflushedRoll(segment, options);
+  const stored =
+    active ?? digestOfUncutSegment(segment, digest, options) ?? digestOfUnflushedRoll(segment, options);
   let digestedOffset = segment.baseOffset;
   if (stored !== null || lastGapEnd > 0) {
     const digested = restoreGapDigest(segment, stored, active === null ? null : options.gaps.flushedMark);
@@ -40,6 +41,15 @@ export function* recoverGapDigest(
   }
   const mayHideGap = options.nextSegmentOffset !== endOffset && options.mayHideGap(endOffset);
   return mayHideGap ? Math.max(digestedOffset, lastBatchOffset) : endOffset;
+}
+
+/** An interrupted truncation may have deleted only the segments after a sealed one. */
+function digestOfUncutSegment(segment: Segment, actual: number, options: RecoveryOptions): GapDigest | null {
+  if (options.nextSegmentOffset >= 0) return null;
+  const versions = options.gaps.digests.filter(
+    ([baseOffset, , sizeBytes]) => baseOffset === segment.baseOffset && sizeBytes === segment.sizeBytes,
+  );
+  return versions.find(([, , , digest]) => digest === actual) ?? versions[0] ?? null;
 }
 
 /** The digest of a sealed segment may reach the disk before its last batches do. */

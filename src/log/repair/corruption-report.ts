@@ -9,3 +9,9 @@ export interface CorruptionReport {
 
 /** Called when a corrupt batch is found, possibly more than once for the same batch. */
 export type CorruptionListener = (report: CorruptionReport) => void;
+
+/**
+ * Corrupt offset ranges that no replica can supply and that are left in place. Maps start offset to exclusive
+ * end offset.
+ */
+export type UnrecoverableRanges = Map<number, number>;

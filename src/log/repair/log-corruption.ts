@@ -4,7 +4,8 @@ import { CORRUPTION_MARKER_FILE } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
 import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segment-scrub.ts';
 import { verifyBatches } from './fetch-verification.ts';
-import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-repair.ts';
+import type { UnrecoverableRanges } from './corruption-report.ts';
+import { LogRepair, type RepairContext } from './log-repair.ts';
 
 /** Empty file in the directory of a log that replaces a missing one. */
 const RECREATED_MARKER_FILE = 'log-recreated';

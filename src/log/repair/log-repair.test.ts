@@ -8,7 +8,8 @@ import { BatchField } from '../../records/batch.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { CorruptionReport } from './corruption-report.ts';
-import type { UnrecoverableRanges, LogRepair } from './log-repair.ts';
+import type { UnrecoverableRanges } from './corruption-report.ts';
+import type { LogRepair } from './log-repair.ts';
 
 /** A leader and a follower log with the same records but different segment boundaries. */
 class ReplicaPair {

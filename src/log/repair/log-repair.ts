@@ -1,6 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { ChunkReader } from '../cleaner/chunk-reader.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
@@ -8,12 +9,21 @@ import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
-import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import type { LogTruncation } from '../segment/log-truncation.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+import type { UnrecoverableRanges } from './corruption-report.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
 import { restoreAbortedTransactions } from './restored-transactions.ts';
-import { addBatch, findLocalBatch, newRewrite, type Rewrite, SegmentOverflowError } from './rewrite.ts';
+import {
+  addBatch,
+  findLocalBatch,
+  inheritGapDigest,
+  newRewrite,
+  type Rewrite,
+  SegmentOverflowError,
+} from './rewrite.ts';
 import {
   findNextValidBatch,
   fitsAfterGap,
@@ -34,15 +44,10 @@ const CLEANER_POLL_INTERVAL_MS = 5;
 export interface RepairContext {
   /** Rolls a new segment once no append is pending, so that the former active segment can be rewritten. */
   readonly seal: () => Steps<void>;
+  readonly truncation: () => LogTruncation;
   /** See `LogCorruption.markedOffset`. */
   readonly markedOffset: () => number | null;
 }
-
-/**
- * Corrupt offset ranges that no replica can supply and that are left in place. Maps start offset to exclusive
- * end offset.
- */
-export type UnrecoverableRanges = Map<number, number>;
 
 /**
  * Receives `NONE` if the step succeeded, and also if it was aborted because the repair was stopped or the log
@@ -56,6 +61,7 @@ export type RepairCallback = (errorCode: ErrorCode, errorMessage: string | null)
  *
  * ```
  * scan ──corrupt──▶ copy valid batches ──corrupt──▶ fetch from leader ──▶ copy … ──▶ swap ──▶ scan …
+ *   │                                   └──corrupt and diverged──▶ swap and truncate ──▶ scan …
  *   └── no corruption up to the log end ──▶ rebuild producer state ──▶ complete
  * ```
  *
@@ -96,6 +102,7 @@ export class LogRepair {
     this.#core = core;
     this.#context = context;
     this.unrecoverableRanges = unrecoverableRanges;
+    core.unrecoverableRanges = unrecoverableRanges;
     this.#truncationCount = core.truncationCount;
     this.verifiedOffset = verifiedOffset;
     this.#startOffset = Math.min(verifiedOffset, context.markedOffset() ?? verifiedOffset);
@@ -129,27 +136,29 @@ export class LogRepair {
   }
 
   /**
-   * Prepares a truncation to `offset`, which must not be above `fetchOffset`, by swapping in the segment as
-   * rewritten so far. A truncation of the corrupt segment could fail, or remove the valid batches that follow
-   * a corrupt header. The next step checks the log again.
+   * Truncates the log to `offset`, which must not be above `fetchOffset`, keeping the segment as rewritten so
+   * far. Cutting the corrupt segment could fail, or remove the valid batches that follow a corrupt header.
+   * The log is not truncated yet if the rewrite has to start over or is complete.
    */
-  prepareTruncation(offset: number, done: RepairCallback): void {
-    this.#run(this.#prepareTruncation(offset), done);
+  truncateTo(offset: number, done: RepairCallback): void {
+    this.#run(this.#truncateTo(offset), done);
   }
 
-  *#prepareTruncation(offset: number): Steps<void> {
+  *#truncateTo(offset: number): Steps<void> {
     this.#checkNotAborted();
-    const { verifiedOffset } = this;
     const rewrite = this.#rewrite;
-    if (rewrite !== null && rewrite.source.baseOffset <= offset) {
-      const { segment } = rewrite.output;
-      const [recorded] = digestsOfSegment(this.#core.gaps.digests, rewrite.source, rewrite.endOffset);
-      // Only the digest of the whole segment can reveal that a copied batch had moved.
-      if (recorded !== undefined && segment.gapDigest !== null && !rewrite.replacesAll)
-        segment.gapDigest = recorded[3];
-      yield* this.#finishRewrite(rewrite);
+    const truncation = this.#context.truncation();
+    const verifiedOffset = Math.min(this.verifiedOffset, offset);
+    if (rewrite === null || offset < rewrite.source.baseOffset) {
+      this.rewind(verifiedOffset);
+      const isCanceled = (): boolean => this.#isStopped;
+      return yield* completeDisk((done) => truncation.truncateTo(offset, done, { isCanceled }));
     }
-    this.rewind(Math.min(verifiedOffset, offset));
+    if (offset >= rewrite.endOffset) return yield* this.#finishRewrite(rewrite);
+    inheritGapDigest(this.#core, rewrite);
+    if (!(yield* this.#finishOutput(rewrite))) return;
+    yield* truncation.swapAndTruncateTo(offset, this.#swapIn(rewrite, { endsLog: true }));
+    this.rewind(verifiedOffset);
   }
 
   /**
@@ -476,9 +485,16 @@ export class LogRepair {
   }
 
   *#finishRewrite(rewrite: Rewrite): Steps<void> {
+    if (!(yield* this.#finishOutput(rewrite))) return;
+    yield* this.#swapIn(rewrite, { endsLog: false });
+    this.verifiedOffset = rewrite.endOffset;
+  }
+
+  /** Returns false if the rewrite has started over instead. */
+  *#finishOutput(rewrite: Rewrite): Steps<boolean> {
     const { source, output, endOffset } = rewrite;
     if (this.#hasMisplacedBatch(rewrite)) {
-      if (this.#replaceAll(rewrite)) return;
+      if (this.#replaceAll(rewrite)) return false;
       // Keep the recorded digest, so that a later repair can try again.
       output.segment.gapDigest = null;
     }
@@ -493,17 +509,22 @@ export class LogRepair {
       () => this.#checkNotAborted(),
     );
     yield* output.finish();
+    return true;
+  }
+
+  *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
+    const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       output,
       endOffset,
+      endsLog,
       check: () => this.#checkNotAborted(),
     });
     const isInSegment = (offset: number): boolean =>
       offset >= source.baseOffset && offset < rewrite.endOffset;
     if (![...this.unrecoverableRanges.keys()].some(isInSegment)) this.#core.gaps.dropUndecided(isInSegment);
-    this.verifiedOffset = rewrite.endOffset;
     this.#core.repairCount++;
     this.#endRewrite();
   }

@@ -2,6 +2,7 @@ import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
+import { digestsOfSegment } from '../segment/gap-digests.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { ResumePoint } from './valid-batches.ts';
@@ -45,6 +46,19 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     hasNewMarkers: false,
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
+}
+
+/**
+ * Gives an output that lacks the source's tail the digest of the whole source, since only that can reveal
+ * that a copied batch had moved.
+ */
+export function inheritGapDigest(
+  { gaps }: LogCore,
+  { source, output, endOffset, replacesAll }: Rewrite,
+): void {
+  const [, , , digest] = digestsOfSegment(gaps.digests, source, endOffset)[0] ?? [];
+  if (digest !== undefined && output.segment.gapDigest !== null && !replacesAll)
+    output.segment.gapDigest = digest;
 }
 
 /**

@@ -252,10 +252,10 @@ for (const when of ['before', 'after'])
     const { harness } = follower;
     if (when === 'before') follower.move(1, 2);
     const repair = harness.log().corruption.repairFrom(0, new Map());
-    repair.advance(() => repair.prepareTruncation(7, () => {}));
+    repair.advance(() => repair.truncateTo(7, () => {}));
     harness.clock.runFor(1000);
     repair.discard();
-    follower.run('truncate 7');
+    follower.batches.delete(7);
     if (when === 'after') follower.move(1, 2);
     assert.equal(follower.canRead(2), false);
     follower.repair().assertIntact();

@@ -10,6 +10,7 @@ import { inspectCut } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { undecidedInLastSegment } from '../recovery/undecided-transactions.ts';
+import type { UnrecoverableRanges } from '../repair/corruption-report.ts';
 import type { LogPrefix } from '../tier/log-prefix.ts';
 import { markMovedBeforeCut, truncateWithDigest } from './active-digest.ts';
 import { removeGapEvidence } from './gap-marker.ts';
@@ -28,6 +29,13 @@ export interface TruncationHost {
   /** Lowers any checkpointed offsets that are ahead of the log. */
   readonly resetCheckpoints: (done: DiskCallback) => void;
   readonly takeOffline: (cause: Error) => void;
+}
+
+interface TruncationHooks {
+  /** See `PartitionLog.truncateTo`. */
+  readonly isCanceled?: (() => boolean) | undefined;
+  /** Runs once the checkpoints are lowered. If it fails, the log is not truncated. */
+  readonly beforeCut?: (done: DiskCallback) => void;
 }
 
 /** Old entries beyond this many are released before a rebuild, because two copies may not fit the heap. */
@@ -59,7 +67,7 @@ export class LogTruncation {
   }
 
   /** See `PartitionLog.truncateTo`. */
-  truncateTo(offset: number, done: DiskCallback, isCanceled?: () => boolean): void {
+  truncateTo(offset: number, done: DiskCallback, hooks: TruncationHooks = {}): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
       if (offset >= offsets.end) {
@@ -72,14 +80,32 @@ export class LogTruncation {
       if (offset < segments.first.baseOffset)
         return this.truncateFullyAndStartAt(Math.min(offset, offsets.start), done);
       const next: DiskCallback = (error) => (error === null ? this.#dropUncommittedGap(done) : done(error));
-      return this.#truncate({ offset, isFull: false, isCanceled }, next, (prefix) => {
+      return this.#truncate({ offset, isFull: false, ...hooks }, next, (prefix) => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset ?? offset, offset);
+        truncateRanges(this.#core.unrecoverableRanges, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
         offsets.truncateTo(offset);
         producers.transactions.setHighWatermark(offsets.highWatermark);
         epochs.truncateFromEnd(offset);
       });
     });
+  }
+
+  /**
+   * Like `truncateTo`, but first runs `swap`, which replaces the segment that contains `offset` with one that
+   * lacks its tail. If the swap succeeds, the truncation completes or the log goes offline.
+   * @throws DiskError, or what `swap` throws
+   */
+  *swapAndTruncateTo(offset: number, swap: Steps<void>): Steps<void> {
+    const { resources, location } = this.#core;
+    let swapError = null as Error | null;
+    const beforeCut = (done: DiskCallback): void =>
+      runSteps(resources.environment.clock, swap, (thrown) => {
+        swapError = thrown as Error | null;
+        done(thrown === null ? null : new DiskError('ECANCELED', location.path, 'truncate'));
+      });
+    const error = yield* awaitDisk((done) => this.truncateTo(offset, done, { beforeCut }));
+    if (error !== null) throw swapError ?? error;
   }
 
   /** No follower could reach the end of a log that ends in a gap, which only a mirror has yet to commit. */
@@ -116,7 +142,7 @@ export class LogTruncation {
   }
 
   #truncate(
-    truncation: PendingTruncation & { readonly isCanceled?: (() => boolean) | undefined },
+    truncation: PendingTruncation & TruncationHooks,
     done: DiskCallback,
     action: (prefix: DiskFile | null) => void,
   ): void {
@@ -151,13 +177,16 @@ export class LogTruncation {
   }
 
   /** A full truncation also deletes the queued segments, which the gap evidence must then no longer list. */
-  #prepare({ isFull, offset }: PendingTruncation, done: DiskCallback): void {
-    this.#host.resetCheckpoints((error) => {
+  #prepare({ isFull, offset, beforeCut }: PendingTruncation & TruncationHooks, done: DiskCallback): void {
+    const saveEvidence: DiskCallback = (error) => {
       if (error === null && isFull && !this.#host.deleter.isQueueEmpty) this.#core.saveGaps(done);
       else if (error === null && !isFull && this.#markMovedBatch(offset))
         this.#core.saveGaps(() => done(null));
       else done(error);
-    });
+    };
+    this.#host.resetCheckpoints((error) =>
+      error === null && beforeCut !== undefined ? beforeCut(saveEvidence) : saveEvidence(error),
+    );
   }
 
   #markMovedBatch(offset: number): boolean {
@@ -278,6 +307,7 @@ export class LogTruncation {
     this.#core.gaps.clearActiveDigest();
     this.#core.gaps.truncateFromEnd(0);
     this.#core.gaps.isDirty = true;
+    this.#core.unrecoverableRanges?.clear();
     producers.clear();
   }
 
@@ -344,6 +374,14 @@ export class LogTruncation {
       gaps.dropUndecided((offset) => offset >= baseOffset && offset < endOffset);
       for (const range of undecided) gaps.addUndecided(...range);
     }
+  }
+}
+
+function truncateRanges(ranges: UnrecoverableRanges | null, offset: number): void {
+  if (ranges === null) return;
+  for (const [start, end] of ranges) {
+    if (start >= offset) ranges.delete(start);
+    else if (end > offset) ranges.set(start, offset);
   }
 }
 

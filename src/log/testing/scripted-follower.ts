@@ -1,5 +1,6 @@
 /** A follower's compacted log that tests replicate to, corrupt and repair. */
 import assert from 'node:assert/strict';
+import type { VirtualDiskOptions } from '../../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps } from '../../base/steps.ts';
 import { assignOffsetAndEpoch, BatchField, BatchView } from '../../records/batch.ts';
@@ -17,9 +18,10 @@ export class ScriptedFollower {
   readonly batches = new Map<number, Buffer>();
   batchBytes = 100;
 
-  constructor(seed = 1) {
+  constructor(seed = 1, disk: VirtualDiskOptions = {}) {
     this.harness = new LogHarness({
       seed,
+      disk,
       config: { cleanupPolicy: ['compact'], segmentBytes: 1 << 26 },
     }).open();
   }

@@ -1,0 +1,128 @@
+// Interrupts a repair at every step of the truncation that removes its diverged tail.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
+import { readAll } from '../log/testing/log-harness.ts';
+import { ScriptedFollower } from '../log/testing/scripted-follower.ts';
+import { BatchField } from '../records/batch.ts';
+import type { FollowerCallback } from './fetched-records.ts';
+import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+
+const MAX_STEPS = 200;
+const DISK = {
+  latency: { inlineAppends: 0, appendMs: [1, 2], flushMs: [1, 2], flushDirectoryMs: [1, 2] },
+} as const;
+
+/** Repairs the log up to the divergence, so that the next `advance` truncates it. */
+function repairUpTo(follower: ScriptedFollower, divergingOffset: number) {
+  const { harness, batches } = follower;
+  const task: RepairTask = {
+    verifiedOffset: 0,
+    isComplete: false,
+    mayLackRecords: false,
+    replacedBatches: 0,
+    unrecoverableRanges: new Map(),
+    onComplete: () => undefined,
+  };
+  const repair = new FollowerRepair(harness.log(), task);
+  /** Returns false if the operation is still running after `maxSteps` steps of the clock. */
+  const run = (start: (done: FollowerCallback) => void, maxSteps = Infinity): boolean => {
+    let isDone = false;
+    let steps = 0;
+    start(() => (isDone = true));
+    harness.clock.runUntilTrue(() => isDone || steps++ >= maxSteps);
+    return isDone;
+  };
+  repair.divergingOffset = divergingOffset;
+  run((done) => repair.advance(done));
+  while (repair.position !== null) {
+    const { fetchOffset } = repair.position;
+    const fetched = [...batches].flatMap(([offset, batch]) => (offset >= fetchOffset ? [batch] : []));
+    run((done) => repair.processResponse({ records: Buffer.concat(fetched.slice(0, 2)) }, done));
+  }
+  return { repair, task, truncate: (maxSteps: number) => run((done) => repair.advance(done), maxSteps) };
+}
+
+/** Calls `attempt` with more and more steps until it returns true. */
+function forEachStep(attempt: (steps: number) => boolean): void {
+  let steps = 0;
+  while (!attempt(steps)) assert.ok(++steps < MAX_STEPS);
+  assert.ok(steps > 10, 'the truncation has too few steps to interrupt');
+}
+
+function failDisk({ harness }: ScriptedFollower, fault: Parameters<typeof harness.disk.faults.add>[0]): void {
+  expectErrors(/EIO|ENOSPC/);
+  const heal = harness.disk.faults.add(fault);
+  harness.clock.runFor(5000);
+  heal();
+  harness.clock.runFor(5000);
+}
+
+const INTERRUPTIONS: Record<string, (follower: ScriptedFollower, repair: FollowerRepair) => unknown> = {
+  'a crash': (follower) => follower.run('process'),
+  'a power loss': (follower) => follower.run('power'),
+  'an election': (follower, repair) => {
+    repair.stop();
+    follower.harness.clock.runFor(1000);
+    repair.release();
+    assert.equal(follower.harness.log().offline, false);
+  },
+  'a read error': (follower) => failDisk(follower, { operation: 'read' }),
+  'a failed rename': (follower) => failDisk(follower, { operation: 'rename', times: 1 }),
+  'a full disk': (follower) => failDisk(follower, { operation: ['append', 'write'], code: 'ENOSPC' }),
+};
+
+for (const [name, interrupt] of Object.entries(INTERRUPTIONS))
+  test(`${name} while a repair drops its diverged tail leaves a prefix of the log`, () => {
+    forEachStep((steps) => {
+      const follower = new ScriptedFollower(steps, DISK);
+      const { harness } = follower;
+      for (const offset of [0, 3, 6, 9, 12, 15]) {
+        follower.replicate(offset, harness.batch(harness.records(3, 2000)));
+        if (offset === 9 || offset === 12) follower.run('roll');
+      }
+      const log = harness.log();
+      const records = readAll(log);
+      follower.run('restart');
+      // The segment is intact, so every record that the log keeps must be readable afterwards.
+      const heal = harness.disk.faults.add({ operation: 'read', matches: (path) => path.endsWith('00.log') });
+      const { repair, task, truncate } = repairUpTo(follower, 9);
+      heal();
+      const restarted = harness.log();
+      const isDone = truncate(steps);
+      assert.ok(task.mayLackRecords);
+      if (isDone) assert.equal(restarted.logEndOffset, 9);
+      interrupt(follower, repair);
+      if (restarted.offline) follower.run('process');
+      const { logEndOffset } = harness.log();
+      assert.ok(logEndOffset >= 9, `step ${steps}`);
+      assert.deepEqual(readAll(harness.log()), records.slice(0, logEndOffset), `step ${steps}`);
+      // A new leader's appends must survive too.
+      follower.run(logEndOffset, 'process');
+      assert.equal(readAll(harness.log()).length, logEndOffset + 1, `step ${steps}`);
+      return isDone;
+    });
+  });
+
+for (const crash of ['process', 'power'] as const)
+  test(`a moved batch stays unreadable after a ${crash} failure while a repair drops its diverged tail`, () => {
+    expectErrors('log.records_missing_in_segment');
+    forEachStep((steps) => {
+      const follower = new ScriptedFollower(steps, DISK).run(1, 4, 5, 6, 7, 'roll', 8).move(1, 2);
+      const isDone = repairUpTo(follower, 7).truncate(steps);
+      const fetched = follower.run(crash).fetch(1);
+      assert.ok(fetched?.batch.equals(follower.batches.get(1) ?? assert.fail()) ?? true, `step ${steps}`);
+      return isDone;
+    });
+  });
+
+test('a truncation forgets the unrecoverable ranges that it removes', () => {
+  const follower = new ScriptedFollower().run(0, 1, 2, 3, 4, 5).corrupt(5, BatchField.crc, 0xee);
+  const { task, truncate } = repairUpTo(follower, 3);
+  task.unrecoverableRanges.set(0, 1).set(2, 4).set(4, 5);
+  truncate(Infinity);
+  assert.deepEqual(Object.fromEntries(task.unrecoverableRanges), { 0: 1, 2: 3 });
+  follower.harness.log().truncateFullyAndStartAt(0, assert.ifError);
+  follower.harness.clock.runFor(1000);
+  assert.equal(task.unrecoverableRanges.size, 0);
+});
