@@ -407,7 +407,7 @@ export class PartitionLog extends ReadableLog {
 
   /**
    * Drains in-flight work, flushes and closes the files. `done` receives the first error, and the log is
-   * closed regardless.
+   * closed regardless. The caller must first wait for its own truncation or repair step.
    */
   close(done: DiskCallback): void {
     this.#lifecycle.close(done);

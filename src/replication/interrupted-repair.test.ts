@@ -9,8 +9,9 @@ import type { FollowerCallback } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
 const MAX_STEPS = 200;
+/** Constant latencies give every seed the same sequence of steps. */
 const DISK = {
-  latency: { inlineAppends: 0, appendMs: [1, 2], flushMs: [1, 2], flushDirectoryMs: [1, 2] },
+  latency: { inlineAppends: 0, appendMs: [1, 1], flushMs: [1, 1], flushDirectoryMs: [1, 1] },
 } as const;
 
 /** Repairs the log up to the divergence, so that the next `advance` truncates it. */
@@ -33,14 +34,20 @@ function repairUpTo(follower: ScriptedFollower, divergingOffset: number) {
     harness.clock.runUntilTrue(() => isDone || steps++ >= maxSteps);
     return isDone;
   };
+  const advance = (maxSteps = Infinity): boolean => run((done) => repair.advance(done), maxSteps);
+  const fetchAll = (leader: 'healthy' | 'corrupt'): void => {
+    for (let fetches = 0; repair.position !== null; fetches++) {
+      assert.ok(fetches < MAX_STEPS);
+      const { fetchOffset } = repair.position;
+      const fetched = [...batches].flatMap(([offset, batch]) => (offset >= fetchOffset ? [batch] : []));
+      if (leader === 'corrupt') run((done) => repair.processCorruptLeader(done));
+      else run((done) => repair.processResponse({ records: Buffer.concat(fetched.slice(0, 2)) }, done));
+    }
+  };
   repair.divergingOffset = divergingOffset;
-  run((done) => repair.advance(done));
-  while (repair.position !== null) {
-    const { fetchOffset } = repair.position;
-    const fetched = [...batches].flatMap(([offset, batch]) => (offset >= fetchOffset ? [batch] : []));
-    run((done) => repair.processResponse({ records: Buffer.concat(fetched.slice(0, 2)) }, done));
-  }
-  return { repair, task, truncate: (maxSteps: number) => run((done) => repair.advance(done), maxSteps) };
+  advance();
+  fetchAll('healthy');
+  return { repair, task, advance, fetchAll };
 }
 
 /** Calls `attempt` with more and more steps until it returns true. */
@@ -86,10 +93,10 @@ for (const [name, interrupt] of Object.entries(INTERRUPTIONS))
       follower.run('restart');
       // The segment is intact, so every record that the log keeps must be readable afterwards.
       const heal = harness.disk.faults.add({ operation: 'read', matches: (path) => path.endsWith('00.log') });
-      const { repair, task, truncate } = repairUpTo(follower, 9);
+      const { repair, task, advance } = repairUpTo(follower, 9);
       heal();
       const restarted = harness.log();
-      const isDone = truncate(steps);
+      const isDone = advance(steps);
       assert.ok(task.mayLackRecords);
       if (isDone) assert.equal(restarted.logEndOffset, 9);
       interrupt(follower, repair);
@@ -109,18 +116,62 @@ for (const crash of ['process', 'power'] as const)
     expectErrors('log.records_missing_in_segment');
     forEachStep((steps) => {
       const follower = new ScriptedFollower(steps, DISK).run(1, 4, 5, 6, 7, 'roll', 8).move(1, 2);
-      const isDone = repairUpTo(follower, 7).truncate(steps);
+      const isDone = repairUpTo(follower, 7).advance(steps);
       const fetched = follower.run(crash).fetch(1);
       assert.ok(fetched?.batch.equals(follower.batches.get(1) ?? assert.fail()) ?? true, `step ${steps}`);
       return isDone;
     });
   });
 
+test('a crash while a repair drops its diverged tail keeps the batches after a corrupt length', () => {
+  expectErrors('log.records_missing_between_segments');
+  forEachStep((steps) => {
+    const follower = new ScriptedFollower(steps, DISK).run(0, 1, 2, 3, 4, 5);
+    follower.harness.flush(follower.harness.log());
+    const isDone = repairUpTo(follower.corrupt(1, BatchField.batchLength + 2, 0x70), 4).advance(steps);
+    assert.ok(follower.run('process').canRead(3), `step ${steps}`);
+    return isDone;
+  });
+});
+
+test('a gap in the diverged tail does not make the repair fetch the valid batches before it', () => {
+  const follower = new ScriptedFollower().run(0, 1, 2, 3, 6, 7).corrupt(3, BatchField.crc, 0xee);
+  const { task, advance } = repairUpTo(follower, 3);
+  advance();
+  assert.deepEqual([task.isComplete, readAll(follower.harness.log()).length], [true, 3]);
+});
+
+test('batches that a corrupt diverged tail cannot confirm stay readable while they are fetched again', () => {
+  const follower = new ScriptedFollower().run(0, 1, 2, 3, 6, 7).corrupt(3, BatchField.batchLength + 2, 0x70);
+  const { repair, task, advance, fetchAll } = repairUpTo(follower, 3);
+  advance();
+  assert.deepEqual([repair.position?.fetchOffset, follower.canRead(0)], [0, true]);
+  fetchAll('healthy');
+  advance();
+  assert.deepEqual([task.isComplete, readAll(follower.harness.log()).length], [true, 3]);
+});
+
+for (const when of ['before', 'after'])
+  test(`a batch that moves ${when} a repair drops a diverged tail is detected without the leader`, () => {
+    expectErrors('log.records_missing_in_segment');
+    const follower = new ScriptedFollower().run(1, 4, 5, 6, 7).corrupt(7, BatchField.crc, 0xee);
+    if (when === 'before') follower.move(1, 2);
+    const { repair, advance, fetchAll } = repairUpTo(follower, 7);
+    advance();
+    fetchAll('corrupt');
+    if (!repair.isDone) advance();
+    assert.deepEqual([repair.isDone, follower.harness.log().logEndOffset], [true, 7]);
+    follower.batches.delete(7);
+    if (when === 'after') follower.move(1, 2);
+    assert.equal(follower.canRead(2), false);
+    follower.repair().assertIntact();
+  });
+
 test('a truncation forgets the unrecoverable ranges that it removes', () => {
   const follower = new ScriptedFollower().run(0, 1, 2, 3, 4, 5).corrupt(5, BatchField.crc, 0xee);
-  const { task, truncate } = repairUpTo(follower, 3);
+  const { task, advance } = repairUpTo(follower, 3);
   task.unrecoverableRanges.set(0, 1).set(2, 4).set(4, 5);
-  truncate(Infinity);
+  advance();
   assert.deepEqual(Object.fromEntries(task.unrecoverableRanges), { 0: 1, 2: 3 });
   follower.harness.log().truncateFullyAndStartAt(0, assert.ifError);
   follower.harness.clock.runFor(1000);

@@ -102,8 +102,11 @@ function writtenOffset(
   nextSegmentOffset: number | undefined,
 ): number {
   const [, digestedOffset = 0] = gaps.activeDigestOf(segment) ?? [];
+  // An interrupted truncation may have deleted the next segment.
+  const [, sealedOffset = 0] = gaps.digests.find(([baseOffset]) => baseOffset === segment.baseOffset) ?? [];
   return (
-    nextSegmentOffset ?? Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, digestedOffset)
+    nextSegmentOffset ??
+    Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, digestedOffset, sealedOffset)
   );
 }
 

@@ -19,10 +19,10 @@ import { restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   addBatch,
   findLocalBatch,
-  inheritGapDigest,
   newRewrite,
   type Rewrite,
   SegmentOverflowError,
+  unconfirmedDigest,
 } from './rewrite.ts';
 import {
   findNextValidBatch,
@@ -155,7 +155,10 @@ export class LogRepair {
       return yield* completeDisk((done) => truncation.truncateTo(offset, done, { isCanceled }));
     }
     if (offset >= rewrite.endOffset) return yield* this.#finishRewrite(rewrite);
-    inheritGapDigest(this.#core, rewrite);
+    const digest = yield* unconfirmedDigest(this.#core, rewrite, () => this.#checkNotAborted());
+    if (digest !== null && this.#replaceAll(rewrite)) return;
+    // The leader cannot supply the batches, so they stay unreadable until a later repair.
+    if (digest !== null) rewrite.output.segment.gapDigest = digest;
     if (!(yield* this.#finishOutput(rewrite))) return;
     yield* truncation.swapAndTruncateTo(offset, this.#swapIn(rewrite, { endsLog: true }));
     this.rewind(verifiedOffset);

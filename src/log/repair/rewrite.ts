@@ -1,8 +1,12 @@
+import type { Steps } from '../../base/steps.ts';
+import { DiskError } from '../../io/disk.ts';
+import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
-import { digestsOfSegment } from '../segment/gap-digests.ts';
+import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { ResumePoint } from './valid-batches.ts';
@@ -49,16 +53,32 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
 }
 
 /**
- * Gives an output that lacks the source's tail the digest of the whole source, since only that can reveal
- * that a copied batch had moved.
+ * Checks an output that lacks the source's tail, whose copied batches only the digest of the whole source can
+ * confirm. Returns that digest if one of them may have moved, and otherwise null.
+ * @param check throws if the log has changed
+ * @throws DiskError
  */
-export function inheritGapDigest(
+export function* unconfirmedDigest(
   { gaps }: LogCore,
-  { source, output, endOffset, replacesAll }: Rewrite,
-): void {
-  const [, , , digest] = digestsOfSegment(gaps.digests, source, endOffset)[0] ?? [];
-  if (digest !== undefined && output.segment.gapDigest !== null && !replacesAll)
-    output.segment.gapDigest = digest;
+  rewrite: Rewrite,
+  check: () => void,
+): Steps<number | null> {
+  const { source, output, endOffset, replacesAll } = rewrite;
+  const [, , , recorded] = digestsOfSegment(gaps.digests, source, endOffset)[0] ?? [];
+  if (recorded === undefined || replacesAll || (output.segment.gapDigest ?? recorded) === recorded)
+    return null;
+  const scanner = newScanner().over(source.file, 0, source.sizeBytes);
+  let digest = EMPTY_GAP_DIGEST;
+  try {
+    for (let nextOffset = source.baseOffset; scanner.next(); nextOffset = scanner.lastOffset + 1) {
+      if (scanner.magic === CURRENT_MAGIC) digest = addGap(digest, nextOffset, scanner.baseOffset);
+      yield;
+      check();
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+  }
+  return digest === recorded ? null : recorded;
 }
 
 /**

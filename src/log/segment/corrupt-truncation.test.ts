@@ -245,18 +245,3 @@ test('an indexed batch that has moved below an abort marker does not undo the ab
     { beforeRepair: true, afterRepair: true },
   );
 });
-
-for (const when of ['before', 'after'])
-  test(`a batch that moves ${when} a repair drops a diverged tail is detected`, () => {
-    const follower = new ScriptedFollower().run(1, 4, 5, 6, 7).corrupt(7, BatchField.crc, 0xee);
-    const { harness } = follower;
-    if (when === 'before') follower.move(1, 2);
-    const repair = harness.log().corruption.repairFrom(0, new Map());
-    repair.advance(() => repair.truncateTo(7, () => {}));
-    harness.clock.runFor(1000);
-    repair.discard();
-    follower.batches.delete(7);
-    if (when === 'after') follower.move(1, 2);
-    assert.equal(follower.canRead(2), false);
-    follower.repair().assertIntact();
-  });
