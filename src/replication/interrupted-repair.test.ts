@@ -167,6 +167,33 @@ for (const when of ['before', 'after'])
     follower.repair().assertIntact();
   });
 
+test('a gap that the leader has compacted below the divergence is not taken for a loss', () => {
+  const follower = new ScriptedFollower().run(0, 1, 2, 3, 4).corrupt(2, BatchField.batchLength + 2, 0x70);
+  follower.batches.delete(2);
+  const { task, advance } = repairUpTo(follower, 3);
+  advance();
+  assert.ok(task.isComplete);
+  follower.run('restart').catchUp().assertIntact();
+});
+
+test('an election after the leader has confirmed a gap leaves no transaction undecided', () => {
+  expectErrors('log.records_missing_in_segment');
+  const follower = new ScriptedFollower(1, DISK);
+  const { harness, batches } = follower;
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
+  follower.replicate(0, harness.batch(1, producer)).run(1, 2, 3).move(1, 90).run('truncate 3');
+  follower.replicate(3, follower.marker('COMMIT'));
+  assert.equal(follower.fetch(0)?.aborted, null);
+  const repair = harness.log().corruption.repairFrom(0, new Map());
+  repair.advance(() => {
+    repair.applyLeaderBatches(batches.get(3) ?? assert.fail(), () => {});
+    repair.stop();
+  });
+  harness.clock.runFor(1000);
+  assert.ok(repairUpTo(follower, 4).task.isComplete);
+  assert.deepEqual([harness.log().corruption.repairCount, follower.fetch(0)?.aborted], [0, []]);
+});
+
 test('a truncation forgets the unrecoverable ranges that it removes', () => {
   const follower = new ScriptedFollower().run(0, 1, 2, 3, 4, 5).corrupt(5, BatchField.crc, 0xee);
   const { task, advance } = repairUpTo(follower, 3);

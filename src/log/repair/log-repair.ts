@@ -144,9 +144,14 @@ export class LogRepair {
     this.#run(this.#truncateTo(offset), done);
   }
 
-  *#truncateTo(offset: number): Steps<void> {
+  *#truncateTo(maxOffset: number): Steps<void> {
     this.#checkNotAborted();
     const rewrite = this.#rewrite;
+    // The leader may have compacted the batches just below `maxOffset`. Replication then copies that gap.
+    const offset = Math.min(
+      maxOffset,
+      Math.max(rewrite?.nextOffset ?? Infinity, this.#core.offsets.localStart),
+    );
     const truncation = this.#context.truncation();
     const verifiedOffset = Math.min(this.verifiedOffset, offset);
     if (rewrite === null || offset < rewrite.source.baseOffset) {
@@ -259,6 +264,9 @@ export class LogRepair {
       // These reads were served from the page cache, so write that copy to new blocks.
       if (segment.hasFailedScrub) return segment;
       if (this.#core.gaps.contradicts(gapDigestOf(segment, endOffset, digest))) return segment;
+      // An aborted rewrite may have confirmed that a suspected loss is a legal gap.
+      const startOffset = Math.max(segment.baseOffset, offsets.localStart);
+      this.#core.gaps.dropUndecided((offset) => offset >= startOffset && offset < endOffset);
       this.verifiedOffset = endOffset;
       isLast = segment === segments.active;
     }
