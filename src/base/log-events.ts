@@ -134,6 +134,7 @@ export type LogEvent =
   | 'log.task_failed'
   | 'log.transactional_batch_corrupt'
   | 'log.truncated'
+  | 'log.truncating'
   | 'log.truncation_copy_failed'
   | 'log.unexplained_gap_accepted'
   | 'log.unverified_gaps_accepted'

@@ -81,6 +81,12 @@ export class LogTruncation {
         return this.truncateFullyAndStartAt(Math.min(offset, offsets.start), done);
       const next: DiskCallback = (error) => (error === null ? this.#dropUncommittedGap(done) : done(error));
       return this.#truncate({ offset, isFull: false, ...hooks }, next, (prefix) => {
+        this.#core.logger.info('Truncating log', {
+          event: 'log.truncating',
+          offset,
+          logEndOffset: offsets.end,
+          highWatermark: offsets.highWatermark,
+        });
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset ?? offset, offset);
         truncateRanges(this.#core.unrecoverableRanges, offset);
         this.#isRebuilding = this.#truncateFiles(offset, prefix);
