@@ -130,6 +130,11 @@ const CLUSTER_SEEDS = [
     seed: 1592591172,
     scenario: 'corruption',
   },
+  {
+    title: 'a failback that stopped for a source leader change resumes without a loss',
+    seed: 79420388,
+    scenario: 'mirroring',
+  },
 ] as const;
 
 /**

@@ -1,6 +1,11 @@
 import { Admin } from '../../src/client/admin/admin.ts';
 import { changeMirror } from '../../src/client/admin/mirror-admin.ts';
-import { mirrorTopicState } from '../../src/metadata/mirrors/mirror-records.ts';
+import {
+  mirrorEntries,
+  mirrorTopicState,
+  parsePartitionState,
+} from '../../src/metadata/mirrors/mirror-records.ts';
+import type { AcceptedLoss } from '../../src/protocol/mirrors/mirror-commands.ts';
 import {
   isCopyOf,
   type MirroredClusters,
@@ -9,6 +14,7 @@ import {
 import { BROKER_PORT } from '../cluster/cluster-node.ts';
 import { COMPACTED_TOPIC } from '../replication/compacted-topic.ts';
 import { MAIN_TOPIC } from './mirroring-scenario.ts';
+import { Operator } from './operator.ts';
 
 export const FAILBACK = 'a failback continues exactly the topics that have not diverged';
 const REVERSE_MIRROR = 'back';
@@ -17,6 +23,7 @@ const REVERSE_MIRROR = 'back';
 export class Failback {
   readonly #clusters: MirroredClusters;
   readonly #partitions: readonly MirroredPartition[];
+  #operator: FailbackOperator | null = null;
 
   constructor(clusters: MirroredClusters, partitions: readonly MirroredPartition[]) {
     this.#clusters = clusters;
@@ -42,6 +49,26 @@ export class Failback {
       },
     });
     admin.close();
+  }
+
+  /**
+   * Resumes the compacted partitions that stopped because their leader changed before they had caught up.
+   * `check` still requires all of their records.
+   */
+  resolveStops(): void {
+    const { source } = this.#clusters;
+    const entries = mirrorEntries(source.image.configs, REVERSE_MIRROR, COMPACTED_TOPIC);
+    const losses = this.#partitions.flatMap(({ copy: { topic, partition, maxLeaderEpoch } }) => {
+      const { stop, synced, sourceLeaderEpoch } = parsePartitionState(entries.get(String(partition)));
+      if (topic !== COMPACTED_TOPIC || stop === null || stop.loss === null || stop.isAccepted) return [];
+      const { cause, loss } = stop;
+      const blamesLeader = cause === 'source-leader-changed' || cause === 'source-leader-returned';
+      const isJustified = blamesLeader && synced === null && maxLeaderEpoch > (sourceLeaderEpoch ?? 0);
+      return isJustified ? { topic, partition, cause, ...loss } : [];
+    });
+    if (losses.length === 0) return;
+    this.#operator ??= new FailbackOperator(source.createHost('failback-operator'));
+    this.#operator.accept(losses);
   }
 
   /** Describes a partition that has yet to be copied back, or returns null. */
@@ -90,5 +117,14 @@ export class Failback {
           entry.offset >= mirroredEndOffset && !isCopyOf(entry, copy.current.byOffset.get(entry.offset)),
       );
     });
+  }
+}
+
+class FailbackOperator extends Operator {
+  accept(acceptedLosses: AcceptedLoss[]): void {
+    const topics = [COMPACTED_TOPIC];
+    this.perform('accept loss', () =>
+      changeMirror(this.admin, { type: 'resume', mirror: REVERSE_MIRROR, topics, acceptedLosses }),
+    );
   }
 }

@@ -279,7 +279,10 @@ export class MirroringRun {
     this.#faults.resume();
     await this.#runEvents(faultyEvents, () => false);
     await this.#heal();
-    await this.#expect(() => failback.findBacklog(), FAILBACK);
+    await this.#expect(() => {
+      failback.resolveStops();
+      return failback.findBacklog();
+    }, FAILBACK);
     failback.check();
   }
 
