@@ -1,4 +1,4 @@
-// Interrupts a repair at every step of the truncation that removes its diverged tail.
+// Interrupts a repair at every step of its swap, and of the truncation that removes its diverged tail.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
@@ -14,34 +14,45 @@ const DISK = {
   latency: { inlineAppends: 0, appendMs: [1, 1], flushMs: [1, 1], flushDirectoryMs: [1, 1] },
 } as const;
 
+const newTask = (): RepairTask => ({
+  verifiedOffset: 0,
+  isComplete: false,
+  mayLackRecords: false,
+  replacedBatches: 0,
+  unrecoverableRanges: new Map(),
+  onComplete: () => undefined,
+});
+
+/** Returns false if the operation is still running after `maxSteps` steps of the clock. */
+function runStep(
+  { harness }: ScriptedFollower,
+  start: (done: FollowerCallback) => void,
+  maxSteps = Infinity,
+) {
+  let isDone = false;
+  let steps = 0;
+  start(() => (isDone = true));
+  harness.clock.runUntilTrue(() => isDone || steps++ >= maxSteps);
+  return isDone;
+}
+
 /** Repairs the log up to the divergence, so that the next `advance` truncates it. */
 function repairUpTo(follower: ScriptedFollower, divergingOffset: number) {
   const { harness, batches } = follower;
-  const task: RepairTask = {
-    verifiedOffset: 0,
-    isComplete: false,
-    mayLackRecords: false,
-    replacedBatches: 0,
-    unrecoverableRanges: new Map(),
-    onComplete: () => undefined,
-  };
+  const task = newTask();
   const repair = new FollowerRepair(harness.log(), task);
-  /** Returns false if the operation is still running after `maxSteps` steps of the clock. */
-  const run = (start: (done: FollowerCallback) => void, maxSteps = Infinity): boolean => {
-    let isDone = false;
-    let steps = 0;
-    start(() => (isDone = true));
-    harness.clock.runUntilTrue(() => isDone || steps++ >= maxSteps);
-    return isDone;
-  };
-  const advance = (maxSteps = Infinity): boolean => run((done) => repair.advance(done), maxSteps);
+  const advance = (maxSteps = Infinity): boolean =>
+    runStep(follower, (done) => repair.advance(done), maxSteps);
   const fetchAll = (leader: 'healthy' | 'corrupt'): void => {
     for (let fetches = 0; repair.position !== null; fetches++) {
       assert.ok(fetches < MAX_STEPS);
       const { fetchOffset } = repair.position;
       const fetched = [...batches].flatMap(([offset, batch]) => (offset >= fetchOffset ? [batch] : []));
-      if (leader === 'corrupt') run((done) => repair.processCorruptLeader(done));
-      else run((done) => repair.processResponse({ records: Buffer.concat(fetched.slice(0, 2)) }, done));
+      if (leader === 'corrupt') runStep(follower, (done) => repair.processCorruptLeader(done));
+      else
+        runStep(follower, (done) =>
+          repair.processResponse({ records: Buffer.concat(fetched.slice(0, 2)) }, done),
+        );
     }
   };
   repair.divergingOffset = divergingOffset;
@@ -54,7 +65,7 @@ function repairUpTo(follower: ScriptedFollower, divergingOffset: number) {
 function forEachStep(attempt: (steps: number) => boolean): void {
   let steps = 0;
   while (!attempt(steps)) assert.ok(++steps < MAX_STEPS);
-  assert.ok(steps > 10, 'the truncation has too few steps to interrupt');
+  assert.ok(steps > 10, 'the operation has too few steps to interrupt');
 }
 
 function failDisk({ harness }: ScriptedFollower, fault: Parameters<typeof harness.disk.faults.add>[0]): void {
@@ -193,6 +204,36 @@ test('an election after the leader has confirmed a gap leaves no transaction und
   assert.ok(repairUpTo(follower, 4).task.isComplete);
   assert.deepEqual([harness.log().corruption.repairCount, follower.fetch(0)?.aborted], [0, []]);
 });
+
+for (const name of ['a crash', 'a power loss', 'an election'])
+  test(`${name} while a repair restores a commit marker does not make the transaction read as aborted`, () => {
+    expectErrors(/^log\./);
+    forEachStep((steps) => {
+      const follower = new ScriptedFollower(steps, DISK);
+      const { harness, batches } = follower;
+      const batch = (baseSequence: number): Buffer =>
+        harness.batch(1, { producerId: 1, producerEpoch: 0, baseSequence, transactional: true });
+      follower.replicate(0, batch(0)).replicate(1, follower.marker('COMMIT')).run(2).replicate(3, batch(1));
+      // The truncation's replay misses the commit, so the abort's index entry covers both transactions.
+      follower.corrupt(1, BatchField.crc, 0xee).run('truncate 3');
+      follower.replicate(3, batch(1)).replicate(4, follower.marker('ABORT')).run('roll', 5, 'restart');
+      const isAborted = () => follower.fetch(0)?.aborted?.some(({ firstOffset }) => firstOffset === 0);
+      const repair = new FollowerRepair(harness.log(), newTask());
+      repair.divergingOffset = 6;
+      runStep(follower, (done) => repair.advance(done));
+      const records = batches.get(1) ?? assert.fail();
+      const isDone = runStep(follower, (done) => repair.processResponse({ records }, done), steps);
+      INTERRUPTIONS[name]?.(follower, repair);
+      assert.notEqual(isAborted(), true, `step ${steps}`);
+      // Only another repair decides the transaction, so a restart must ask for one.
+      if (isAborted() === undefined && name !== 'an election')
+        assert.equal(harness.log().corruption.takeMissingOffset(), 1, `step ${steps}`);
+      follower.repair().run('restart');
+      assert.equal(isAborted(), false, `step ${steps}`);
+      assert.equal(harness.log().corruption.takeMissingOffset(), null, `step ${steps}`);
+      return isDone;
+    });
+  });
 
 test('a truncation forgets the unrecoverable ranges that it removes', () => {
   const follower = new ScriptedFollower().run(0, 1, 2, 3, 4, 5).corrupt(5, BatchField.crc, 0xee);

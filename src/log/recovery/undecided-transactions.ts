@@ -52,6 +52,8 @@ export function* findUndecidedTransactions(
     )
       yield* findLosses(context, segment, endOffset, losses);
     if (losses.firstOffset !== null) missingOffsets.push(losses.firstOffset);
+    // An interrupted repair must run again to decide these.
+    if (gaps.keepsUndecided) missingOffsets.push(...suspectOffsets.filter(isInSegment));
     for (const range of losses.ranges)
       losses.undecided.push(...(yield* openTransactionsAt(context, segments.slice(0, i + 1), range)));
     for (const range of losses.undecided) gaps.addUndecided(...range);

@@ -15,7 +15,7 @@ import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
-import { restoreAbortedTransactions } from './restored-transactions.ts';
+import { resolveUndecidedTransactions, restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   addBatch,
   findLocalBatch,
@@ -235,12 +235,17 @@ export class LogRepair {
       if (this.#rewrite === null) {
         const corruptSegment = yield* this.#findCorruptSegment();
         if (corruptSegment !== null) yield* this.#startRewrite(corruptSegment);
-        else yield* rebuildProducerState(this.#core, this.#startOffset, () => this.#checkNotAborted());
-        this.#isComplete = corruptSegment === null;
+        else yield* this.#complete();
       } else if (yield* this.#copyValidBatches(this.#rewrite)) {
         yield* this.#finishRewrite(this.#rewrite);
       }
     }
+  }
+
+  *#complete(): Steps<void> {
+    yield* rebuildProducerState(this.#core, this.#startOffset, () => this.#checkNotAborted());
+    resolveUndecidedTransactions(this.#core, this.#startOffset, this.unrecoverableRanges);
+    this.#isComplete = true;
   }
 
   /**
@@ -264,9 +269,6 @@ export class LogRepair {
       // These reads were served from the page cache, so write that copy to new blocks.
       if (segment.hasFailedScrub) return segment;
       if (this.#core.gaps.contradicts(gapDigestOf(segment, endOffset, digest))) return segment;
-      // An aborted rewrite may have confirmed that a suspected loss is a legal gap.
-      const startOffset = Math.max(segment.baseOffset, offsets.localStart);
-      this.#core.gaps.dropUndecided((offset) => offset >= startOffset && offset < endOffset);
       this.verifiedOffset = endOffset;
       isLast = segment === segments.active;
     }
@@ -526,6 +528,7 @@ export class LogRepair {
   *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
     const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
+    this.#core.gaps.keepUndecided();
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       output,
@@ -533,9 +536,6 @@ export class LogRepair {
       endsLog,
       check: () => this.#checkNotAborted(),
     });
-    const isInSegment = (offset: number): boolean =>
-      offset >= source.baseOffset && offset < rewrite.endOffset;
-    if (![...this.unrecoverableRanges.keys()].some(isInSegment)) this.#core.gaps.dropUndecided(isInSegment);
     this.#core.repairCount++;
     this.#endRewrite();
   }

@@ -4,6 +4,7 @@ import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { replayAbortedTransactions } from '../recovery/transaction-index-recovery.ts';
 import type { Segment } from '../segment/segment.ts';
+import type { UnrecoverableRanges } from './corruption-report.ts';
 
 /**
  * Fills the transaction index of `output`, the repaired copy of `source`. The entries for markers that came
@@ -41,4 +42,22 @@ export function* restoreAbortedTransactions(
     }
   }
   copyThrough(Number.POSITIVE_INFINITY);
+}
+
+/**
+ * Lets READ_COMMITTED fetches pass the segments from `offset` on that are now intact. Call it only after the
+ * producer state is rebuilt: while a marker was unreadable, the next abort may have covered its transaction.
+ */
+export function resolveUndecidedTransactions(
+  { gaps, segments, offsets }: LogCore,
+  offset: number,
+  unrecoverableRanges: UnrecoverableRanges,
+): void {
+  const first = segments.floor(Math.max(offset, offsets.localStart));
+  const corrupt = new Set([...unrecoverableRanges.keys()].map((start) => segments.floor(start)));
+  gaps.dropUndecided((lostOffset) => {
+    const index = segments.floor(lostOffset);
+    return index >= first && !corrupt.has(index);
+  });
+  gaps.releaseUndecided();
 }

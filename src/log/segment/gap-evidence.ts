@@ -27,6 +27,7 @@ interface StoredEvidence {
   readonly baseOffsets: readonly number[];
   readonly hasLostEnd: boolean;
   readonly undecided?: readonly OffsetRange[];
+  readonly keepsUndecided?: boolean;
   readonly knownLossEnd?: number;
   readonly digests?: readonly GapDigest[];
   readonly activeDigest?: GapDigest | null;
@@ -64,6 +65,8 @@ export class GapEvidence {
   #hasLostEnd = false;
   /** Inclusive. Each runs from a transaction's start to a loss that may hide its marker or first batch. */
   #undecided = NO_GAPS;
+  /** See `keepUndecided`. */
+  #keepsUndecided = false;
 
   /** Returns the evidence and the segments that existed when it was saved, or null if `text` is corrupt. */
   static parse(text: string, compute: Compute): { gaps: GapEvidence; baseOffsets: readonly number[] } | null {
@@ -76,6 +79,7 @@ export class GapEvidence {
     gaps.#tailGaps = stored.tailGaps;
     gaps.#hasLostEnd = stored.hasLostEnd;
     gaps.#undecided = stored.undecided ?? NO_GAPS;
+    gaps.#keepsUndecided = stored.keepsUndecided ?? false;
     gaps.knownLossEnd = stored.knownLossEnd ?? 0;
     gaps.#digests = stored.digests ?? NO_DIGESTS;
     gaps.#activeDigest = stored.activeDigest ?? null;
@@ -92,6 +96,7 @@ export class GapEvidence {
       baseOffsets,
       hasLostEnd: this.#hasLostEnd,
       undecided: this.#undecided,
+      ...(this.#keepsUndecided ? { keepsUndecided: true } : {}),
       knownLossEnd: this.knownLossEnd,
       digests: this.#digests,
       activeDigest: this.#activeDigest,
@@ -252,13 +257,37 @@ export class GapEvidence {
   }
 
   addUndecided(firstOffset: number, lostOffset: number): void {
+    if (this.#undecided.some(([start, end]) => start === firstOffset && end === lostOffset)) return;
     this.#undecided = [...this.#undecided, [firstOffset, lostOffset]];
     this.isDirty = true;
   }
 
-  /** Clears the stored undecided transactions and returns their lost offsets, for loading to check again. */
+  /**
+   * Makes the undecided transactions survive a restart until `releaseUndecided`. Loading would otherwise drop
+   * those whose loss a repair has filled, although the transaction index may still be wrong.
+   */
+  keepUndecided(): void {
+    if (this.#undecided.length === 0) return;
+    this.#keepsUndecided = true;
+    this.isDirty = true;
+  }
+
+  releaseUndecided(): void {
+    this.isDirty ||= this.#keepsUndecided;
+    this.#keepsUndecided = false;
+  }
+
+  get keepsUndecided(): boolean {
+    return this.#keepsUndecided;
+  }
+
+  /**
+   * Returns the lost offsets of the stored undecided transactions, for loading to check again, and clears
+   * them unless `keepsUndecided`.
+   */
   takeUndecidedLosses(): number[] {
     const lostOffsets = this.#undecided.map(([, end]) => end);
+    if (this.#keepsUndecided) return lostOffsets;
     this.#undecided = NO_GAPS;
     this.isDirty ||= lostOffsets.length > 0;
     return lostOffsets;
