@@ -90,7 +90,7 @@ const SHARED_PROCESSES = [
   ['test/{mirroring,tiering}/**/*.test.ts'],
   [
     'test/{control,memory,requests,share,storage}/**/*.test.ts',
-    'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,maintenance*,metrics,replica-metrics}.test.ts',
+    'test/cluster/{compaction-across-replicas,dynamic-configs,idle-partitions,in-sync-probe,maintenance*,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
   ['test/gateway/{records,records-finding,records-paging,replay,schemas,topic-codec}.test.ts'],

@@ -14,10 +14,7 @@ import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { InitProducerIdRequest, InitProducerIdResponse } from '../protocol/messages/init-producer-id.ts';
 import { ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata.ts';
-import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../protocol/messages/offset-for-leader-epoch.ts';
+import { CleanedOffsetRequest, CleanedOffsetResponse } from '../protocol/extensions/cleaned-offset.ts';
 import { ProduceRequest, ProduceResponse } from '../protocol/messages/produce.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';
@@ -68,7 +65,7 @@ export const PRODUCE = defineCall(ProduceRequest, ProduceResponse);
 /** The records in the response are views into the frame. */
 export const FETCH = defineCall(FetchRequest, FetchResponse, { retainsFrame: true });
 export const LIST_OFFSETS = defineCall(OffsetEstimatesRequest, ListOffsetsResponse);
-export const OFFSET_FOR_LEADER_EPOCH = defineCall(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
+export const OFFSET_FOR_LEADER_EPOCH = defineCall(CleanedOffsetRequest, CleanedOffsetResponse);
 export const METADATA = defineCall(MetadataRequest, MetadataResponse);
 export const API_VERSIONS = defineCall(ApiVersionsRequest, ApiVersionsResponse);
 export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreatePartitionsResponse);

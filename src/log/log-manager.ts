@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
-import { type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
+import { type CleanableLogs, type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
 import {
   deletedDirectoryName,
   LOG_SUFFIX,
@@ -36,6 +36,8 @@ export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOpti
    * tombstones and transaction markers. Defaults to true.
    */
   readonly isFullyReplicated?: (topic: string, partition: number) => boolean;
+  /** Omit if the logs have no other replicas. */
+  readonly lowestPeerCleanedOffset?: CleanableLogs['lowestPeerCleanedOffset'];
   /** `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: number;
   /** Memory for the indexes of all logs. Defaults to their share of the memory budget. */
@@ -131,6 +133,7 @@ export class LogManager {
       schedule: new LogSchedule(this.#registry, ({ config }) => config.cleanupPolicy.includes('compact')),
       subscribe: (onChanged) => this.#registry.changes.subscribe(onChanged),
       canClean: (log) => this.#registry.has(log) && this.futures.get(log.topic, log.partition) === null,
+      lowestPeerCleanedOffset: this.#options.lowestPeerCleanedOffset,
       onCleaned: (log) => this.#registry.checkpointsOf(log.directory).save('cleaned', () => {}),
     });
   }

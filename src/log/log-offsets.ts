@@ -127,6 +127,11 @@ export class LogOffsets {
     this.#cleaned = offset;
   }
 
+  /** Where compaction continues. If `cleaned` is out of range, the whole log is dirty. */
+  get firstDirty(): number {
+    return this.cleaned >= this.localStart && this.cleaned <= this.end ? this.cleaned : this.localStart;
+  }
+
   /**
    * Counts as a change even if the value is the same, because a truncation replaces the producer state.
    */

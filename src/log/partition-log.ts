@@ -289,11 +289,15 @@ export class PartitionLog extends ReadableLog {
       pipeline: () => this.#lifecycle.pipeline,
       deleter: this.#core.deleter,
       whenIdle: (done) => this.whenIdle(done),
-      resetCheckpoints: (done) =>
-        this.checkpoints === null ? done(null) : this.checkpoints.reset(this, done),
+      resetCheckpoints: (done) => this.#resetCheckpoints(done),
       takeOffline: (cause) => this.takeOffline(cause),
     });
     return this.#truncation;
+  }
+
+  #resetCheckpoints(done: DiskCallback): void {
+    if (this.checkpoints === null) done(null);
+    else this.checkpoints.reset(this, done);
   }
 
   /** Preallocates the empty active segment if the topic enables `preallocate`. */
@@ -448,6 +452,7 @@ export class PartitionLog extends ReadableLog {
     return new LogCorruption(this.#core, {
       seal: () => this.sealActive(),
       truncation: () => this.#getTruncation(),
+      resetCheckpoints: (done) => this.#resetCheckpoints(done),
       markedOffset: () => this.corruption.markedOffset,
     });
   }

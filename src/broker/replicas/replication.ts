@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
+import { type PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
@@ -21,6 +22,7 @@ import { DirectoryAssignments } from './directory-assignments.ts';
 import { ReplicaFetchers } from './fetching/replica-fetchers.ts';
 import { AlterPartitionSender } from './alter-partition-sender.ts';
 import { ReplicaHealth } from './health/replica-health.ts';
+import { PeerCleaners } from './peer-cleaners.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
 
 const PARTITIONS_PER_STEP = 256;
@@ -56,6 +58,7 @@ export class Replication implements MetadataPublisher {
   readonly quotas: ReplicationQuotas;
   readonly assignments: DirectoryAssignments;
   readonly health: ReplicaHealth;
+  readonly peerCleaners: PeerCleaners;
   readonly #options: ReplicationOptions;
   readonly #alterPartitionSender: AlterPartitionSender;
   readonly #fetchers: ReplicaFetchers;
@@ -78,10 +81,24 @@ export class Replication implements MetadataPublisher {
       image: () => metadataCache.image,
       assign: (assignment) => assignments.assign(assignment),
     });
+    const addressOf = (id: number): PeerAddress | null =>
+      metadataCache.node(id, config.listeners.interBrokerName ?? '');
+    this.peerCleaners = new PeerCleaners({
+      brokerId,
+      image: () => metadataCache.image,
+      addressOf,
+      connections: new PeerConnections({
+        network: options.network,
+        security: options.security,
+        clock,
+        clientId: `replica-fetcher-${brokerId}-cleaner`,
+        requestTimeoutMs: config.get('request.timeout.ms'),
+      }),
+    });
     this.#fetchers = new ReplicaFetchers({
       ...options,
       brokerId,
-      addressOf: (id) => metadataCache.node(id, config.listeners.interBrokerName ?? ''),
+      addressOf,
       quota: this.quotas.follower,
       limits: {
         maxWaitMs: config.get('replica.fetch.wait.max.ms'),
@@ -158,6 +175,7 @@ export class Replication implements MetadataPublisher {
     this.health.close();
     this.#alterPartitionSender.close();
     this.#fetchers.close();
+    this.peerCleaners.close();
     this.#partitions = () => [];
     this.#isrChecks.clear();
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);

@@ -6,7 +6,7 @@ import { seekBatch } from '../read/checked-lookup.ts';
 import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
-import type { Steps } from '../../base/steps.ts';
+import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { deleteHorizonOf } from './batch-filter.ts';
 import { ChunkReader } from './chunk-reader.ts';
@@ -38,6 +38,8 @@ export interface CleaningContext {
   readonly maxBlockBytes: number;
   readonly throttle: IoThrottle;
   readonly stats: CleaningStats;
+  /** Returns the offset below which all other replicas are compacted. Omit to disregard them. */
+  readonly lowestPeerCleanedOffset?: ((done: (offset: number) => void) => void) | undefined;
   /** Whether the pass must abort, because the broker is shutting down or the log may no longer be cleaned. */
   readonly isStopped: () => boolean;
 }
@@ -71,6 +73,8 @@ export class CleaningPass {
   #source: Segment | null = null;
   /** The segments that the current output replaces. */
   #sources: readonly Segment[] = [];
+  /** Null until the pass has reached an expired batch. */
+  #peerCleanedOffset: number | null = null;
 
   constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
     const { disk, clock, random, compute } = core.resources.environment;
@@ -196,6 +200,7 @@ export class CleaningPass {
     const decisions: number[] = [];
     const view = this.#view.moveTo(batches, 0);
     for (; view.start < batches.length; view.start += view.sizeBytes) {
+      if (this.#peerCleanedOffset === null && this.#isPastHorizon()) yield* this.#askPeers();
       decisions.push(decide(isConverted));
       this.#advanceOffset();
     }
@@ -343,7 +348,7 @@ export class CleaningPass {
   #decideRetention(transactions: CleanedTransactions, endOffset: number): number {
     const view = this.#view;
     const isObsoleteMarker = view.isControl && transactions.isObsoleteMarker(view);
-    const hasExpired = this.#hasExpired(deleteHorizonOf(view));
+    const hasExpired = this.#hasExpired();
     const discardRecords = view.isControl ? isObsoleteMarker && hasExpired : transactions.isAborted(view);
     // Keep at least the header of the group's last batch, so that the cleaned segment still ends where the
     // next segment begins.
@@ -371,14 +376,43 @@ export class CleaningPass {
       : view.lastOffset === last.lastOffset;
   }
 
-  /**
-   * Whether a tombstone or marker may be removed. That also requires all replicas to be in sync: a lagging
-   * replica that missed the tombstone or marker would keep serving the deleted or aborted records.
-   */
-  #hasExpired(horizonMs: number | null): boolean {
-    const { resources, topic, partition, tombstoneReader } = this.#core;
+  /** Whether the tombstones or the marker of the current batch may be removed. */
+  #hasExpired(): boolean {
+    const { tombstoneReader } = this.#core;
     if (tombstoneReader !== null && this.#view.endOffset > tombstoneReader.offset) return false;
-    return horizonMs !== null && horizonMs <= this.#nowMs && resources.isFullyReplicated(topic, partition);
+    if (!this.#isPastHorizon()) return false;
+    const isNeeded = this.#isNeededByReplicas();
+    if (isNeeded) this.#context.stats.batchesKeptForReplicas++;
+    return !isNeeded;
+  }
+
+  #isPastHorizon(): boolean {
+    return (deleteHorizonOf(this.#view) ?? Infinity) <= this.#nowMs;
+  }
+
+  /**
+   * Whether another replica may still have the records that the current batch deletes, aborts or commits. A
+   * log that takes those from one replica and the gap from this one would serve them for good.
+   */
+  #isNeededByReplicas(): boolean {
+    const { resources, topic, partition } = this.#core;
+    if (!resources.isFullyReplicated(topic, partition)) return true;
+    const { isControl, endOffset } = this.#view;
+    const { firstDirtyOffset } = this.#range;
+    const peerOffset = this.#peerCleanedOffset ?? 0;
+    if (!isControl) return peerOffset < endOffset;
+    // Any record that an earlier pass mapped may have superseded the committed ones. A dirty marker has its
+    // horizon from the replica that it was copied from, so it is unknown how far that pass reached.
+    return peerOffset < (endOffset <= firstDirtyOffset ? firstDirtyOffset : Infinity);
+  }
+
+  *#askPeers(): Steps<void> {
+    const { resources, topic, partition } = this.#core;
+    const ask = this.#context.lowestPeerCleanedOffset;
+    if (ask === undefined) this.#peerCleanedOffset = Infinity;
+    else
+      this.#peerCleanedOffset = resources.isFullyReplicated(topic, partition) ? yield* awaitResult(ask) : 0;
+    this.#checkNotAborted();
   }
 
   /** @throws CleaningAbortedError if the pass was stopped or the log has changed since it started */

@@ -31,8 +31,7 @@ export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
 
 /**
  * Computes the cleanable range as Kafka does: sealed segments that are entirely below the last stable offset
- * and have no record newer than `min.compaction.lag.ms`. If the checkpointed offset is out of range, the
- * whole log is dirty.
+ * and have no record newer than `min.compaction.lag.ms`.
  * @throws DiskError
  */
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
@@ -40,8 +39,7 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   // A record whose abort marker may be lost must not supersede a committed one.
   const lastStableOffset = Math.min(core.lastStableOffset, gaps.firstUndecidedOffset(offsets.localStart));
   const all = segments.all();
-  const isCheckpointInRange = offsets.cleaned >= offsets.localStart && offsets.cleaned <= offsets.end;
-  const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.localStart;
+  const firstDirtyOffset = offsets.firstDirty;
   const firstDirtyIndex = Math.max(segments.floor(firstDirtyOffset), 0);
   let endIndex = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
   let minLagEndMs = Number.POSITIVE_INFINITY;

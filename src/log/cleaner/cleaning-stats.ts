@@ -11,6 +11,8 @@ export class CleaningStats {
   recordsWritten = 0;
   /** Records without a key. They are invalid in a compacted log and are dropped. */
   invalidRecords = 0;
+  /** Batches past their delete horizon that another replica may still need. */
+  batchesKeptForReplicas = 0;
   /** Fraction of the offset map that was used. */
   utilization = 0;
 

@@ -59,6 +59,10 @@ export interface CleanableLogs {
   subscribe(onChanged: (log: PartitionLog) => void): void;
   /** Returns false if the log must be skipped, such as while it is being moved to another directory. */
   canClean(log: PartitionLog): boolean;
+  /** Returns the offset below which all other replicas are compacted. */
+  readonly lowestPeerCleanedOffset?:
+    | ((log: PartitionLog, done: (offset: number) => void) => void)
+    | undefined;
   /** Called after a pass, to checkpoint its progress. */
   onCleaned(log: PartitionLog): void;
 }
@@ -217,8 +221,9 @@ export class LogCleaner {
   }
 
   /**
-   * Rolls each log and compacts its whole cleanable range now, regardless of the dirty ratio. `done` receives
-   * the error of the first log that cannot be cleaned, and the remaining logs are skipped.
+   * Rolls each log and compacts its whole cleanable range now, regardless of the dirty ratio and of how far
+   * the other replicas are compacted. `done` receives the error of the first log that cannot be cleaned, and
+   * the remaining logs are skipped.
    */
   cleanNow(logs: readonly PartitionLog[], done: (error: unknown) => void): void {
     this.#run(this.#cleanFully(logs), done);
@@ -256,7 +261,7 @@ export class LogCleaner {
       if (candidate === null || this.#isStopped) return;
       this.#inProgress.add(candidate.log);
       try {
-        yield* this.#clean(candidate);
+        yield* this.#clean(candidate, this.#logs.lowestPeerCleanedOffset);
       } finally {
         this.#inProgress.delete(candidate.log);
       }
@@ -324,7 +329,7 @@ export class LogCleaner {
     }
   }
 
-  *#clean({ log, range }: Candidate): Steps<void> {
+  *#clean({ log, range }: Candidate, askPeers?: CleanableLogs['lowestPeerCleanedOffset']): Steps<void> {
     const { clock, logger } = this.#environment;
     const { threads, dedupeBufferBytes, loadFactor, ioBufferBytes } = this.#settings;
     const shareBytes = this.#environment.memory?.cleaner.limitBytes ?? Number.POSITIVE_INFINITY;
@@ -339,6 +344,7 @@ export class LogCleaner {
         maxBlockBytes: Math.min(Math.floor(shareBytes / threads / 2), MAX_BLOCK_BYTES),
         throttle: this.#throttle,
         stats,
+        lowestPeerCleanedOffset: askPeers && ((done) => askPeers(log, done)),
         isStopped: () => this.#isStopped || !this.#logs.canClean(log),
       });
       const durationMs = clock.monotonicMs() - stats.startedMs;
@@ -359,6 +365,7 @@ export class LogCleaner {
         recordsWritten: stats.recordsWritten,
         mapUtilizationPercent: Math.round(stats.utilization * 100),
         invalidRecords: stats.invalidRecords,
+        batchesKeptForReplicas: stats.batchesKeptForReplicas,
       });
     } catch (error) {
       this.#handleFailure(log, error);

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
-import { DiskError } from '../../io/disk.ts';
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { ChunkReader } from '../cleaner/chunk-reader.ts';
@@ -45,6 +45,8 @@ export interface RepairContext {
   /** Rolls a new segment once no append is pending, so that the former active segment can be rewritten. */
   readonly seal: () => Steps<void>;
   readonly truncation: () => LogTruncation;
+  /** Lowers the checkpoints that are ahead of the log's offsets. */
+  readonly resetCheckpoints: (done: DiskCallback) => void;
   /** See `LogCorruption.markedOffset`. */
   readonly markedOffset: () => number | null;
 }
@@ -522,6 +524,9 @@ export class LogRepair {
       () => this.#checkNotAborted(),
     );
     yield* output.finish();
+    // The leader may have supplied records that were compacted here, and must not outlive their tombstones.
+    if (source.baseOffset < offsets.cleaned) offsets.cleaned = source.baseOffset;
+    yield* completeDisk(this.#context.resetCheckpoints);
     return true;
   }
 

@@ -90,6 +90,8 @@ export class BrokerStartup {
     parts.logs = await openDataLogs(this.#context, {
       directories: this.#dataDirectories,
       isRegistered: () => this.#isRegistered(),
+      lowestPeerCleanedOffset: (log, done) =>
+        parts.replication ? parts.replication.peerCleaners.lowestCleanedOffset(log, done) : done(0),
       onDirectoryOffline: (directory) => {
         parts.partitions?.onDirectoryFailed(directory);
         parts.lifecycle?.heartbeatNow();

@@ -1,9 +1,9 @@
 import { applyCordonedLogDirs, logManagerConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
-import { LogManager } from '../../log/log-manager.ts';
+import { LogManager, type LogManagerOptions } from '../../log/log-manager.ts';
 import type { NodeContext } from '../node-context.ts';
 
-export interface DataLogsOptions {
+export interface DataLogsOptions extends Required<Pick<LogManagerOptions, 'lowestPeerCleanedOffset'>> {
   /** The directories in `log.dirs`. */
   readonly directories: readonly LogDirectory[];
   /** Whether the metadata image contains this broker's current registration. */
@@ -28,6 +28,7 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     lacksRemoteStorage: (topic: string) =>
       topicSettings.settingsFor(topic, metadataCache.image).lacksRemoteStorage,
     isFullyReplicated,
+    lowestPeerCleanedOffset: options.lowestPeerCleanedOffset,
     loadLazily: true,
     scrub: {
       intervalMs: config.get('odradek.log.scrub.interval.ms'),

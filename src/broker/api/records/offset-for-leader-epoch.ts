@@ -4,7 +4,8 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import {
+import { CleanedOffsetRequest, CleanedOffsetResponse } from '../../../protocol/extensions/cleaned-offset.ts';
+import type {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
 } from '../../../protocol/messages/offset-for-leader-epoch.ts';
@@ -21,8 +22,8 @@ export function offsetForLeaderEpochApi(services: Services): ApiHandler {
     apiKey: ApiKey.OFFSET_FOR_LEADER_EPOCH,
     minVersion: 2,
     maxVersion: 4,
-    request: OffsetForLeaderEpochRequest,
-    response: OffsetForLeaderEpochResponse,
+    request: CleanedOffsetRequest,
+    response: CleanedOffsetResponse,
     handle(context, request) {
       const { authorizer } = services;
       const { CLUSTER, TOPIC } = ResourceType;
@@ -40,7 +41,10 @@ export function offsetForLeaderEpochApi(services: Services): ApiHandler {
           ),
         };
       });
-      context.respond({ topics });
+      const { cleanedTopicId, cleanedPartition } = request;
+      if (cleanedPartition < 0) return context.respond({ topics });
+      const log = isBroker ? services.partitions.findById(cleanedTopicId, cleanedPartition)?.log : null;
+      return context.respond({ topics, cleanedOffset: log?.offline === false ? log.offsets.firstDirty : 0 });
     },
   });
 }

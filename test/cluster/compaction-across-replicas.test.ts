@@ -1,0 +1,144 @@
+// Replicas compact independently, but a repair or a new replica combines their logs.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
+import { readAll } from '../../src/log/testing/log-harness.ts';
+import { BatchField } from '../../src/records/batch.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+
+async function start() {
+  const cluster = await VirtualBrokers.start({
+    'log.cleaner.backoff.ms': '100',
+    'transaction.state.log.num.partitions': '1',
+  });
+  await cluster.createTopic('t', [[1, 2, 3]], {
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': '500',
+    'segment.ms': '200',
+    'min.cleanable.dirty.ratio': '0.001',
+  });
+  const plain = cluster.producer();
+  const send = (key: string, value: string | null, producer = plain) =>
+    cluster.wait(producer.send({ topic: 't', partition: 0, key, value }));
+  const compact = async (): Promise<void> => {
+    for (let i = 0; i < 8; i++) {
+      await send('filler', 'value');
+      await cluster.runFor(300);
+    }
+  };
+  const setCleaner = async (id: number, state: 'running' | 'paused'): Promise<void> => {
+    const changes = [
+      {
+        name: 'log.cleaner.backoff.ms',
+        operation: ConfigOperation.SET,
+        value: state === 'paused' ? '3600000' : '100',
+      },
+    ];
+    const broker = { type: ConfigResourceType.BROKER, name: String(id) };
+    await cluster.wait(alterConfigs(cluster.admin, [broker], changes));
+    await cluster.runFor(1000);
+  };
+  const logOf = (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail();
+  /** Returns which of offsets 0 (the record) and 1 (its tombstone or marker) the replica still has. */
+  const offsetsOn = (id: number): number[] =>
+    readAll(logOf(id))
+      .map(({ offset }) => offset)
+      .filter((offset) => offset < 2);
+  /** Corrupts the replica's batch at offset 1, and crashes the broker as soon as it has repaired that. */
+  const corruptAndRepair = async (id: number): Promise<void> => {
+    expectErrors('replica.corrupt', 'cleaner.uncleanable');
+    const log = logOf(id);
+    const { file } = log.segments.findLast(({ baseOffset }) => baseOffset <= 1) ?? assert.fail();
+    const bytes = cluster.disk(id).readFile(file.path);
+    const position = bytes.readBigInt64BE(0) === 1n ? 0 : 12 + bytes.readInt32BE(BatchField.batchLength);
+    file.write(position + BatchField.crc, Buffer.alloc(4));
+    log.corruption.report(0, 'test');
+    await cluster.waitUntil('the repair', () => log.corruption.repairCount > 0);
+    assert.deepEqual(offsetsOn(id), [0, 1]);
+    cluster.node(id).kill('process');
+    await cluster.startNode(id);
+    await cluster.waitUntil('a full ISR', () => cluster.partition('t').isr.length === 3);
+  };
+  return { cluster, send, compact, setCleaner, logOf, offsetsOn, corruptAndRepair };
+}
+
+test('a tombstone is kept while a replica is down, and is removed once all replicas have it', async () => {
+  const { cluster, send, compact, offsetsOn } = await start();
+  await send('deleted', 'value');
+  await cluster.stopNode(3);
+  await send('deleted', null);
+  await compact();
+  assert.deepEqual([1, 2].map(offsetsOn), [[1], [1]]);
+  await cluster.startNode(3);
+  await cluster.waitUntil('the replica is in sync', () => cluster.partition('t').isr.length === 3);
+  await compact();
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+});
+
+for (const [role, laggingId] of [
+  ['follower', 3],
+  ['leader', 1],
+] as const)
+  test(`a deleted key stays deleted through a repair if the ${role} is the last to compact it`, async () => {
+    const { send, compact, setCleaner, offsetsOn, corruptAndRepair } = await start();
+    await setCleaner(laggingId, 'paused');
+    await send('deleted', 'value');
+    await send('deleted', null);
+    await compact();
+    assert.deepEqual([laggingId, 2].map(offsetsOn), [[0, 1], [1]]);
+    await corruptAndRepair(3);
+    await setCleaner(laggingId, 'running');
+    await compact();
+    assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+  });
+
+for (const outcome of ['abort', 'commit'] as const)
+  test(`the marker of a transaction's ${outcome} is kept until no replica has its records`, async () => {
+    const { cluster, send, compact, setCleaner, logOf, offsetsOn, corruptAndRepair } = await start();
+    if (outcome === 'abort') await setCleaner(3, 'paused');
+    const producer = cluster.producer({ transactionalId: 'a' });
+    await cluster.wait(producer.begin());
+    await send('key', 'old', producer);
+    await cluster.wait(producer[outcome]());
+    await compact();
+    // A committed record is superseded only after this replica has compacted past the marker.
+    await setCleaner(3, 'paused');
+    await cluster.wait(producer.begin());
+    await send('key', 'new', producer);
+    await cluster.wait(producer.commit());
+    await compact();
+    assert.deepEqual([1, 2, 3].map(offsetsOn), [[1], [1], [0, 1]]);
+    await corruptAndRepair(3);
+    await setCleaner(3, 'running');
+    await compact();
+    assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+    assert.equal(logOf(3).lastStableOffset, logOf(3).highWatermark);
+  });
+
+test('a replica that is in sync but does not respond keeps the others from removing a tombstone', async () => {
+  const { cluster, send, compact, offsetsOn } = await start();
+  // Both still reach the leader.
+  cluster.internet.block('n2', 'n3');
+  cluster.internet.block('n3', 'n2');
+  await send('deleted', 'value');
+  await send('deleted', null);
+  for (let i = 0; i < 5; i++) await compact();
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [1], [1]]);
+  cluster.internet.heal();
+  for (let i = 0; i < 5; i++) await compact();
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+});
+
+test('compaction on demand does not wait for the other cleaners', async () => {
+  const { cluster, send, setCleaner, offsetsOn } = await start();
+  for (const id of [1, 2, 3]) await setCleaner(id, 'paused');
+  await send('deleted', 'value');
+  for (const key of ['deleted', 'other']) {
+    await send(key, null);
+    await cluster.runFor(1000);
+    await cluster.wait(cluster.broker(1).maintenance.compact('t'));
+  }
+  assert.deepEqual([1, 2].map(offsetsOn), [[], [0, 1]]);
+});
