@@ -207,7 +207,7 @@ test('an election after the leader has confirmed a gap leaves no transaction und
 
 for (const name of ['a crash', 'a power loss', 'an election'])
   test(`${name} while a repair restores a commit marker does not make the transaction read as aborted`, () => {
-    expectErrors(/^log\./);
+    expectErrors('log.records_missing_in_segment');
     forEachStep((steps) => {
       const follower = new ScriptedFollower(steps, DISK);
       const { harness, batches } = follower;

@@ -246,7 +246,7 @@ export class LogRepair {
 
   *#complete(): Steps<void> {
     yield* rebuildProducerState(this.#core, this.#startOffset, () => this.#checkNotAborted());
-    resolveUndecidedTransactions(this.#core, this.#startOffset, this.unrecoverableRanges);
+    yield* resolveUndecidedTransactions(this.#core, this.#startOffset, this.unrecoverableRanges);
     this.#isComplete = true;
   }
 

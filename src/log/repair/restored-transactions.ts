@@ -1,4 +1,5 @@
 import type { Steps } from '../../base/steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
@@ -47,17 +48,21 @@ export function* restoreAbortedTransactions(
 /**
  * Lets READ_COMMITTED fetches pass the segments from `offset` on that are now intact. Call it only after the
  * producer state is rebuilt: while a marker was unreadable, the next abort may have covered its transaction.
+ * @throws DiskError
  */
-export function resolveUndecidedTransactions(
-  { gaps, segments, offsets }: LogCore,
+export function* resolveUndecidedTransactions(
+  core: LogCore,
   offset: number,
   unrecoverableRanges: UnrecoverableRanges,
-): void {
+): Steps<void> {
+  const { gaps, segments, offsets } = core;
   const first = segments.floor(Math.max(offset, offsets.localStart));
   const corrupt = new Set([...unrecoverableRanges.keys()].map((start) => segments.floor(start)));
   gaps.dropUndecided((lostOffset) => {
     const index = segments.floor(lostOffset);
     return index >= first && !corrupt.has(index);
   });
+  if (!gaps.keepsUndecided) return;
   gaps.releaseUndecided();
+  yield* completeDisk((done) => core.saveGaps(done));
 }

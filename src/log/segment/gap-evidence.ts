@@ -273,8 +273,8 @@ export class GapEvidence {
   }
 
   releaseUndecided(): void {
-    this.isDirty ||= this.#keepsUndecided;
     this.#keepsUndecided = false;
+    this.isDirty = true;
   }
 
   get keepsUndecided(): boolean {
