@@ -134,6 +134,8 @@ export class LogCore implements SegmentOwner {
   pendingSegment: Segment | null = null;
   /** See `LocalTier.keepingTombstones`. */
   tombstoneReader: { readonly offset: number } | null = null;
+  /** Applies once the other replicas are compacted up to its end offset; see `advanceRemovalLimits`. */
+  pendingRemoval: { readonly endOffset: number; readonly markerHorizonMs: number } | null = null;
   /** See `LogCorruption.isRecreated`. */
   isRecreated = false;
   /** See `LogCorruption.takeMissingOffset`. */

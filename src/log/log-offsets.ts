@@ -55,7 +55,8 @@ export class LogOffsets {
     this.#exposedEnd = offsets.end;
     this.abortedEnd = offsets.abortedEnd ?? 0;
     this.checkpointed = checkpointed;
-    this.#cleaned = checkpointed.cleaned;
+    // A checkpoint beyond the log end would make the records that are appended next pass for compacted.
+    this.#cleaned = checkpointed.cleaned > offsets.end ? 0 : checkpointed.cleaned;
     this.checkInvariants();
   }
 
@@ -127,9 +128,9 @@ export class LogOffsets {
     this.#cleaned = offset;
   }
 
-  /** Where compaction continues. If `cleaned` is out of range, the whole log is dirty. */
+  /** Where compaction continues. */
   get firstDirty(): number {
-    return this.cleaned >= this.localStart && this.cleaned <= this.end ? this.cleaned : this.localStart;
+    return Math.max(this.cleaned, this.localStart);
   }
 
   /**

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { readAll } from '../log/testing/log-harness.ts';
 import { ScriptedFollower } from '../log/testing/scripted-follower.ts';
-import { BatchField } from '../records/batch.ts';
+import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
 import type { FollowerCallback } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
@@ -231,6 +231,36 @@ for (const name of ['a crash', 'a power loss', 'an election'])
       follower.repair().run('restart');
       assert.equal(isAborted(), false, `step ${steps}`);
       assert.equal(harness.log().corruption.takeMissingOffset(), null, `step ${steps}`);
+      return isDone;
+    });
+  });
+
+for (const name of ['a crash', 'a power loss', 'an election'])
+  test(`${name} after a repair has restored compacted records does not make their abort read as a commit`, () => {
+    expectErrors('log.records_missing_in_segment');
+    forEachStep((steps) => {
+      const follower = new ScriptedFollower(steps, DISK);
+      const { harness, batches } = follower;
+      // Only the leader has the record at offset 2, so the abort has no index entry here.
+      follower.run(0, 1, 3, 'roll').replicate(4, follower.marker('ABORT')).run('roll', 5, 'restart');
+      follower.corrupt(1, BatchField.crc, 0xee);
+      const aborted = harness.batch(1, {
+        producerId: 1,
+        producerEpoch: 0,
+        baseSequence: 0,
+        transactional: true,
+      });
+      assignOffsetAndEpoch(aborted, 0, 2, 0);
+      const records = Buffer.concat([batches.get(1) ?? assert.fail(), aborted]);
+      const repair = new FollowerRepair(harness.log(), newTask());
+      repair.divergingOffset = 6;
+      runStep(follower, (done) => repair.advance(done));
+      const isDone = runStep(follower, (done) => repair.processResponse({ records }, done), steps);
+      INTERRUPTIONS[name]?.(follower, repair);
+      const fetched = follower.fetch(2);
+      const outcome = fetched?.batch.equals(aborted) ? fetched.aborted?.length : undefined;
+      if (isDone) assert.equal(outcome, 1);
+      else assert.notEqual(outcome, 0, `step ${steps}`);
       return isDone;
     });
   });

@@ -1,6 +1,7 @@
 // Replicas compact independently, but a repair or a new replica combines their logs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runSteps } from '../../src/base/steps.ts';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { readAll } from '../../src/log/testing/log-harness.ts';
@@ -8,7 +9,7 @@ import { BatchField } from '../../src/records/batch.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
-async function start() {
+async function start(configs = {}) {
   const cluster = await VirtualBrokers.start({
     'log.cleaner.backoff.ms': '100',
     'transaction.state.log.num.partitions': '1',
@@ -18,6 +19,7 @@ async function start() {
     'delete.retention.ms': '500',
     'segment.ms': '200',
     'min.cleanable.dirty.ratio': '0.001',
+    ...configs,
   });
   const plain = cluster.producer();
   const send = (key: string, value: string | null, producer = plain) =>
@@ -118,7 +120,7 @@ for (const outcome of ['abort', 'commit'] as const)
   });
 
 test('a replica that is in sync but does not respond keeps the others from removing a tombstone', async () => {
-  const { cluster, send, compact, offsetsOn } = await start();
+  const { cluster, send, compact, logOf, offsetsOn } = await start();
   // Both still reach the leader.
   cluster.internet.block('n2', 'n3');
   cluster.internet.block('n3', 'n2');
@@ -126,8 +128,55 @@ test('a replica that is in sync but does not respond keeps the others from remov
   await send('deleted', null);
   for (let i = 0; i < 5; i++) await compact();
   assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [1], [1]]);
+  for (let i = 0; i < 3; i++) {
+    await compact();
+    assert.equal(logOf(2).offsets.cleaned, logOf(1).offsets.cleaned, 'the cleaner waits for the replica');
+  }
   cluster.internet.heal();
   for (let i = 0; i < 5; i++) await compact();
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+});
+
+test('a replica that always compacts further than the others still removes markers', async () => {
+  const { cluster, send, setCleaner, logOf, offsetsOn } = await start({ 'segment.ms': '3600000' });
+  const producer = cluster.producer({ transactionalId: 'a' });
+  const commit = async (): Promise<void> => {
+    await cluster.wait(producer.begin());
+    await send('key', 'value', producer);
+    await cluster.wait(producer.commit());
+    await cluster.runFor(1000);
+  };
+  const roll = (id: number): void => runSteps(cluster.clock, logOf(id).sealActive(), assert.ifError);
+  for (let i = 0; i < 8; i++) {
+    await commit();
+    for (const id of [1, 2]) await setCleaner(id, 'paused');
+    for (const id of [1, 2]) roll(id);
+    await commit();
+    roll(3);
+    await cluster.runFor(1000);
+    for (const id of [1, 2]) await setCleaner(id, 'running');
+  }
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+});
+
+test('a replica that has lost its segments compacts the records that it fetches again', async () => {
+  expectErrors('replica.corrupt', 'log.records_missing_at_end');
+  const { cluster, send, compact, setCleaner, logOf, offsetsOn } = await start();
+  await setCleaner(1, 'paused');
+  await send('deleted', 'value');
+  await send('deleted', null);
+  await compact();
+  await setCleaner(3, 'paused');
+  const { path } = logOf(3);
+  await cluster.stopNode(3);
+  for (const { name } of cluster.disk(3).list(path))
+    if (/\.(log|index|timeindex)$/.test(name)) cluster.disk(3).remove(`${path}/${name}`);
+  await cluster.startNode(3);
+  await cluster.waitUntil('the replica is in sync', () => cluster.partition('t').isr.length === 3);
+  await compact();
+  assert.deepEqual(offsetsOn(3), [0, 1]);
+  for (const id of [1, 3]) await setCleaner(id, 'running');
+  await compact();
   assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
 });
 

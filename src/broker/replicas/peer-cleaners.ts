@@ -19,9 +19,11 @@ export interface PeerCleanersOptions {
 
 type Replica = Pick<PartitionLog, 'topicId' | 'partition'>;
 
-/** Asks the other replicas of a partition how far they are compacted (ADR 24). */
+/** Asks the other replicas of a partition how far they are compacted (ADR 74). */
 export class PeerCleaners {
   readonly #options: PeerCleanersOptions;
+  /** The brokers whose last request failed, and whether another is in flight. No pass waits for them. */
+  readonly #silent = new Map<number, boolean>();
 
   constructor(options: PeerCleanersOptions) {
     this.#options = options;
@@ -39,18 +41,31 @@ export class PeerCleaners {
     if (peerIds.length === 0) return done(Infinity);
     const offsets: number[] = [];
     for (const id of peerIds)
-      this.#request(id, replica, (offset) => {
+      this.#ask(id, replica, (offset) => {
         if (offsets.push(offset) === peerIds.length) done(Math.min(...offsets));
       });
+  }
+
+  #ask(peerId: number, replica: Replica, done: (offset: number) => void): void {
+    const isProbing = this.#silent.get(peerId);
+    if (isProbing === undefined) return this.#request(peerId, replica, done);
+    this.#silent.set(peerId, true);
+    if (!isProbing) this.#request(peerId, replica, () => {});
+    return done(0);
   }
 
   #request(peerId: number, { topicId, partition }: Replica, done: (offset: number) => void): void {
     const { brokerId, addressOf, connections } = this.#options;
     const address = addressOf(peerId);
-    if (address === null) return done(0);
+    const fail = (): void => {
+      this.#silent.set(peerId, false);
+      done(0);
+    };
+    if (address === null) return fail();
     const request = { replicaId: brokerId, topics: [], cleanedTopicId: topicId, cleanedPartition: partition };
     return connections.send(address, OFFSET_FOR_LEADER_EPOCH, request, REQUEST_OPTIONS, (outcome) => {
-      if (outcome instanceof ClientError) return done(0);
+      if (outcome instanceof ClientError) return fail();
+      this.#silent.delete(peerId);
       return done(outcome.cleanedOffset === NO_CLEANED_OFFSET ? Infinity : outcome.cleanedOffset);
     });
   }

@@ -20,6 +20,7 @@ import type { IoThrottle } from './io-throttle.ts';
 import { type BatchRun, JobRunner } from './job-runner.ts';
 import { convertLegacy } from './legacy-batches.ts';
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts';
+import { advanceRemovalLimits, KEEP_ALL, type RemovalLimits } from './removal-limits.ts';
 import { canShareOutput, groupSegments } from './segment-groups.ts';
 import { swapSegments } from './segment-swap.ts';
 
@@ -74,7 +75,7 @@ export class CleaningPass {
   /** The segments that the current output replaces. */
   #sources: readonly Segment[] = [];
   /** Null until the pass has reached an expired batch. */
-  #peerCleanedOffset: number | null = null;
+  #limits: RemovalLimits | null = null;
 
   constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
     const { disk, clock, random, compute } = core.resources.environment;
@@ -200,7 +201,7 @@ export class CleaningPass {
     const decisions: number[] = [];
     const view = this.#view.moveTo(batches, 0);
     for (; view.start < batches.length; view.start += view.sizeBytes) {
-      if (this.#peerCleanedOffset === null && this.#isPastHorizon()) yield* this.#askPeers();
+      if (this.#limits === null && this.#isPastHorizon()) this.#limits = yield* this.#findRemovalLimits();
       decisions.push(decide(isConverted));
       this.#advanceOffset();
     }
@@ -390,29 +391,24 @@ export class CleaningPass {
     return (deleteHorizonOf(this.#view) ?? Infinity) <= this.#nowMs;
   }
 
-  /**
-   * Whether another replica may still have the records that the current batch deletes, aborts or commits. A
-   * log that takes those from one replica and the gap from this one would serve them for good.
-   */
   #isNeededByReplicas(): boolean {
-    const { resources, topic, partition } = this.#core;
-    if (!resources.isFullyReplicated(topic, partition)) return true;
-    const { isControl, endOffset } = this.#view;
-    const { firstDirtyOffset } = this.#range;
-    const peerOffset = this.#peerCleanedOffset ?? 0;
-    if (!isControl) return peerOffset < endOffset;
-    // Any record that an earlier pass mapped may have superseded the committed ones. A dirty marker has its
-    // horizon from the replica that it was copied from, so it is unknown how far that pass reached.
-    return peerOffset < (endOffset <= firstDirtyOffset ? firstDirtyOffset : Infinity);
+    const view = this.#view;
+    const { endOffset, markerHorizonMs } = this.#limits ?? KEEP_ALL;
+    if (view.endOffset > endOffset || !this.#isFullyReplicated()) return true;
+    return view.isControl && (deleteHorizonOf(view) ?? Infinity) > markerHorizonMs;
   }
 
-  *#askPeers(): Steps<void> {
+  #isFullyReplicated(): boolean {
     const { resources, topic, partition } = this.#core;
-    const ask = this.#context.lowestPeerCleanedOffset;
-    if (ask === undefined) this.#peerCleanedOffset = Infinity;
-    else
-      this.#peerCleanedOffset = resources.isFullyReplicated(topic, partition) ? yield* awaitResult(ask) : 0;
+    return resources.isFullyReplicated(topic, partition);
+  }
+
+  *#findRemovalLimits(): Steps<RemovalLimits> {
+    const askPeers = this.#context.lowestPeerCleanedOffset;
+    if (!this.#isFullyReplicated()) return KEEP_ALL;
+    const peerOffset = askPeers === undefined ? Infinity : yield* awaitResult(askPeers);
     this.#checkNotAborted();
+    return advanceRemovalLimits(this.#core, peerOffset, this.#nowMs);
   }
 
   /** @throws CleaningAbortedError if the pass was stopped or the log has changed since it started */

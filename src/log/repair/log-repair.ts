@@ -18,6 +18,7 @@ import { rebuildProducerState } from './producer-rebuild.ts';
 import { resolveUndecidedTransactions, restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   addBatch,
+  addLeaderBatch,
   findLocalBatch,
   newRewrite,
   type Rewrite,
@@ -455,7 +456,7 @@ export class LogRepair {
     let isRangeReplaced = false;
     let isCorrupt = false;
     for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length; ) {
-      const { sizeBytes, magic } = view.moveTo(records, position);
+      const { sizeBytes } = view.moveTo(records, position);
       const isFullBatch = position + sizeBytes <= records.length;
       // A partial batch is legal only after a complete one.
       if (!isFullBatch && position > 0) break;
@@ -476,14 +477,8 @@ export class LogRepair {
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
-        addBatch(rewrite, records, position, sizeBytes);
+        addLeaderBatch(this.#core, rewrite, view);
         this.replacedBatches++;
-        rewrite.replacedBytes += sizeBytes;
-        // Recovery cannot see an epoch that starts in a gap.
-        const fillsGap = magic === CURRENT_MAGIC && rewrite.position === rewrite.source.sizeBytes;
-        if (fillsGap && this.#core.epochs.restore(view.partitionLeaderEpoch, baseOffset))
-          this.#core.resetHeaderEvidence();
-        rewrite.hasNewMarkers ||= magic === CURRENT_MAGIC && view.isControl;
         isRangeReplaced = endOffset >= resumeOffset;
       }
       position += sizeBytes;
@@ -533,6 +528,8 @@ export class LogRepair {
   *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
     const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
+    // The cleaner drops an abort's index entry with its records, and only the final rebuild restores it.
+    if (rewrite.restoredTransactions !== null) this.#core.gaps.addUndecided(...rewrite.restoredTransactions);
     this.#core.gaps.keepUndecided();
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],

@@ -1,12 +1,13 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
-import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
 import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
+import type { OffsetRange } from '../segment/gap-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { ResumePoint } from './valid-batches.ts';
@@ -31,6 +32,8 @@ export interface Rewrite {
   sparseEndOffset: number;
   /** Whether the leader has supplied a transaction marker. */
   hasNewMarkers: boolean;
+  /** The first and last offset of the leader's transactional records that may be new to this log. */
+  restoredTransactions: OffsetRange | null;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resumePoint: ResumePoint | null;
 }
@@ -48,6 +51,7 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     replacedBytes: 0,
     sparseEndOffset: 0,
     hasNewMarkers: false,
+    restoredTransactions: null,
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
 }
@@ -106,6 +110,24 @@ export class SegmentOverflowError extends Error {
   constructor(path: string) {
     super(`${path} would exceed 2 GiB; stop the broker and remove this replica's partition directory`);
   }
+}
+
+/**
+ * Like `addBatch`, for the leader's batch at `view`.
+ * @throws SegmentOverflowError
+ */
+export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView): void {
+  const { buffer, start, sizeBytes } = view;
+  addBatch(rewrite, buffer, start, sizeBytes);
+  rewrite.replacedBytes += sizeBytes;
+  if (view.magic !== CURRENT_MAGIC) return;
+  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
+  // Recovery cannot see an epoch that starts in a gap.
+  const fillsGap = rewrite.position === rewrite.source.sizeBytes;
+  if (fillsGap && core.epochs.restore(partitionLeaderEpoch, baseOffset)) core.resetHeaderEvidence();
+  if (isControl) rewrite.hasNewMarkers = true;
+  else if (isTransactional && core.gaps.mayBeSparse(baseOffset))
+    rewrite.restoredTransactions = [rewrite.restoredTransactions?.[0] ?? baseOffset, lastOffset];
 }
 
 /** @throws SegmentOverflowError */

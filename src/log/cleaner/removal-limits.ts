@@ -1,0 +1,32 @@
+/** Decides which expired tombstones and markers the other replicas no longer need (ADR 74). */
+import type { LogCore } from '../log-core.ts';
+
+export interface RemovalLimits {
+  /** Tombstones and markers from this offset on are kept. */
+  readonly endOffset: number;
+  /** Markers with a later delete horizon are kept too. */
+  readonly markerHorizonMs: number;
+}
+
+export const KEEP_ALL: RemovalLimits = { endOffset: 0, markerHorizonMs: -Infinity };
+
+/**
+ * A commit marker is obsolete once later records have superseded those of its transaction, so the other
+ * replicas must have compacted as far as this one. The replica that runs ahead would wait forever for that.
+ * It therefore also removes the markers that had expired at an earlier pass, once the others have reached the
+ * log end offset of that time.
+ * @param peerOffset the lowest first dirty offset of the other replicas, which must all be in sync
+ */
+export function advanceRemovalLimits(core: LogCore, peerOffset: number, nowMs: number): RemovalLimits {
+  const { offsets, gaps, pendingRemoval } = core;
+  const isPendingDue = pendingRemoval !== null && peerOffset >= pendingRemoval.endOffset;
+  if (pendingRemoval === null || isPendingDue)
+    core.pendingRemoval = { endOffset: offsets.end, markerHorizonMs: nowMs };
+  // The gaps also reflect the passes before a repair, and those of the replica that this log was copied from.
+  if (peerOffset >= offsets.firstDirty && !gaps.mayBeSparse(peerOffset))
+    return { endOffset: peerOffset, markerHorizonMs: nowMs };
+  return {
+    endOffset: peerOffset,
+    markerHorizonMs: isPendingDue ? pendingRemoval.markerHorizonMs : -Infinity,
+  };
+}
