@@ -68,6 +68,13 @@ function forEachStep(attempt: (steps: number) => boolean): void {
   assert.ok(steps > 10, 'the operation has too few steps to interrupt');
 }
 
+/** A batch of producer 1 that only the leader has. */
+function transactionalBatch({ harness }: ScriptedFollower, offset: number): Buffer {
+  const batch = harness.batch(1, { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
+  assignOffsetAndEpoch(batch, 0, offset, 0);
+  return batch;
+}
+
 function failDisk({ harness }: ScriptedFollower, fault: Parameters<typeof harness.disk.faults.add>[0]): void {
   expectErrors(/EIO|ENOSPC/);
   const heal = harness.disk.faults.add(fault);
@@ -244,13 +251,7 @@ for (const name of ['a crash', 'a power loss', 'an election'])
       // Only the leader has the record at offset 2, so the abort has no index entry here.
       follower.run(0, 1, 3, 'roll').replicate(4, follower.marker('ABORT')).run('roll', 5, 'restart');
       follower.corrupt(1, BatchField.crc, 0xee);
-      const aborted = harness.batch(1, {
-        producerId: 1,
-        producerEpoch: 0,
-        baseSequence: 0,
-        transactional: true,
-      });
-      assignOffsetAndEpoch(aborted, 0, 2, 0);
+      const aborted = transactionalBatch(follower, 2);
       const records = Buffer.concat([batches.get(1) ?? assert.fail(), aborted]);
       const repair = new FollowerRepair(harness.log(), newTask());
       repair.divergingOffset = 6;
@@ -263,6 +264,30 @@ for (const name of ['a crash', 'a power loss', 'an election'])
       else assert.notEqual(outcome, 0, `step ${steps}`);
       return isDone;
     });
+  });
+
+for (const [type, abortCount] of [
+  ['ABORT', 1],
+  ['COMMIT', 0],
+] as const)
+  test(`restored records keep their ${type} next to a batch that no replica has`, () => {
+    const follower = new ScriptedFollower(1, DISK);
+    const { harness, batches } = follower;
+    follower.run(0, 1, 2, 4).replicate(5, follower.marker(type)).run('roll', 6, 'restart');
+    follower.corrupt(0, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
+    const restored = transactionalBatch(follower, 3);
+    const records = Buffer.concat([batches.get(2) ?? assert.fail(), restored]);
+    const task = newTask();
+    task.unrecoverableRanges.set(0, 1);
+    const repair = new FollowerRepair(harness.log(), task);
+    repair.divergingOffset = 7;
+    runStep(follower, (done) => repair.advance(done));
+    runStep(follower, (done) => repair.processResponse({ records }, done));
+    assert.ok(repair.isDone);
+    for (const steps of [[], ['restart']] as const) {
+      const { batch, aborted } = follower.run(...steps).fetch(3) ?? assert.fail();
+      assert.deepEqual([batch, aborted?.length], [restored, abortCount]);
+    }
   });
 
 test('a truncation forgets the unrecoverable ranges that it removes', () => {

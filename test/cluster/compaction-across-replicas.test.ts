@@ -63,7 +63,17 @@ async function start(configs = {}) {
     await cluster.startNode(id);
     await cluster.waitUntil('a full ISR', () => cluster.partition('t').isr.length === 3);
   };
-  return { cluster, send, compact, setCleaner, logOf, offsetsOn, corruptAndRepair };
+  /** Restarts the broker without its segments, and waits until it has fetched them again. */
+  const loseSegments = async (id: number): Promise<void> => {
+    expectErrors('replica.corrupt', 'log.records_missing_at_end');
+    const { path } = logOf(id);
+    await cluster.stopNode(id);
+    for (const { name } of cluster.disk(id).list(path))
+      if (/\.(log|index|timeindex)$/.test(name)) cluster.disk(id).remove(`${path}/${name}`);
+    await cluster.startNode(id);
+    await cluster.waitUntil('a full ISR', () => cluster.partition('t').isr.length === 3);
+  };
+  return { cluster, send, compact, setCleaner, logOf, offsetsOn, corruptAndRepair, loseSegments };
 }
 
 test('a tombstone is kept while a replica is down, and is removed once all replicas have it', async () => {
@@ -159,20 +169,39 @@ test('a replica that always compacts further than the others still removes marke
   assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
 });
 
+test('a new copy keeps a commit marker while another replica has the superseded record', async () => {
+  const { cluster, send, setCleaner, offsetsOn, loseSegments } = await start();
+  let keyCount = 0;
+  /** Leaves no gap that would show the new copy how far the leader has compacted. */
+  const compact = async (): Promise<void> => {
+    for (let i = 0; i < 6; i++) {
+      await send(`unique-${keyCount++}`, 'value');
+      await cluster.runFor(300);
+    }
+  };
+  const producer = cluster.producer({ transactionalId: 'a' });
+  await cluster.wait(producer.begin());
+  await send('key', 'old', producer);
+  await cluster.wait(producer.commit());
+  await compact();
+  await setCleaner(3, 'paused');
+  await send('key', 'new');
+  await compact();
+  await setCleaner(2, 'paused');
+  await loseSegments(2);
+  await setCleaner(2, 'running');
+  await compact();
+  assert.deepEqual([1, 2, 3].map(offsetsOn), [[1], [1], [0, 1]]);
+});
+
 test('a replica that has lost its segments compacts the records that it fetches again', async () => {
-  expectErrors('replica.corrupt', 'log.records_missing_at_end');
-  const { cluster, send, compact, setCleaner, logOf, offsetsOn } = await start();
+  const { send, compact, setCleaner, offsetsOn, loseSegments } = await start();
   await setCleaner(1, 'paused');
   await send('deleted', 'value');
   await send('deleted', null);
   await compact();
   await setCleaner(3, 'paused');
-  const { path } = logOf(3);
-  await cluster.stopNode(3);
-  for (const { name } of cluster.disk(3).list(path))
-    if (/\.(log|index|timeindex)$/.test(name)) cluster.disk(3).remove(`${path}/${name}`);
-  await cluster.startNode(3);
-  await cluster.waitUntil('the replica is in sync', () => cluster.partition('t').isr.length === 3);
+  await loseSegments(3);
   await compact();
   assert.deepEqual(offsetsOn(3), [0, 1]);
   for (const id of [1, 3]) await setCleaner(id, 'running');

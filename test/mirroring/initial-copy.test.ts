@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import type { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { cutOver, status, verify } from './cli/virtual-cli.ts';
-import { consume, leaderLog, MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
+import { compactAlone, consume, leaderLog, MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
 import { codesOf, setConfig } from './sync/sync-helpers.ts';
 
 const THROTTLED = { 'throttle.bytes.per.second': '1024' };
@@ -115,6 +115,7 @@ test('a copy that was last in sync while the topic was empty stops at a leader c
   await produce(source, large('abcdefgh'));
   await source.wait(source.producer().send({ ...T0, key: 'a', value: null }));
   await expireTombstones(source);
+  await compactAlone(source, 2);
   await mirror.resume();
   await source.runFor(3000);
   await source.stopNode(1);
@@ -251,6 +252,7 @@ test('a tombstone that expires sooner than the mirror can know leaves a warning,
   await setConfig(source, 't', 'delete.retention.ms', '25000');
   await source.wait(source.producer().send({ ...T0, key: 'deleted', value: null }));
   await expireTombstones(source);
+  await compactAlone(source, 1);
   await setConfig(source, 't', 'delete.retention.ms', String(DAY_MS));
   await mirror.resume();
   await source.runFor(30_000);

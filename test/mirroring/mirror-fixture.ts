@@ -158,3 +158,8 @@ export class MirrorFixture {
     return mirror;
   }
 }
+
+/** Removes the expired tombstones of one replica without waiting for the others, as Apache Kafka does. */
+export function compactAlone(cluster: VirtualBrokers, brokerId: number): Promise<void> {
+  return cluster.wait(cluster.broker(brokerId).maintenance.compact('t'));
+}

@@ -3,7 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { alterReassignments } from '../../src/client/admin/reassignments.ts';
-import { consume, leaderLog, type MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
+import {
+  compactAlone,
+  consume,
+  leaderLog,
+  type MirrorFixture,
+  produce,
+  startPair,
+  T0,
+} from './mirror-fixture.ts';
 import { setConfig } from './sync/sync-helpers.ts';
 
 const large = (keys: string) => keys.split('').map((key) => key.repeat(1000));
@@ -94,6 +102,7 @@ async function copyFromUncleanedReplica({ clockSkewMs = 0, retentionMs = 25_000 
     await produce(source, large(keys));
     await source.runFor(keys === 'ij' ? 28_000 : 3000);
   }
+  await compactAlone(source, 2);
   await setConfig(source, 't', 'delete.retention.ms', String(retentionMs));
   await mirror.create({ 'throttle.bytes.per.second': '1024' });
   await source.runFor(3000);

@@ -395,7 +395,10 @@ export class CleaningPass {
     const view = this.#view;
     const { endOffset, markerHorizonMs } = this.#limits ?? KEEP_ALL;
     if (view.endOffset > endOffset || !this.#isFullyReplicated()) return true;
-    return view.isControl && (deleteHorizonOf(view) ?? Infinity) > markerHorizonMs;
+    if (!view.isControl || endOffset === Infinity) return false;
+    // A dirty marker has its horizon from another replica, and it is unknown how far that one had compacted.
+    if (view.endOffset > this.#range.firstDirtyOffset) return true;
+    return (deleteHorizonOf(view) ?? Infinity) > markerHorizonMs;
   }
 
   #isFullyReplicated(): boolean {

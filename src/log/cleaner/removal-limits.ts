@@ -22,7 +22,7 @@ export function advanceRemovalLimits(core: LogCore, peerOffset: number, nowMs: n
   const isPendingDue = pendingRemoval !== null && peerOffset >= pendingRemoval.endOffset;
   if (pendingRemoval === null || isPendingDue)
     core.pendingRemoval = { endOffset: offsets.end, markerHorizonMs: nowMs };
-  // The gaps also reflect the passes before a repair, and those of the replica that this log was copied from.
+  // A repair lowers the first dirty offset, but the gaps still show how far earlier passes reached.
   if (peerOffset >= offsets.firstDirty && !gaps.mayBeSparse(peerOffset))
     return { endOffset: peerOffset, markerHorizonMs: nowMs };
   return {

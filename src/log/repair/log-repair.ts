@@ -355,9 +355,8 @@ export class LogRepair {
     const { source, endOffset } = rewrite;
     let endsWithLegacyEntry = false;
     const copyBatch = (sizeBytes: number): void => {
-      const { buffer, start, magic } = this.#view;
-      endsWithLegacyEntry = magic !== CURRENT_MAGIC;
-      addBatch(rewrite, buffer, start, sizeBytes);
+      endsWithLegacyEntry = this.#view.magic !== CURRENT_MAGIC;
+      addBatch(rewrite, this.#view);
       rewrite.position += sizeBytes;
     };
     const write = (): Steps<void> => this.#write(rewrite);
@@ -515,7 +514,7 @@ export class LogRepair {
     yield* restoreAbortedTransactions(
       this.#core,
       { source, output: output.segment },
-      rewrite.hasNewMarkers,
+      rewrite.mayLackAborts,
       () => this.#checkNotAborted(),
     );
     yield* output.finish();
@@ -528,8 +527,8 @@ export class LogRepair {
   *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
     const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
-    // The cleaner drops an abort's index entry with its records, and only the final rebuild restores it.
-    if (rewrite.restoredTransactions !== null) this.#core.gaps.addUndecided(...rewrite.restoredTransactions);
+    // Only the final rebuild restores an abort's index entry in a later segment.
+    for (const range of rewrite.restoredTransactions.values()) this.#core.gaps.addUndecided(...range);
     this.#core.gaps.keepUndecided();
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],

@@ -8,15 +8,15 @@ import type { Segment } from '../segment/segment.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 
 /**
- * Fills the transaction index of `output`, the repaired copy of `source`. The entries for markers that came
- * from the leader may have been lost with them, so they are derived again. Existing entries take precedence.
+ * Fills the transaction index of `output`, the repaired copy of `source`. Existing entries take precedence.
+ * @param mayLackAborts see `Rewrite`. If set, the entries are derived again.
  * @param check throws if the log has changed
  * @throws DiskError
  */
 export function* restoreAbortedTransactions(
   core: LogCore,
   { source, output }: { readonly source: Segment; readonly output: Segment },
-  hasNewMarkers: boolean,
+  mayLackAborts: boolean,
   check: () => void,
 ): Steps<void> {
   let copied = 0;
@@ -24,7 +24,7 @@ export function* restoreAbortedTransactions(
     while (copied < source.txnIndex.count && source.txnIndex.at(copied).lastOffset <= offset)
       output.addAborted(source.txnIndex.at(copied++));
   };
-  if (hasNewMarkers) {
+  if (mayLackAborts) {
     const { snapshots, segments, resources, compute } = core;
     const replay = replayAbortedTransactions(
       { snapshots, scanner: newScanner(), compute, nowMs: resources.environment.clock.wallMs() },
@@ -58,11 +58,10 @@ export function* resolveUndecidedTransactions(
   const { gaps, segments, offsets } = core;
   const first = segments.floor(Math.max(offset, offsets.localStart));
   const corrupt = new Set([...unrecoverableRanges.keys()].map((start) => segments.floor(start)));
+  const { keepsUndecided } = gaps;
   gaps.dropUndecided((lostOffset) => {
     const index = segments.floor(lostOffset);
     return index >= first && !corrupt.has(index);
   });
-  if (!gaps.keepsUndecided) return;
-  gaps.releaseUndecided();
-  yield* completeDisk((done) => core.saveGaps(done));
+  if (keepsUndecided) yield* completeDisk((done) => core.saveGaps(done));
 }

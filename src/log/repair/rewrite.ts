@@ -30,10 +30,13 @@ export interface Rewrite {
   replacedBytes: number;
   /** The end of the last gap that the leader has confirmed, or 0. */
   sparseEndOffset: number;
-  /** Whether the leader has supplied a transaction marker. */
-  hasNewMarkers: boolean;
-  /** The first and last offset of the leader's transactional records that may be new to this log. */
-  restoredTransactions: OffsetRange | null;
+  /**
+   * Whether the transaction index may lack an entry for the leader's batches. It may have been lost with its
+   * marker, or dropped by the cleaner with its records.
+   */
+  mayLackAborts: boolean;
+  /** By producer, the inclusive range of restored records whose marker the output does not have yet. */
+  readonly restoredTransactions: Map<number, OffsetRange>;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resumePoint: ResumePoint | null;
 }
@@ -50,8 +53,8 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     corruptOffset: source.baseOffset,
     replacedBytes: 0,
     sparseEndOffset: 0,
-    hasNewMarkers: false,
-    restoredTransactions: null,
+    mayLackAborts: false,
+    restoredTransactions: new Map(),
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
 }
@@ -117,24 +120,27 @@ export class SegmentOverflowError extends Error {
  * @throws SegmentOverflowError
  */
 export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView): void {
-  const { buffer, start, sizeBytes } = view;
-  addBatch(rewrite, buffer, start, sizeBytes);
-  rewrite.replacedBytes += sizeBytes;
+  addBatch(rewrite, view);
+  rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
-  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
+  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch, producerId } = view;
   // Recovery cannot see an epoch that starts in a gap.
   const fillsGap = rewrite.position === rewrite.source.sizeBytes;
   if (fillsGap && core.epochs.restore(partitionLeaderEpoch, baseOffset)) core.resetHeaderEvidence();
-  if (isControl) rewrite.hasNewMarkers = true;
-  else if (isTransactional && core.gaps.mayBeSparse(baseOffset))
-    rewrite.restoredTransactions = [rewrite.restoredTransactions?.[0] ?? baseOffset, lastOffset];
+  const mayBeRestored = isTransactional && !isControl && core.gaps.mayBeSparse(baseOffset);
+  rewrite.mayLackAborts ||= isControl || mayBeRestored;
+  if (!mayBeRestored) return;
+  const [firstOffset = baseOffset] = rewrite.restoredTransactions.get(producerId) ?? [];
+  rewrite.restoredTransactions.set(producerId, [firstOffset, lastOffset]);
 }
 
 /** @throws SegmentOverflowError */
-export function addBatch(rewrite: Rewrite, buffer: Buffer, start: number, sizeBytes: number): void {
+export function addBatch(rewrite: Rewrite, view: BatchView): void {
+  const { buffer, start, sizeBytes } = view;
   const { source, output } = rewrite;
   if (output.segment.sizeBytes + sizeBytes > MAX_INDEX_VALUE)
     throw new SegmentOverflowError(source.file.path);
   output.addBatch(buffer, start, sizeBytes);
   rewrite.nextOffset = output.endOffset;
+  if (view.magic === CURRENT_MAGIC && view.isControl) rewrite.restoredTransactions.delete(view.producerId);
 }

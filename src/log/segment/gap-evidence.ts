@@ -263,17 +263,12 @@ export class GapEvidence {
   }
 
   /**
-   * Makes the undecided transactions survive a restart until `releaseUndecided`. Loading would otherwise drop
+   * Makes the undecided transactions survive a restart until none is left. Loading would otherwise drop
    * those whose loss a repair has filled, although the transaction index may still be wrong.
    */
   keepUndecided(): void {
     if (this.#undecided.length === 0) return;
     this.#keepsUndecided = true;
-    this.isDirty = true;
-  }
-
-  releaseUndecided(): void {
-    this.#keepsUndecided = false;
     this.isDirty = true;
   }
 
@@ -294,7 +289,10 @@ export class GapEvidence {
   }
 
   dropUndecided(isResolved: (lostOffset: number) => boolean): void {
-    if (this.#undecided.length > 0) this.#undecided = this.#undecided.filter(([, end]) => !isResolved(end));
+    if (!this.#undecided.some(([, end]) => isResolved(end))) return;
+    this.#undecided = this.#undecided.filter(([, end]) => !isResolved(end));
+    this.isDirty ||= this.#keepsUndecided;
+    this.#keepsUndecided &&= this.#undecided.length > 0;
   }
 
   /** The first offset from `offset` on whose transaction has an unknown outcome, or Infinity. */
