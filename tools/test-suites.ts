@@ -50,6 +50,8 @@ const SYSTEM_FULL_ONLY = [
   'test/cluster/{offset-commits,quorum,rack-aware-consumer,snapshot-catch-up,transaction-failover,voters}.test.ts',
   'test/cli/scenarios/{leader-elections,quorum-changes}.test.ts',
   'test/embedded/cluster.test.ts',
+  // Random histories, whose known failures are in compaction-across-replicas.test.ts.
+  'test/cluster/compacted-repair-fuzz.test.ts',
   // test/released/commands.test.ts also runs these commands, with every released option.
   'test/cli/{configs,group-types,groups,schemas,topics}.test.ts',
   'test/cli/scenarios/reassignments.test.ts',

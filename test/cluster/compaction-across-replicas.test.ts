@@ -2,47 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '../../src/base/steps.ts';
-import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
-import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { BatchField } from '../../src/records/batch.ts';
-import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { startCompactedTopic } from './compacted-topic.ts';
 
 async function start(configs = {}) {
-  const cluster = await VirtualBrokers.start({
-    'log.cleaner.backoff.ms': '100',
-    'transaction.state.log.num.partitions': '1',
-  });
-  await cluster.createTopic('t', [[1, 2, 3]], {
-    'cleanup.policy': 'compact',
-    'delete.retention.ms': '500',
-    'segment.ms': '200',
-    'min.cleanable.dirty.ratio': '0.001',
-    ...configs,
-  });
-  const plain = cluster.producer();
-  const send = (key: string, value: string | null, producer = plain) =>
-    cluster.wait(producer.send({ topic: 't', partition: 0, key, value }));
-  const compact = async (): Promise<void> => {
-    for (let i = 0; i < 8; i++) {
-      await send('filler', 'value');
-      await cluster.runFor(300);
-    }
-  };
-  const setCleaner = async (id: number, state: 'running' | 'paused'): Promise<void> => {
-    const changes = [
-      {
-        name: 'log.cleaner.backoff.ms',
-        operation: ConfigOperation.SET,
-        value: state === 'paused' ? '3600000' : '100',
-      },
-    ];
-    const broker = { type: ConfigResourceType.BROKER, name: String(id) };
-    await cluster.wait(alterConfigs(cluster.admin, [broker], changes));
-    await cluster.runFor(1000);
-  };
-  const logOf = (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail();
+  const topic = await startCompactedTopic(configs);
+  const { cluster, logOf, waitForFullIsr } = topic;
   /** Returns which of offsets 0 (the record) and 1 (its tombstone or marker) the replica still has. */
   const offsetsOn = (id: number): number[] =>
     readAll(logOf(id))
@@ -61,7 +28,7 @@ async function start(configs = {}) {
     assert.deepEqual(offsetsOn(id), [0, 1]);
     cluster.node(id).kill('process');
     await cluster.startNode(id);
-    await cluster.waitUntil('a full ISR', () => cluster.partition('t').isr.length === 3);
+    await waitForFullIsr();
   };
   /** Restarts the broker without its segments, and waits until it has fetched them again. */
   const loseSegments = async (id: number): Promise<void> => {
@@ -71,9 +38,9 @@ async function start(configs = {}) {
     for (const { name } of cluster.disk(id).list(path))
       if (/\.(log|index|timeindex)$/.test(name)) cluster.disk(id).remove(`${path}/${name}`);
     await cluster.startNode(id);
-    await cluster.waitUntil('a full ISR', () => cluster.partition('t').isr.length === 3);
+    await waitForFullIsr();
   };
-  return { cluster, send, compact, setCleaner, logOf, offsetsOn, corruptAndRepair, loseSegments };
+  return { ...topic, offsetsOn, corruptAndRepair, loseSegments };
 }
 
 test('a tombstone is kept while a replica is down, and is removed once all replicas have it', async () => {
