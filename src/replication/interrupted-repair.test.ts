@@ -68,11 +68,25 @@ function forEachStep(attempt: (steps: number) => boolean): void {
   assert.ok(steps > 10, 'the operation has too few steps to interrupt');
 }
 
-/** A batch of producer 1 that only the leader has. */
 function transactionalBatch({ harness }: ScriptedFollower, offset: number): Buffer {
   const batch = harness.batch(1, { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
   assignOffsetAndEpoch(batch, 0, offset, 0);
   return batch;
+}
+
+/** A task whose batch at `offset` is corrupt on the leader too. */
+const taskWithout = (offset: number): RepairTask => ({
+  ...newTask(),
+  unrecoverableRanges: new Map([[offset, offset + 1]]),
+});
+
+function repairOneRange(follower: ScriptedFollower, task: RepairTask, batches: Buffer[]): void {
+  const log = follower.harness.log();
+  const repair = new FollowerRepair(log, task);
+  repair.divergingOffset = log.logEndOffset;
+  runStep(follower, (done) => repair.advance(done));
+  runStep(follower, (done) => repair.processResponse({ records: Buffer.concat(batches) }, done));
+  assert.ok(repair.isDone);
 }
 
 function failDisk({ harness }: ScriptedFollower, fault: Parameters<typeof harness.disk.faults.add>[0]): void {
@@ -266,29 +280,48 @@ for (const name of ['a crash', 'a power loss', 'an election'])
     });
   });
 
-for (const [type, abortCount] of [
-  ['ABORT', 1],
-  ['COMMIT', 0],
+for (const [name, corruptOffset] of [
+  ['the same', 0],
+  ['a later', 7],
 ] as const)
-  test(`restored records keep their ${type} next to a batch that no replica has`, () => {
+  test(`restored records stay undecided while ${name} segment has a batch that no replica has`, () => {
     const follower = new ScriptedFollower(1, DISK);
-    const { harness, batches } = follower;
-    follower.run(0, 1, 2, 4).replicate(5, follower.marker(type)).run('roll', 6, 'restart');
-    follower.corrupt(0, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
+    follower.run(0, 1, 2, 4, 'roll').replicate(5, follower.marker('ABORT')).run(6, 'roll', 7, 'roll', 8);
+    follower.harness.log().highWatermark = 9;
+    follower.run('restart');
+    follower.corrupt(corruptOffset, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
     const restored = transactionalBatch(follower, 3);
-    const records = Buffer.concat([batches.get(2) ?? assert.fail(), restored]);
-    const task = newTask();
-    task.unrecoverableRanges.set(0, 1);
-    const repair = new FollowerRepair(harness.log(), task);
-    repair.divergingOffset = 7;
-    runStep(follower, (done) => repair.advance(done));
-    runStep(follower, (done) => repair.processResponse({ records }, done));
-    assert.ok(repair.isDone);
-    for (const steps of [[], ['restart']] as const) {
-      const { batch, aborted } = follower.run(...steps).fetch(3) ?? assert.fail();
-      assert.deepEqual([batch, aborted?.length], [restored, abortCount]);
-    }
+    repairOneRange(follower, taskWithout(corruptOffset), [
+      follower.batches.get(2) ?? assert.fail(),
+      restored,
+    ]);
+    for (const steps of [[], ['restart']] as const)
+      assert.deepEqual(follower.run(...steps).fetch(3), { batch: restored, aborted: null });
+    const task = { ...newTask(), verifiedOffset: corruptOffset };
+    repairOneRange(follower, task, [follower.batches.get(corruptOffset) ?? assert.fail()]);
+    assert.equal(follower.fetch(3)?.aborted?.length, 1);
   });
+
+test('an abort that a repair derives past an unrecoverable batch does not abort a committed transaction', () => {
+  const follower = new ScriptedFollower(1, DISK);
+  // The cleaner has removed the aborted record at offset 2, and with it the index entry.
+  follower.replicate(0, transactionalBatch(follower, 0)).replicate(1, follower.marker('COMMIT'));
+  follower.replicate(3, follower.marker('ABORT')).run('roll', 4, 'restart');
+  follower.corrupt(1, BatchField.crc, 0xee).corrupt(3, BatchField.crc, 0xee);
+  repairOneRange(follower, taskWithout(1), [follower.batches.get(3) ?? assert.fail()]);
+  assert.equal(follower.fetch(0)?.aborted, null);
+  follower.run('restart').repair();
+  assert.deepEqual(follower.fetch(0)?.aborted, []);
+});
+
+test('a transactional batch that only replaces its corrupt copy is never undecided', () => {
+  const follower = new ScriptedFollower(1, DISK);
+  const batch = transactionalBatch(follower, 2);
+  follower.run(0, 1).replicate(2, batch).replicate(3, follower.marker('COMMIT')).run(5, 'roll', 6, 'restart');
+  follower.corrupt(0, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
+  repairOneRange(follower, taskWithout(0), [batch]);
+  assert.deepEqual(follower.fetch(2), { batch, aborted: [] });
+});
 
 test('a truncation forgets the unrecoverable ranges that it removes', () => {
   const follower = new ScriptedFollower().run(0, 1, 2, 3, 4, 5).corrupt(5, BatchField.crc, 0xee);

@@ -15,14 +15,18 @@ async function start(configs = {}) {
     readAll(logOf(id))
       .map(({ offset }) => offset)
       .filter((offset) => offset < 2);
-  /** Corrupts the replica's batch at offset 1, and crashes the broker as soon as it has repaired that. */
-  const corruptAndRepair = async (id: number): Promise<void> => {
+  /** Corrupts the replica's batch at offset 1. */
+  const corrupt = (id: number): void => {
     expectErrors('replica.corrupt', 'cleaner.uncleanable');
-    const log = logOf(id);
-    const { file } = log.segments.findLast(({ baseOffset }) => baseOffset <= 1) ?? assert.fail();
+    const { file } = logOf(id).segments.findLast(({ baseOffset }) => baseOffset <= 1) ?? assert.fail();
     const bytes = cluster.disk(id).readFile(file.path);
     const position = bytes.readBigInt64BE(0) === 1n ? 0 : 12 + bytes.readInt32BE(BatchField.batchLength);
     file.write(position + BatchField.crc, Buffer.alloc(4));
+  };
+  /** Crashes the broker as soon as it has replaced the batch. */
+  const corruptAndRepair = async (id: number): Promise<void> => {
+    const log = logOf(id);
+    corrupt(id);
     log.corruption.report(0, 'test');
     await cluster.waitUntil('the repair', () => log.corruption.repairCount > 0);
     assert.deepEqual(offsetsOn(id), [0, 1]);
@@ -40,7 +44,7 @@ async function start(configs = {}) {
     await cluster.startNode(id);
     await waitForFullIsr();
   };
-  return { ...topic, offsetsOn, corruptAndRepair, loseSegments };
+  return { ...topic, offsetsOn, corrupt, corruptAndRepair, loseSegments };
 }
 
 test('a tombstone is kept while a replica is down, and is removed once all replicas have it', async () => {
@@ -174,6 +178,20 @@ test('a replica that has lost its segments compacts the records that it fetches 
   for (const id of [1, 3]) await setCleaner(id, 'running');
   await compact();
   assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
+});
+
+test('the cleaner does not restart the repair of a batch that is corrupt on every replica', async () => {
+  expectErrors('replica.unrepairable');
+  const { cluster, send, compact, corrupt } = await start();
+  for (const key of ['a', 'b']) await send(key, 'value');
+  await compact();
+  for (const id of [1, 2, 3]) corrupt(id);
+  await compact();
+  await cluster.runFor(60_000);
+  const { leaderEpoch } = cluster.partition('t');
+  await compact();
+  await cluster.runFor(30_000);
+  assert.deepEqual([cluster.partition('t').leaderEpoch, cluster.partition('t').isr.length], [leaderEpoch, 3]);
 });
 
 test('compaction on demand does not wait for the other cleaners', async () => {

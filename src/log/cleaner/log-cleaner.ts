@@ -380,7 +380,8 @@ export class LogCleaner {
       logger.debug('Log compaction aborted', { event: 'cleaner.aborted', path: log.path, error });
     else if (error instanceof UncleanableLogError) {
       this.#markUncleanable(log, error);
-      log.corruption.report(log.localStartOffset, error.message);
+      // Another repair would only release the quarantine, and the next pass would fail again.
+      if (!log.corruption.hasUnrecoverableBatches) log.corruption.report(log.localStartOffset, error.message);
     } else if (error instanceof DiskError && isResourceExhausted(error))
       logger.warn('Log compaction postponed: out of disk space or file descriptors', {
         event: 'cleaner.out_of_resources',

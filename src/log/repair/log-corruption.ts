@@ -125,6 +125,12 @@ export class LogCorruption {
     return `${this.#core.location.path}/${CORRUPTION_MARKER_FILE}`;
   }
 
+  /** Whether a repair has left corrupt batches in place. */
+  get hasUnrecoverableBatches(): boolean {
+    const { unrecoverableRanges, offsets } = this.#core;
+    return [...(unrecoverableRanges?.values() ?? [])].some((end) => end > offsets.localStart);
+  }
+
   /** Reports a corrupt batch at or after `offset`, in the same segment. */
   report(offset: number, reason: string): void {
     this.#core.reportCorruption(offset, reason);

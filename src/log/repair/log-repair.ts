@@ -21,6 +21,7 @@ import {
   addLeaderBatch,
   findLocalBatch,
   newRewrite,
+  onRangeReplaced,
   type Rewrite,
   SegmentOverflowError,
   unconfirmedDigest,
@@ -246,8 +247,11 @@ export class LogRepair {
   }
 
   *#complete(): Steps<void> {
-    yield* rebuildProducerState(this.#core, this.#startOffset, () => this.#checkNotAborted());
-    yield* resolveUndecidedTransactions(this.#core, this.#startOffset, this.unrecoverableRanges);
+    const { gaps, offsets } = this.#core;
+    // An earlier repair may have left transactions undecided because of a batch that this one has replaced.
+    const offset = Math.min(this.#startOffset, gaps.firstUndecidedOffset(offsets.localStart));
+    const rebuiltOffset = yield* rebuildProducerState(this.#core, offset, () => this.#checkNotAborted());
+    yield* resolveUndecidedTransactions(this.#core, Math.max(rebuiltOffset, offsets.localStart));
     this.#isComplete = true;
   }
 
@@ -485,6 +489,7 @@ export class LogRepair {
     // Write before throwing, because the caller regains ownership of `records` when the step ends.
     yield* this.#write(rewrite);
     if (isCorrupt && rewrite.nextOffset === startOffset) throw new CorruptLeaderBatchError(startOffset);
+    if (isRangeReplaced) onRangeReplaced(rewrite);
     // The leader has confirmed any gap that is left at the end of the range.
     if (isRangeReplaced && resumeOffset === rewrite.endOffset)
       this.#core.gaps.allowTailGap(rewrite.nextOffset, resumeOffset);
@@ -514,7 +519,7 @@ export class LogRepair {
     yield* restoreAbortedTransactions(
       this.#core,
       { source, output: output.segment },
-      rewrite.mayLackAborts,
+      rewrite.hasNewMarkers,
       () => this.#checkNotAborted(),
     );
     yield* output.finish();
@@ -527,7 +532,7 @@ export class LogRepair {
   *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
     const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
-    // Only the final rebuild restores an abort's index entry in a later segment.
+    // The cleaner drops an abort's index entry with its records, and only the final rebuild restores it.
     for (const range of rewrite.restoredTransactions.values()) this.#core.gaps.addUndecided(...range);
     this.#core.gaps.keepUndecided();
     yield* swapSegments(this.#core, this.#core.deleter, {

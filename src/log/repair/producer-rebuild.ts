@@ -33,9 +33,10 @@ interface ReplayedSegment {
  * Replays the log from the last usable snapshot before `offset`. A segment that is still corrupt may lack
  * markers, so the state derived from it earlier is kept, and the replay resumes at the next usable snapshot.
  * @param check throws if the log has changed
+ * @returns the offset from which every segment was replayed, or Infinity if the last one was not
  * @throws DiskError, CleaningAbortedError
  */
-export function* rebuildProducerState(core: LogCore, offset: number, check: () => void): Steps<void> {
+export function* rebuildProducerState(core: LogCore, offset: number, check: () => void): Steps<number> {
   const { snapshots, offsets, resources, compute } = core;
   const { highWatermark, end } = offsets;
   const segments = [...core.segments.all()];
@@ -95,10 +96,13 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
     const segment = segments[first] as Segment;
     if ((yield* checked(segment, startingState(core, segment, source))) !== null) break;
   }
+  let rebuiltOffset = Infinity;
   for (let i = first; i < segments.length; i++) {
     const segment = segments[i] as Segment;
     yield* checked(segment, rebuildSegment(segment, segments[i + 1]));
+    rebuiltOffset = hasState ? Math.min(rebuiltOffset, segment.baseOffset) : Infinity;
   }
+  return rebuiltOffset;
 }
 
 /**

@@ -5,18 +5,17 @@ import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { replayAbortedTransactions } from '../recovery/transaction-index-recovery.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { UnrecoverableRanges } from './corruption-report.ts';
 
 /**
- * Fills the transaction index of `output`, the repaired copy of `source`. Existing entries take precedence.
- * @param mayLackAborts see `Rewrite`. If set, the entries are derived again.
+ * Fills the transaction index of `output`, the repaired copy of `source`. The entries for markers that came
+ * from the leader may have been lost with them, so they are derived again. Existing entries take precedence.
  * @param check throws if the log has changed
  * @throws DiskError
  */
 export function* restoreAbortedTransactions(
   core: LogCore,
   { source, output }: { readonly source: Segment; readonly output: Segment },
-  mayLackAborts: boolean,
+  hasNewMarkers: boolean,
   check: () => void,
 ): Steps<void> {
   let copied = 0;
@@ -24,7 +23,7 @@ export function* restoreAbortedTransactions(
     while (copied < source.txnIndex.count && source.txnIndex.at(copied).lastOffset <= offset)
       output.addAborted(source.txnIndex.at(copied++));
   };
-  if (mayLackAborts) {
+  if (hasNewMarkers) {
     const { snapshots, segments, resources, compute } = core;
     const replay = replayAbortedTransactions(
       { snapshots, scanner: newScanner(), compute, nowMs: resources.environment.clock.wallMs() },
@@ -32,7 +31,12 @@ export function* restoreAbortedTransactions(
       { segment: output, endOffset: Number.POSITIVE_INFINITY },
       (aborted) => {
         copyThrough(aborted.lastOffset);
-        if (aborted.lastOffset > output.txnIndex.lastOffset) output.addAborted(aborted);
+        if (aborted.lastOffset <= output.txnIndex.lastOffset) return;
+        output.addAborted(aborted);
+        // If a corrupt batch is the producer's commit marker, the entry covers that transaction too.
+        for (const [start] of core.unrecoverableRanges ?? [])
+          if (start > aborted.firstOffset && start < aborted.lastOffset)
+            core.gaps.addUndecided(aborted.firstOffset, start);
       },
     );
     const { first } = segments;
@@ -46,22 +50,14 @@ export function* restoreAbortedTransactions(
 }
 
 /**
- * Lets READ_COMMITTED fetches pass the segments from `offset` on that are now intact. Call it only after the
- * producer state is rebuilt: while a marker was unreadable, the next abort may have covered its transaction.
+ * Lets READ_COMMITTED fetches pass the losses from `rebuiltOffset` on. Restoring a batch is not enough: the
+ * index may lack its abort, or the next abort may also cover a transaction whose marker was unreadable.
+ * @param rebuiltOffset the result of `rebuildProducerState`
  * @throws DiskError
  */
-export function* resolveUndecidedTransactions(
-  core: LogCore,
-  offset: number,
-  unrecoverableRanges: UnrecoverableRanges,
-): Steps<void> {
-  const { gaps, segments, offsets } = core;
-  const first = segments.floor(Math.max(offset, offsets.localStart));
-  const corrupt = new Set([...unrecoverableRanges.keys()].map((start) => segments.floor(start)));
+export function* resolveUndecidedTransactions(core: LogCore, rebuiltOffset: number): Steps<void> {
+  const { gaps, offsets } = core;
   const { keepsUndecided } = gaps;
-  gaps.dropUndecided((lostOffset) => {
-    const index = segments.floor(lostOffset);
-    return index >= first && !corrupt.has(index);
-  });
+  gaps.dropUndecided((lostOffset) => lostOffset >= rebuiltOffset || lostOffset < offsets.start);
   if (keepsUndecided) yield* completeDisk((done) => core.saveGaps(done));
 }

@@ -30,12 +30,12 @@ export interface Rewrite {
   replacedBytes: number;
   /** The end of the last gap that the leader has confirmed, or 0. */
   sparseEndOffset: number;
+  /** Whether the leader has supplied a transaction marker. */
+  hasNewMarkers: boolean;
   /**
-   * Whether the transaction index may lack an entry for the leader's batches. It may have been lost with its
-   * marker, or dropped by the cleaner with its records.
+   * The inclusive ranges of the leader's transactional records that the local cleaner may have removed, by
+   * `corruptOffset`.
    */
-  mayLackAborts: boolean;
-  /** By producer, the inclusive range of restored records whose marker the output does not have yet. */
   readonly restoredTransactions: Map<number, OffsetRange>;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resumePoint: ResumePoint | null;
@@ -53,7 +53,7 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     corruptOffset: source.baseOffset,
     replacedBytes: 0,
     sparseEndOffset: 0,
-    mayLackAborts: false,
+    hasNewMarkers: false,
     restoredTransactions: new Map(),
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
@@ -123,15 +123,22 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   addBatch(rewrite, view);
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
-  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch, producerId } = view;
+  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
   // Recovery cannot see an epoch that starts in a gap.
   const fillsGap = rewrite.position === rewrite.source.sizeBytes;
   if (fillsGap && core.epochs.restore(partitionLeaderEpoch, baseOffset)) core.resetHeaderEvidence();
-  const mayBeRestored = isTransactional && !isControl && core.gaps.mayBeSparse(baseOffset);
-  rewrite.mayLackAborts ||= isControl || mayBeRestored;
-  if (!mayBeRestored) return;
-  const [firstOffset = baseOffset] = rewrite.restoredTransactions.get(producerId) ?? [];
-  rewrite.restoredTransactions.set(producerId, [firstOffset, lastOffset]);
+  rewrite.hasNewMarkers ||= isControl;
+  if (!isTransactional || isControl || !core.gaps.mayBeSparse(baseOffset)) return;
+  const { restoredTransactions, corruptOffset } = rewrite;
+  const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
+  restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
+}
+
+/** Call once the leader's batches have replaced the whole corrupt range. */
+export function onRangeReplaced(rewrite: Rewrite): void {
+  const { position, replacedBytes, resumePoint, corruptOffset } = rewrite;
+  // A leader that still has aborted records has compacted less, so equal sizes mean equal batches.
+  if (position + replacedBytes === resumePoint?.position) rewrite.restoredTransactions.delete(corruptOffset);
 }
 
 /** @throws SegmentOverflowError */
@@ -142,5 +149,4 @@ export function addBatch(rewrite: Rewrite, view: BatchView): void {
     throw new SegmentOverflowError(source.file.path);
   output.addBatch(buffer, start, sizeBytes);
   rewrite.nextOffset = output.endOffset;
-  if (view.magic === CURRENT_MAGIC && view.isControl) rewrite.restoredTransactions.delete(view.producerId);
 }
