@@ -327,7 +327,11 @@ export class PartitionLog extends ReadableLog {
     const hasChange =
       offset > offsets.localStart || (offset === offsets.localStart && segments.floor(offset) > 0);
     if (!hasChange || this.offline) return;
+    const { corruption } = this;
+    const hadUnrecoverableBatches = corruption.hasUnrecoverableBatches;
     offsets.localStart = offset;
+    if (hadUnrecoverableBatches && !corruption.hasUnrecoverableBatches)
+      corruption.onUnrecoverableBatchesDeleted();
     if (offsets.start < offset) this.#core.gaps.dropUndecided((lostOffset) => lostOffset < offset);
     this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>
       this.#prepareSegmentDeletion(done),

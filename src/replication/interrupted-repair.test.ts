@@ -80,12 +80,13 @@ const taskWithout = (offset: number): RepairTask => ({
   unrecoverableRanges: new Map([[offset, offset + 1]]),
 });
 
-function repairOneRange(follower: ScriptedFollower, task: RepairTask, batches: Buffer[]): void {
+function repairRanges(follower: ScriptedFollower, task: RepairTask, ...responses: Buffer[][]): void {
   const log = follower.harness.log();
   const repair = new FollowerRepair(log, task);
   repair.divergingOffset = log.logEndOffset;
   runStep(follower, (done) => repair.advance(done));
-  runStep(follower, (done) => repair.processResponse({ records: Buffer.concat(batches) }, done));
+  for (const batches of responses)
+    runStep(follower, (done) => repair.processResponse({ records: Buffer.concat(batches) }, done));
   assert.ok(repair.isDone);
 }
 
@@ -291,16 +292,46 @@ for (const [name, corruptOffset] of [
     follower.run('restart');
     follower.corrupt(corruptOffset, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
     const restored = transactionalBatch(follower, 3);
-    repairOneRange(follower, taskWithout(corruptOffset), [
-      follower.batches.get(2) ?? assert.fail(),
-      restored,
-    ]);
+    repairRanges(follower, taskWithout(corruptOffset), [follower.batches.get(2) ?? assert.fail(), restored]);
     for (const steps of [[], ['restart']] as const)
       assert.deepEqual(follower.run(...steps).fetch(3), { batch: restored, aborted: null });
     const task = { ...newTask(), verifiedOffset: corruptOffset };
-    repairOneRange(follower, task, [follower.batches.get(corruptOffset) ?? assert.fail()]);
+    repairRanges(follower, task, [follower.batches.get(corruptOffset) ?? assert.fail()]);
     assert.equal(follower.fetch(3)?.aborted?.length, 1);
   });
+
+/** The replay cannot start at the second segment, where the leader has a committed record at offset 4. */
+function withTwoCorruptSegments() {
+  const follower = new ScriptedFollower(1, DISK);
+  follower.run(0, 1).replicate(2, transactionalBatch(follower, 2)).run('roll', 3);
+  follower.replicate(5, follower.marker('COMMIT')).run('roll', 6).harness.log().highWatermark = 7;
+  follower.run('restart').corrupt(0, BatchField.crc, 0xee).corrupt(3, BatchField.crc, 0xee);
+  const [first = assert.fail(), ...second] = [0, 3].map(
+    (offset) => follower.batches.get(offset) ?? assert.fail(),
+  );
+  return { follower, first, second: [...second, transactionalBatch(follower, 4)] };
+}
+
+test('a repair looks for earlier corruption if its transactions stay undecided', () => {
+  const { follower, first, second } = withTwoCorruptSegments();
+  repairRanges(follower, { ...newTask(), verifiedOffset: 3 }, second, [first]);
+  assert.deepEqual(follower.fetch(4)?.aborted, []);
+});
+
+test('deleting an unrecoverable batch resumes the cleaner and asks for a repair of undecided transactions', () => {
+  const { follower, second } = withTwoCorruptSegments();
+  const { harness } = follower;
+  repairRanges(follower, taskWithout(0), second);
+  assert.equal(follower.fetch(4)?.aborted, null);
+  harness.log().tasks.quarantine('compaction', new Error('corrupt'));
+  const reported: number[] = [];
+  harness.manager?.onCorruption(({ offset }) => reported.push(offset));
+  harness.log().advanceLogStart(3);
+  harness.clock.runFor(1000);
+  assert.deepEqual([reported, harness.log().tasks.isQuarantined('compaction')], [[4], false]);
+  repairRanges(follower, { ...newTask(), verifiedOffset: 4 });
+  assert.deepEqual(follower.fetch(4)?.aborted, []);
+});
 
 test('an abort that a repair derives past an unrecoverable batch does not abort a committed transaction', () => {
   const follower = new ScriptedFollower(1, DISK);
@@ -308,7 +339,7 @@ test('an abort that a repair derives past an unrecoverable batch does not abort 
   follower.replicate(0, transactionalBatch(follower, 0)).replicate(1, follower.marker('COMMIT'));
   follower.replicate(3, follower.marker('ABORT')).run('roll', 4, 'restart');
   follower.corrupt(1, BatchField.crc, 0xee).corrupt(3, BatchField.crc, 0xee);
-  repairOneRange(follower, taskWithout(1), [follower.batches.get(3) ?? assert.fail()]);
+  repairRanges(follower, taskWithout(1), [follower.batches.get(3) ?? assert.fail()]);
   assert.equal(follower.fetch(0)?.aborted, null);
   follower.run('restart').repair();
   assert.deepEqual(follower.fetch(0)?.aborted, []);
@@ -319,7 +350,7 @@ test('a transactional batch that only replaces its corrupt copy is never undecid
   const batch = transactionalBatch(follower, 2);
   follower.run(0, 1).replicate(2, batch).replicate(3, follower.marker('COMMIT')).run(5, 'roll', 6, 'restart');
   follower.corrupt(0, BatchField.crc, 0xee).corrupt(2, BatchField.crc, 0xee);
-  repairOneRange(follower, taskWithout(0), [batch]);
+  repairRanges(follower, taskWithout(0), [batch]);
   assert.deepEqual(follower.fetch(2), { batch, aborted: [] });
 });
 

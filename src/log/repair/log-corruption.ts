@@ -131,6 +131,18 @@ export class LogCorruption {
     return [...(unrecoverableRanges?.values() ?? [])].some((end) => end > offsets.localStart);
   }
 
+  /** Resumes the tasks and the READ_COMMITTED fetches that the unrecoverable batches have held up. */
+  onUnrecoverableBatchesDeleted(): void {
+    const core = this.#core;
+    core.resources.quarantine.release(core);
+    // The listener may read the log.
+    core.resources.environment.clock.defer(() => {
+      const offset = core.gaps.firstUndecidedOffset(core.offsets.localStart);
+      if (offset < Infinity && !core.offline)
+        this.report(offset, 'transactions are undecided after the deletion of a corrupt batch');
+    });
+  }
+
   /** Reports a corrupt batch at or after `offset`, in the same segment. */
   report(offset: number, reason: string): void {
     this.#core.reportCorruption(offset, reason);

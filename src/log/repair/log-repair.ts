@@ -252,7 +252,10 @@ export class LogRepair {
     const offset = Math.min(this.#startOffset, gaps.firstUndecidedOffset(offsets.localStart));
     const rebuiltOffset = yield* rebuildProducerState(this.#core, offset, () => this.#checkNotAborted());
     yield* resolveUndecidedTransactions(this.#core, Math.max(rebuiltOffset, offsets.localStart));
-    this.#isComplete = true;
+    // The replay may have failed at a corrupt batch that precedes the scanned segments.
+    if (this.#startOffset > offsets.localStart && gaps.firstUndecidedOffset(offsets.localStart) < Infinity)
+      this.verifiedOffset = this.#startOffset = offsets.localStart;
+    else this.#isComplete = true;
   }
 
   /**
