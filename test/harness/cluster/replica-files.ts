@@ -15,7 +15,7 @@ export function segmentsOf(cluster: NodeCluster, id: number, topic: string): str
  * Returns the replica's concatenated segments, or null if they cannot be read, as happens while a segment is
  * being swapped.
  */
-function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | null {
+export function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | null {
   try {
     return Buffer.concat(segmentsOf(cluster, id, topic).map((path) => readFileSync(path)));
   } catch {
