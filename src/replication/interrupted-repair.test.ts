@@ -214,7 +214,7 @@ test('an election after the leader has confirmed a gap leaves no transaction und
   const follower = new ScriptedFollower(1, DISK);
   const { harness, batches } = follower;
   const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
-  follower.replicate(0, harness.batch(1, producer)).run(1, 2, 3).move(1, 90).run('truncate 3');
+  follower.replicate(0, harness.batch(1, producer)).run(1, 2, 3).move(2, 90).run('truncate 3');
   follower.replicate(3, follower.marker('COMMIT'));
   assert.equal(follower.fetch(0)?.aborted, null);
   const repair = harness.log().corruption.repairFrom(0, new Map());

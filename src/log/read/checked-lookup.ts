@@ -87,29 +87,6 @@ export function confirmBatch(
 }
 
 /**
- * Finds where to cut the segment for a truncation to `offset`. It is stricter than a lookup, because the cut
- * removes the batches that would reveal corruption later.
- * @throws DiskError
- */
-export function inspectCut(log: LookupContext, segment: Segment, offset: number): Inspection {
-  const cut = inspectOffset(log, segment, offset);
-  const { outcome, position, endOffset } = cut;
-  if (outcome === 'corrupt') {
-    // Of two overlapping batches, the first may be the one that has moved.
-    const previous = inspectOffset(log, segment, endOffset - 1);
-    return previous.outcome === 'corrupt' ? previous : cut;
-  }
-  if (endOffset >= offset) return cut;
-  // A corrupt length or last offset delta looks like a gap, or makes a batch span later ones.
-  const isValid =
-    outcome === 'end' ||
-    (log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES).next() &&
-      log.scanner.isValid(log.compute));
-  const isLegal = isValid && inspectOffset(log, segment, endOffset).outcome !== 'corrupt';
-  return isLegal ? cut : { ...cut, outcome: 'corrupt' };
-}
-
-/**
  * Checks the batches around `offset` against each other and against the gap evidence. The CRC does not cover
  * the base offset: a corrupt one leaves a gap on one side of its batch and an overlap on the other.
  * @throws DiskError

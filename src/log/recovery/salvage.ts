@@ -5,10 +5,9 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError, type DiskFile } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
-import { BatchField, CURRENT_MAGIC } from '../../records/batch.ts';
-import { readInt64 } from '../../records/int64.ts';
 import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
 import { CHUNK_BYTES } from '../log-resources.ts';
+import { skipToHeader } from '../segment/header-search.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import { mayBeTorn, recordLoss } from './gap-loading.ts';
@@ -186,19 +185,4 @@ function* findRuns(
     yield;
   }
   return runs;
-}
-
-/** Returns the next position that may start a batch of the segment, searching at most one chunk. */
-function skipToHeader({ file, baseOffset }: Segment, position: number, chunk: Buffer): number {
-  const bytes = chunk.subarray(0, file.read(position, chunk, 0, chunk.length));
-  for (
-    let i = bytes.indexOf(CURRENT_MAGIC, BatchField.magic);
-    i >= 0;
-    i = bytes.indexOf(CURRENT_MAGIC, i + 1)
-  ) {
-    const start = i - BatchField.magic;
-    const relativeOffset = readInt64(bytes, start) - baseOffset;
-    if (relativeOffset >= 0 && relativeOffset <= MAX_INDEX_VALUE) return position + start;
-  }
-  return position + chunk.length - BatchField.magic;
 }

@@ -141,7 +141,7 @@ export class LogRepair {
 
   /**
    * Truncates the log to `offset`, which must not be above `fetchOffset`, keeping the segment as rewritten so
-   * far. Cutting the corrupt segment could fail, or remove the valid batches that follow a corrupt header.
+   * far. Cutting the corrupt segment could fail, and would discard the batches that the leader has supplied.
    * The log is not truncated yet if the rewrite has to start over or is complete.
    */
   truncateTo(offset: number, done: RepairCallback): void {
@@ -526,7 +526,7 @@ export class LogRepair {
       () => this.#checkNotAborted(),
     );
     yield* output.finish();
-    // The leader may have supplied records that were compacted here, and must not outlive their tombstones.
+    // The leader may have supplied deleted records, which must be compacted before their tombstones expire.
     if (source.baseOffset < offsets.cleaned) offsets.cleaned = source.baseOffset;
     yield* completeDisk(this.#context.resetCheckpoints);
     return true;

@@ -3,7 +3,6 @@ import { finishSteps, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { type Inspection, inspectCut } from '../read/checked-lookup.ts';
 import { hasMovedBatch } from '../read/moved-batches.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
@@ -18,6 +17,7 @@ import {
 } from './gap-digests.ts';
 import type { GapEvidence } from './gap-evidence.ts';
 import type { Segment } from './segment.ts';
+import { type Cut, inspectCut } from './truncation-cut.ts';
 
 interface BatchSource {
   readonly scanner: BatchScanner;
@@ -135,7 +135,7 @@ export function markMovedBeforeCut(core: LogCore, offset: number): boolean {
 export function truncateWithDigest(
   core: LogCore,
   segment: Segment,
-  { position, endOffset }: Inspection,
+  { position, endOffset }: Cut,
   truncate: () => void,
 ): boolean {
   const { gaps } = core;

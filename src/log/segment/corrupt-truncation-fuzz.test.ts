@@ -28,6 +28,8 @@ class History {
   readonly #random: Random;
   readonly #gapChance: number;
   readonly #valueSizes: readonly number[];
+  /** Among gaps, a moved batch may be indistinguishable from its neighbors. */
+  #disputedOffsets: number[] = [];
 
   constructor(seed: number) {
     this.#random = new Random(SEED, seed);
@@ -76,7 +78,8 @@ class History {
 
   #corrupt(): void {
     const random = this.#random;
-    const offset = random.pick([...this.follower.batches.keys()]);
+    const offsets = [...this.follower.batches.keys()];
+    const offset = random.pick(offsets);
     const [position, value] = random.pick([
       [BatchField.baseOffset + 7, Math.max(offset + random.between(-6, 8), 0)],
       [BatchField.baseOffset + 6, 1],
@@ -85,6 +88,10 @@ class History {
     ] as const);
     this.steps.push(`byte ${position} of ${offset} = ${value}`);
     this.follower.corrupt(offset, position, value);
+    if (this.#gapChance > 0 && position < BatchField.batchLength)
+      this.#disputedOffsets = offsets.filter(
+        (_, i) => offsets[i - 1] === offset || offsets[i + 1] === offset,
+      );
   }
 
   /** Replicas agree on batch boundaries, so a leader never asks for a truncation within a batch. */
@@ -92,7 +99,12 @@ class History {
     const views = [...this.follower.batches.values()].map(viewOf).slice(-4);
     if (views.length === 0) return;
     const { baseOffset, endOffset } = this.#random.pick(views);
-    this.#run(`truncate ${this.#random.pick([baseOffset, endOffset])}`);
+    const offset = this.#random.pick([baseOffset, endOffset]);
+    const kept = this.follower.storedOffsets().filter((stored) => stored < offset);
+    this.#run(`truncate ${offset}`);
+    const stored = this.follower.storedOffsets();
+    const removed = kept.filter((each) => !stored.includes(each) && !this.#disputedOffsets.includes(each));
+    assert.deepEqual(removed, [], 'the truncation removed intact batches');
   }
 
   #restart(): void {
@@ -141,7 +153,7 @@ class History {
   }
 }
 
-test('truncations around a corrupt header never expose a wrong batch or transaction outcome', () => {
+test('truncations around a corrupt header keep intact batches and expose no wrong batch or outcome', () => {
   for (let seed = 0; seed < rounds(450); seed++) {
     const history = new History(seed);
     try {

@@ -22,26 +22,55 @@ test('later gaps do not hide the records that were removed with a corrupt batch'
     for (const later of [[12], [6, 'roll', 12], [12, 'restart'], [12, 'process'], [12, 'power']] as const) {
       const follower = new ScriptedFollower()
         .run(...history)
-        .move(3, 90)
+        .move(5, 90)
         .run('truncate 6', ...later);
       // Without a digest, recovery takes the gap for an unflushed tail, so replication resumes there.
       if (later[1] === 'power' && history === DENSE) {
-        assert.equal(follower.harness.log().logEndOffset, 3);
-        follower.run(3, 4, 5, 12);
-      } else assert.ok(!follower.canRead(3), later.join());
+        assert.equal(follower.harness.log().logEndOffset, 5);
+        follower.run(5, 12);
+      } else assert.ok(!follower.canRead(5), later.join());
       follower.repair().assertIntact();
     }
 });
 
-test('a moved batch is not kept without the one that it overlaps', () => {
-  for (const history of [SPARSE, DENSE]) {
+test('the valid batches between a corrupt header and the truncation offset are kept', () => {
+  for (const [position, value] of [
+    [BatchField.baseOffset + 7, 0],
+    [BatchField.baseOffset + 7, 2],
+    [BatchField.baseOffset + 7, 90],
+    [BatchField.batchLength + 2, 0x70],
+    [BatchField.batchLength + 3, 70],
+    [BatchField.magic, 9],
+    [BatchField.lastOffsetDelta + 3, 1],
+    [BatchField.lastOffsetDelta + 3, 3],
+    [BatchField.lastOffsetDelta + 3, 9],
+  ] as const) {
     const follower = new ScriptedFollower()
-      .run(...history)
-      .move(3, 5)
-      .run('truncate 6');
-    assert.deepEqual([follower.canRead(3), follower.canRead(5)], [false, false]);
-    follower.run('roll', 12).repair().assertIntact();
+      .run(...DENSE)
+      .corrupt(1, position, value)
+      .run('truncate 5');
+    assert.deepEqual(follower.storedOffsets(), [0, 2, 3, 4], `byte ${position} = ${value}`);
+    assert.ok(follower.run(5).canRead(5));
+    follower.repair().assertIntact();
   }
+});
+
+test('a moved batch is not kept without the one that it overlaps', () => {
+  const follower = new ScriptedFollower()
+    .run(...SPARSE)
+    .move(3, 5)
+    .run('truncate 6');
+  assert.deepEqual([follower.canRead(3), follower.canRead(5)], [false, false]);
+  follower.run('roll', 12).repair().assertIntact();
+});
+
+test('a marker that has moved below the truncation offset does not end a transaction', () => {
+  const follower = new ScriptedFollower();
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
+  follower.replicate(0, follower.harness.batch(1, producer)).run(5).replicate(9, follower.marker('ABORT'));
+  follower.move(9, 5).run('truncate 6');
+  follower.harness.log().highWatermark = 6;
+  assert.equal(follower.harness.log().lastStableOffset, 0);
 });
 
 test('a second truncation below the loss lets the segment take appends again', () => {
@@ -156,10 +185,10 @@ test('a lookup in a gap starts at an index entry that covers several batches, as
 test('a replica that restarts cleanly right after the loss knows that it lacks records', () => {
   const follower = new ScriptedFollower()
     .run(...DENSE)
-    .move(3, 90)
+    .move(5, 90)
     .run('truncate 6', 'restart', 'restart');
   const log = follower.harness.log();
-  assert.deepEqual([log.logEndOffset, log.corruption.hasLostRecords], [3, true]);
+  assert.deepEqual([log.logEndOffset, log.corruption.hasLostRecords], [5, true]);
   follower.catchUp().assertIntact();
 });
 
@@ -193,7 +222,12 @@ test('a transaction whose marker was removed is undecided until the repair', () 
       ['truncate 5', 5, 'truncate 4'],
     ] as const)
       assert.deepEqual(
-        twoTransactions(first, (follower) => follower.move(2, 90).run(...steps)),
+        twoTransactions(first, (follower) =>
+          follower
+            .move(2, 90)
+            .move(3, 91)
+            .run(...steps),
+        ),
         { beforeRepair: 'undecided', afterRepair: first === 'ABORT' },
       );
 });
@@ -220,7 +254,7 @@ test('an aborted transaction does not read as committed while the producer state
   );
   // Enough batches for the rebuild to take several event loop iterations.
   for (let offset = 1; offset <= 500; offset++) follower.replicate(offset, harness.batch(1));
-  follower.replicate(501, follower.marker('ABORT')).run(502).move(500, 90);
+  follower.replicate(501, follower.marker('ABORT')).run(502).move(501, 90);
   const log = harness.log();
   const abortedCounts = new Set<number | undefined>();
   log.truncateTo(502, assert.ifError);

@@ -251,12 +251,12 @@ test('a truncation into a legal gap is not a lost log end after a restart', () =
   assert.equal(harness.open().log().corruption.hasLostRecords, false);
 });
 
-test('a truncation behind a corrupt header removes the later batches and does not excuse the gap', () => {
+test('a truncation behind a corrupt header keeps the later batches and does not excuse the gap', () => {
   const harness = filledLog();
   harness.close();
   flip(harness, pathOf(4), BATCH_BYTES + BatchField.batchLength, 1);
   wait(harness.open(), (done) => harness.log().truncateTo(7, done));
-  assert.equal(harness.disk.readFile(pathOf(4)).length, BATCH_BYTES);
+  assert.equal(harness.disk.readFile(pathOf(4)).length, 3 * BATCH_BYTES);
   assert.equal(readError(harness, 5), 'CORRUPT_MESSAGE');
 });
 

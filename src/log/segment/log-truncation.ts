@@ -6,7 +6,6 @@ import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
-import { inspectCut } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { undecidedInLastSegment } from '../recovery/undecided-transactions.ts';
@@ -17,6 +16,7 @@ import { removeGapEvidence } from './gap-marker.ts';
 import { protectQueuedPages } from './queued-pages.ts';
 import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
+import { inspectCut } from './truncation-cut.ts';
 import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
 
 /** The components of the log that a truncation needs. */
@@ -259,7 +259,7 @@ export class LogTruncation {
     const index = segments.floor(offset);
     const active = segments.at(index) as Segment;
     const cut = inspectCut(this.#core, active, offset);
-    const { outcome, position, endOffset } = cut;
+    const { position, endOffset, corruptOffset } = cut;
     const isIntact = truncateWithDigest(this.#core, active, cut, () => {
       if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
       active.indexes.loadLastEntries();
@@ -268,15 +268,15 @@ export class LogTruncation {
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
     // A moved batch may belong in the gap below `offset`.
-    active.lostOffset = endOffset < offset && (outcome === 'corrupt' || !isIntact) ? endOffset : null;
+    active.lostOffset = corruptOffset ?? (endOffset < offset && !isIntact ? endOffset : null);
     snapshots.removeAbove(offset);
     if (active.lostOffset === null) {
       if (endOffset < offset) this.#recordGap(endOffset, offset);
       return producers.needsRebuildAfterTruncation(offset);
     }
-    this.#reportMissingRecords(active, endOffset);
+    this.#reportMissingRecords(active, active.lostOffset);
     // Any transaction may have lost its marker. The rebuild finds those that are open at the loss.
-    gaps.addUndecided(0, endOffset);
+    gaps.addUndecided(0, active.lostOffset);
     return true;
   }
 

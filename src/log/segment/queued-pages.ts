@@ -7,8 +7,8 @@ import { DiskError, type DiskFile } from '../../io/disk.ts';
 import { completeDisk, retryOnColdRead } from '../../io/disk-steps.ts';
 import { METADATA_TOPIC } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
-import { inspectCut } from '../read/checked-lookup.ts';
 import type { Segment } from './segment.ts';
+import { inspectCut } from './truncation-cut.ts';
 
 const COPY_CHUNK_BYTES = 1 << 20;
 /** How often a queued copy checks whether it is still needed. */

@@ -93,7 +93,7 @@ export class Segment {
   hasCorruptIndex = false;
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
-  /** Set if a truncation met a corrupt batch, and so had to cut here, below the truncation offset. */
+  /** Set if a truncation met a corrupt batch here, below the truncation offset. */
   lostOffset: number | null = null;
   /** Digest of the inner gaps written so far. Null if it is unknown, as in most loaded segments. */
   gapDigest: number | null = null;

@@ -134,9 +134,20 @@ export class ScriptedFollower {
     return this;
   }
 
+  /** The offsets of the leader's batches that are intact in the segment files, whether readable or not. */
+  storedOffsets(): number[] {
+    const stored = this.#storedBytes();
+    return [...this.batches].filter(([, batch]) => stored.includes(batch)).map(([offset]) => offset);
+  }
+
+  #storedBytes(): Buffer {
+    return Buffer.concat(
+      this.harness.log().segments.map(({ file }) => this.harness.disk.readFile(file.path)),
+    );
+  }
+
   assertIntact(): this {
-    const { segments } = this.harness.log();
-    const stored = Buffer.concat(segments.map(({ file }) => this.harness.disk.readFile(file.path)));
+    const stored = this.#storedBytes();
     assert.ok(stored.equals(Buffer.concat([...this.batches.values()])), 'the log differs from the leader');
     for (const [offset, batch] of this.batches)
       assert.ok(this.fetch(offset)?.batch.equals(batch), `offset ${offset} is unreadable`);
