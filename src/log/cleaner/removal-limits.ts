@@ -11,20 +11,16 @@ export interface RemovalLimits {
 export const KEEP_ALL: RemovalLimits = { endOffset: 0, markerHorizonMs: -Infinity };
 
 /**
- * A commit marker is obsolete once later records have superseded those of its transaction, so the other
- * replicas must have compacted as far as this one. The replica that runs ahead would wait forever for that.
- * It therefore also removes the markers that had expired at an earlier pass, once the others have reached the
- * log end offset of that time.
+ * A commit marker is obsolete once later records have superseded those of its transaction. A log that was
+ * copied from another replica does not show where those records are. The markers that have expired at a pass
+ * are therefore removed once the other replicas have compacted up to the log end offset of that time.
  * @param peerOffset the lowest first dirty offset of the other replicas, which must all be in sync
  */
 export function advanceRemovalLimits(core: LogCore, peerOffset: number, nowMs: number): RemovalLimits {
-  const { offsets, gaps, pendingRemoval } = core;
+  const { offsets, pendingRemoval } = core;
   const isPendingDue = pendingRemoval !== null && peerOffset >= pendingRemoval.endOffset;
   if (pendingRemoval === null || isPendingDue)
     core.pendingRemoval = { endOffset: offsets.end, markerHorizonMs: nowMs };
-  // A repair lowers the first dirty offset, but the gaps still show how far earlier passes reached.
-  if (peerOffset >= offsets.firstDirty && !gaps.mayBeSparse(peerOffset))
-    return { endOffset: peerOffset, markerHorizonMs: nowMs };
   return {
     endOffset: peerOffset,
     markerHorizonMs: isPendingDue ? pendingRemoval.markerHorizonMs : -Infinity,
