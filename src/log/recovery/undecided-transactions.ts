@@ -22,9 +22,11 @@ interface Losses {
   /** The offset ranges that may hide a marker, by start offset. */
   readonly ranges: Map<number, number>;
   readonly undecided: OffsetRange[];
+  /** The inclusive ranges that a replay skips, because a corrupt header hides their batches. */
+  readonly skipped: OffsetRange[];
 }
 
-const noLosses = (): Losses => ({ firstOffset: null, ranges: new Map(), undecided: [] });
+const noLosses = (): Losses => ({ firstOffset: null, ranges: new Map(), undecided: [], skipped: [] });
 
 /**
  * Records the transactions that are open where records are lost. Their transaction index entries may be lost
@@ -68,12 +70,12 @@ export function* undecidedInLastSegment(
   source: LossSource,
   segments: readonly Segment[],
   endOffset: number,
-): Steps<OffsetRange[]> {
+): Steps<Pick<Losses, 'undecided' | 'skipped'>> {
   const losses = noLosses();
   yield* findLosses(source, segments.at(-1) as Segment, endOffset, losses);
   for (const range of losses.ranges)
     losses.undecided.push(...(yield* openTransactionsAt(source, segments, range)));
-  return losses.undecided;
+  return losses;
 }
 
 function* findLosses(
@@ -88,9 +90,17 @@ function* findLosses(
     if (mayHideMarker) losses.ranges.set(start, end);
   };
   const cursor = new ReplayCursor({ scanner, compute: resources.environment.compute }, segment, endOffset);
+  let skippedOffset: number | null = null;
+  const endSkipped = (end: number): void => {
+    if (skippedOffset !== null && end > localStartOffset)
+      losses.skipped.push([skippedOffset, Math.max(end - 1, skippedOffset)]);
+    skippedOffset = null;
+  };
   while (cursor.next()) {
     const { offset, status } = cursor;
     const { baseOffset, lastOffset, magic } = scanner;
+    if (status === 'corrupt') skippedOffset ??= offset;
+    else endSkipped(baseOffset);
     if (status === 'corrupt') report(offset, cursor.nextOffset, true);
     else if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(offset, baseOffset))
       report(offset, baseOffset, true);
@@ -100,6 +110,7 @@ function* findLosses(
       losses.undecided.push([offset, lastOffset]);
     yield;
   }
+  endSkipped(endOffset);
   if (!gaps.explainsTailGap(cursor.offset, endOffset)) report(cursor.offset, endOffset, true);
 }
 

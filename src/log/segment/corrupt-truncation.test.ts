@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
-import { BatchField } from '../../records/batch.ts';
+import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
 import { ScriptedFollower } from '../testing/scripted-follower.ts';
 import { BatchScanner } from './batch-scanner.ts';
 import { MARK_SPAN_BYTES } from './gap-digests.ts';
@@ -278,4 +278,29 @@ test('an indexed batch that has moved below an abort marker does not undo the ab
     twoTransactions('ABORT', (follower) => follower.move(5, 2).run('truncate 6'), 10_000),
     { beforeRepair: true, afterRepair: true },
   );
+});
+
+test('a batch within the record value of a corrupt one is not taken for part of the log', () => {
+  for (const innerOffset of [0, 2, 1000]) {
+    const follower = new ScriptedFollower();
+    const { harness } = follower;
+    const value = harness.batch(1);
+    assignOffsetAndEpoch(value, 0, innerOffset, 0);
+    follower.run(0).replicate(1, harness.batch([{ key: Buffer.from('backup'), value, timestampMs: 0 }]));
+    follower.run(2, 3, 4, 5).harness.log().highWatermark = 5;
+    follower.run('restart').corrupt(1, BatchField.batchLength + 2, 0x70);
+    assert.deepEqual(follower.run('truncate 5', 'restart').storedOffsets(), [0, 2, 3, 4]);
+    follower.repair().assertIntact();
+  }
+});
+
+test('a transaction that starts behind a corrupt header is undecided until the repair', () => {
+  const follower = new ScriptedFollower();
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
+  follower.run(0).replicate(1, follower.harness.batch(1, producer)).run(2, 3);
+  follower.corrupt(0, BatchField.batchLength + 2, 0x70).run('truncate 3');
+  // The restart salvages the transaction's batch, which the truncation's replay could not reach.
+  follower.replicate(3, follower.marker('ABORT')).run('restart');
+  assert.equal(follower.fetch(1)?.aborted, null);
+  assert.equal(follower.repair().fetch(1)?.aborted?.length, 1);
 });

@@ -376,9 +376,15 @@ export class LogTruncation {
     for (const [i, { baseOffset }] of segments.entries()) {
       const endOffset = segments[i + 1]?.baseOffset ?? offsets.end;
       if (endOffset <= lostOffset) continue;
-      const undecided = yield* undecidedInLastSegment(source, segments.slice(0, i + 1), endOffset);
+      const { undecided, skipped } = yield* undecidedInLastSegment(
+        source,
+        segments.slice(0, i + 1),
+        endOffset,
+      );
       gaps.dropUndecided((offset) => offset >= baseOffset && offset < endOffset);
-      for (const range of undecided) gaps.addUndecided(...range);
+      for (const range of [...undecided, ...skipped]) gaps.addUndecided(...range);
+      // Salvaging or a repair may reveal the skipped batches, but their aborts will have no index entry.
+      if (skipped.length > 0) gaps.keepUndecided();
     }
   }
 }
