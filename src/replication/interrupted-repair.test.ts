@@ -364,3 +364,27 @@ test('a truncation forgets the unrecoverable ranges that it removes', () => {
   follower.harness.clock.runFor(1000);
   assert.equal(task.unrecoverableRanges.size, 0);
 });
+
+test('a restored record is undecided even if it is as large as the corrupt batch that it replaces', () => {
+  const follower = new ScriptedFollower(1, DISK);
+  const restored = transactionalBatch(follower, 2);
+  follower.batchBytes = restored.length;
+  // The leader has compacted offset 1, and this replica offset 2.
+  follower.run(0, 1).replicate(3, follower.marker('ABORT')).run(4, 5, 'roll', 6, 'restart');
+  follower.corrupt(1, BatchField.crc, 0xee).corrupt(4, BatchField.crc, 0xee);
+  repairRanges(follower, taskWithout(4), [restored]);
+  assert.deepEqual(follower.fetch(2), { batch: restored, aborted: null });
+});
+
+test('a restored record is undecided if recovery missed the start of its transaction', () => {
+  expectErrors('log.records_missing_between_segments');
+  const follower = new ScriptedFollower(1, DISK);
+  const restored = transactionalBatch(follower, 1);
+  follower.run(0).replicate(1, restored).run(2, 3, 4, 5);
+  follower.harness.log().highWatermark = 6;
+  follower.harness.clock.runFor(6000);
+  follower.corrupt(1, BatchField.batchLength + 2, 0x70).run('process');
+  repairRanges(follower.corrupt(4, BatchField.crc, 0xee), taskWithout(4), [restored]);
+  follower.replicate(6, follower.marker('ABORT'));
+  assert.deepEqual(follower.fetch(1), { batch: restored, aborted: null });
+});

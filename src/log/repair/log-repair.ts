@@ -21,7 +21,6 @@ import {
   addLeaderBatch,
   findLocalBatch,
   newRewrite,
-  onRangeReplaced,
   type Rewrite,
   SegmentOverflowError,
   unconfirmedDigest,
@@ -492,7 +491,6 @@ export class LogRepair {
     // Write before throwing, because the caller regains ownership of `records` when the step ends.
     yield* this.#write(rewrite);
     if (isCorrupt && rewrite.nextOffset === startOffset) throw new CorruptLeaderBatchError(startOffset);
-    if (isRangeReplaced) onRangeReplaced(rewrite);
     // The leader has confirmed any gap that is left at the end of the range.
     if (isRangeReplaced && resumeOffset === rewrite.endOffset)
       this.#core.gaps.allowTailGap(rewrite.nextOffset, resumeOffset);
@@ -535,7 +533,7 @@ export class LogRepair {
   *#swapIn(rewrite: Rewrite, { endsLog }: { readonly endsLog: boolean }): Steps<void> {
     const { source, output, endOffset } = rewrite;
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
-    // The cleaner drops an abort's index entry with its records, and only the final rebuild restores it.
+    // Only the final rebuild restores the index entries for these.
     for (const range of rewrite.restoredTransactions.values()) this.#core.gaps.addUndecided(...range);
     this.#core.gaps.keepUndecided();
     yield* swapSegments(this.#core, this.#core.deleter, {

@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
-import { type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
@@ -33,8 +33,8 @@ export interface Rewrite {
   /** Whether the leader has supplied a transaction marker. */
   hasNewMarkers: boolean;
   /**
-   * The inclusive ranges of the leader's transactional records that the local cleaner may have removed, by
-   * `corruptOffset`.
+   * The inclusive ranges of the leader's transactional records that were compacted or lost here, and so
+   * may lack an index entry for their abort, by `corruptOffset`.
    */
   readonly restoredTransactions: Map<number, OffsetRange>;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
@@ -117,10 +117,11 @@ export class SegmentOverflowError extends Error {
 
 /**
  * Like `addBatch`, for the leader's batch at `view`.
- * @throws SegmentOverflowError
+ * @throws SegmentOverflowError, DiskError
  */
 export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView): void {
   addBatch(rewrite, view);
+  const localPosition = rewrite.position + rewrite.replacedBytes;
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
   const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
@@ -128,17 +129,27 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   const fillsGap = rewrite.position === rewrite.source.sizeBytes;
   if (fillsGap && core.epochs.restore(partitionLeaderEpoch, baseOffset)) core.resetHeaderEvidence();
   rewrite.hasNewMarkers ||= isControl;
-  if (!isTransactional || isControl || !core.gaps.mayBeSparse(baseOffset)) return;
+  if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
   const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
   restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
 }
 
-/** Call once the leader's batches have replaced the whole corrupt range. */
-export function onRangeReplaced(rewrite: Rewrite): void {
-  const { position, replacedBytes, resumePoint, corruptOffset } = rewrite;
-  // A leader that still has aborted records has compacted less, so equal sizes mean equal batches.
-  if (position + replacedBytes === resumePoint?.position) rewrite.restoredTransactions.delete(corruptOffset);
+/** Whether the corrupt segment has a batch with the same offset and producer at `position`. */
+function hasLocalCopy(
+  { scanner }: LogCore,
+  source: Segment,
+  position: number,
+  { baseOffset, producerId }: BatchView,
+): boolean {
+  try {
+    scanner.over(source.file, position, source.sizeBytes, BATCH_HEADER_BYTES);
+    if (position >= source.sizeBytes || !scanner.next() || scanner.magic !== CURRENT_MAGIC) return false;
+    return scanner.baseOffset === baseOffset && scanner.view.producerId === producerId;
+  } catch (error) {
+    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+    return false;
+  }
 }
 
 /** @throws SegmentOverflowError */
