@@ -6,7 +6,11 @@ import { runSteps } from '../../base/steps.ts';
 import { BatchField } from '../../records/batch.ts';
 import { ScriptedFollower, type Step } from '../testing/scripted-follower.ts';
 
-expectErrors('index.rebuild_failed', 'log.records_missing_in_segment');
+expectErrors(
+  'index.rebuild_failed',
+  'log.records_missing_in_segment',
+  'log.records_missing_between_segments',
+);
 
 test('a repair removes a corrupt header below the log start offset, which later lookups would meet', () => {
   const follower = new ScriptedFollower();
@@ -114,4 +118,33 @@ test('a lost snapshot is not rebuilt for tiering past a corrupt deleted marker',
 test('a harmless corrupt deleted batch does not hide a later corrupt batch from tiering', () => {
   const follower = withCorruptDeletedCommit().move(1, 90);
   assert.match(String(rebuildSnapshot(follower)), /the batch at offset 3 is corrupt/);
+});
+
+/** Loses and repairs the segment that contains the log start offset and a commit. The next one has an abort. */
+function withRestoredFirstSegment(logStartOffset: number): ScriptedFollower {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  Object.assign(harness.config, { cleanupPolicy: ['delete'] });
+  follower.run('restart');
+  const data = (baseSequence: number, count: number) =>
+    harness.batch(count, { producerId: 1, producerEpoch: 0, baseSequence, transactional: true });
+  follower.replicate(0, data(0, 1)).run('roll', 1).replicate(2, data(1, 2));
+  follower.replicate(4, follower.marker('COMMIT')).run('roll');
+  follower.replicate(5, data(3, 1)).replicate(6, follower.marker('ABORT')).run(7);
+  harness.log().highWatermark = 8;
+  harness.log().advanceLogStart(logStartOffset);
+  harness.log().saveLogStart(assert.ifError);
+  harness.clock.runFor(70_000);
+  harness.crash('process');
+  harness.disk.remove('/data/t-0/00000000000000000001.log');
+  harness.open();
+  return follower.repair();
+}
+
+test('restoring the segment that contains the log start offset corrects the later aborts', () => {
+  assert.deepEqual(withRestoredFirstSegment(2).fetch(2)?.aborted, []);
+});
+
+test('restoring a batch that spans the log start offset does not lower that offset', () => {
+  assert.equal(withRestoredFirstSegment(3).run('restart').harness.log().logStartOffset, 3);
 });

@@ -142,7 +142,7 @@ function writeSnapshot(core: LogCore, producers: ProducerStateManager<never>, of
 
 /** Returns null if a batch is corrupt or lost. */
 function* replaySegment(
-  { compute, gaps, offsets, resources }: LogCore,
+  { compute, gaps, segments, resources }: LogCore,
   { producers, scanner, filter, lastMarkers }: ReplaySource & { lastMarkers: Map<number, number> },
   segment: Segment,
   endOffset: number,
@@ -164,7 +164,7 @@ function* replaySegment(
       // An aborted transaction takes at most as much memory as a producer.
       if (scanner.view.isControl && ++markerCount % COPIES_PER_HEAP_CHECK === 0)
         requireHeap(resources, aborted.length + lastMarkers.size / MARKERS_PER_PRODUCER);
-      if (scanner.view.isControl && gaps.mayBeSparse(offsets.localStart)) {
+      if (scanner.view.isControl && gaps.mayBeSparse(segments.first.baseOffset)) {
         const { producerId } = scanner.view;
         while (slot < txnIndex.count && txnIndex.at(slot).lastOffset < lastOffset) slot++;
         const entry = slot < txnIndex.count ? txnIndex.at(slot) : null;

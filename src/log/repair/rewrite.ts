@@ -127,7 +127,9 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
   // Recovery cannot see an epoch that starts in a gap.
   const fillsGap = rewrite.position === rewrite.source.sizeBytes;
-  if (fillsGap && core.epochs.restore(partitionLeaderEpoch, baseOffset)) core.resetHeaderEvidence();
+  // An epoch that starts below the log start offset would lower that offset at the next startup.
+  const epochOffset = Math.max(baseOffset, core.offsets.start);
+  if (fillsGap && core.epochs.restore(partitionLeaderEpoch, epochOffset)) core.resetHeaderEvidence();
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
