@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
-import { LogHarness, readAll } from '../log/testing/log-harness.ts';
+import { LogHarness, readAll, readBatches } from '../log/testing/log-harness.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, computeBatchCrc } from '../records/batch.ts';
 import type { FetchedRecords } from './fetched-records.ts';
@@ -48,8 +48,8 @@ class ReplicaPair {
     return partition;
   }
 
-  /** Starts a repair of the batch at `corruptOffset` and returns the log end offset at its first fetch. */
-  startRepair(corruptOffset: number): number {
+  /** Starts a repair of the batch at `corruptOffset` and runs it up to its first fetch. */
+  startRepair(corruptOffset: number): Follower {
     const { followerLog, leaderLog, harness } = this;
     const follower = new Follower(followerLog, {
       leaderId: 1,
@@ -82,7 +82,7 @@ class ReplicaPair {
       assert.ok(harness.clock.runUntilTrue(() => outcome !== null));
       assert.equal(outcome, ErrorCode.NONE);
     }
-    return followerLog.logEndOffset;
+    return follower;
   }
 
   /** Fetches until the follower has caught up, and returns the number of fetches. */
@@ -175,7 +175,7 @@ test('a repair truncates a diverged log first only if a diverged batch is corrup
       }
       const { logEndOffset } = pair.followerLog;
       const corruptOffset = choice % logEndOffset;
-      assert.equal(pair.startRepair(corruptOffset), corruptOffset < 3 ? logEndOffset : 3);
+      assert.equal(pair.startRepair(corruptOffset).log.logEndOffset, corruptOffset < 3 ? logEndOffset : 3);
     }),
     { numRuns: 60 },
   );
@@ -186,7 +186,26 @@ test('a last batch with a corrupt epoch does not hide a divergence from a repair
   pair.write('both', 1, 300);
   pair.write('leader', 2, 300);
   for (const epoch of [1, LEADER_EPOCH + 1]) pair.write('follower', epoch, 300);
-  assert.equal(pair.startRepair(1), 1);
+  assert.equal(pair.startRepair(1).log.logEndOffset, 1);
+});
+
+test("a repair adopts the leader's offsets up to the divergence, since a fetch session sends them once", () => {
+  const pair = new ReplicaPair();
+  for (let i = 0; i < 3; i++) pair.write('both', 1, 300);
+  pair.write('leader', 2, 300);
+  pair.write('follower', 1, 300);
+  const follower = pair.startRepair(1);
+  const options = { maxBytes: 1000, upperBoundOffset: 4, minOneBatch: true };
+  const records = Buffer.concat(readBatches(pair.leaderLog, 1, options));
+  let outcome: ErrorCode | null = null;
+  const response = { records, highWatermark: 4, logStartOffset: 1, divergingEpoch: null };
+  follower.processResponse(response, 0, (errorCode) => (outcome = errorCode));
+  assert.ok(pair.harness.clock.runUntilTrue(() => outcome !== null));
+  const { highWatermark, logStartOffset } = follower.log;
+  assert.deepEqual(
+    [outcome, follower.isRepairing, highWatermark, logStartOffset],
+    [ErrorCode.NONE, false, 3, 1],
+  );
 });
 
 test("an empty follower adopts the leader's epoch start offsets instead of its own", () => {

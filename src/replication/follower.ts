@@ -19,6 +19,8 @@ import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
 
+type LeaderOffsets = Pick<FetchedRecords, 'highWatermark' | 'logStartOffset'>;
+
 /**
  * The follower role of a partition for one leader epoch. Appends the leader's records and truncates a
  * divergent suffix. Truncation is based on the leader's epochs, never on the high watermark (KIP-101,
@@ -61,6 +63,8 @@ export class Follower {
   #repair: FollowerRepair | null = null;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
+  /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
+  #deferredOffsets: LeaderOffsets | null = null;
 
   /** @param replica notified when the range of readable offsets may have changed */
   constructor(
@@ -206,7 +210,11 @@ export class Follower {
     // A repair's fetch may have admitted the replica to the ISR, which rules out a truncation below it.
     if (this.fetchOffset >= fetched.highWatermark && this.fetchOffset > (unverifiedGaps?.offset ?? Infinity))
       unverifiedGaps?.accept();
-    if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
+    if (this.isRepairing) {
+      const highWatermark = Math.min(fetched.highWatermark, this.#repair?.divergingOffset ?? 0);
+      this.#deferredOffsets = { highWatermark, logStartOffset: fetched.logStartOffset };
+      return this.#repair?.processResponse(fetched, finish);
+    }
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
@@ -358,13 +366,19 @@ export class Follower {
 
   #beginOperation(done: FollowerCallback): FollowerCallback {
     this.#busy = true;
-    return (errorCode, errorMessage) => {
+    const finish: FollowerCallback = (errorCode, errorMessage) => {
+      const offsets = this.#deferredOffsets;
+      if (offsets !== null && !this.isRepairing) {
+        this.#deferredOffsets = null;
+        return this.#applyLeaderOffsets(offsets, () => finish(errorCode, errorMessage));
+      }
       this.#busy = false;
       done(errorCode, errorMessage);
       // `done` may have started another operation.
       if (this.#busy || this.#idleCallbacks === null) return;
       for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
+    return finish;
   }
 
   /**
@@ -464,7 +478,7 @@ export class Follower {
    * Adopts the leader's high watermark, capped at the fetch offset, and its log start offset, capped at the
    * local high watermark.
    */
-  #applyLeaderOffsets({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
+  #applyLeaderOffsets({ highWatermark, logStartOffset }: LeaderOffsets, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
     this.#adoptHighWatermark(highWatermark);
