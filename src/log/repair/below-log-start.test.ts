@@ -120,7 +120,7 @@ test('a harmless corrupt deleted batch does not hide a later corrupt batch from 
   assert.match(String(rebuildSnapshot(follower)), /the batch at offset 3 is corrupt/);
 });
 
-/** Loses and repairs the segment that contains the log start offset and a commit. The next one has an abort. */
+/** Loses and repairs the segment with the log start offset and a commit. The next one has an abort. */
 function withRestoredFirstSegment(logStartOffset: number): ScriptedFollower {
   const follower = new ScriptedFollower();
   const { harness } = follower;
