@@ -2,6 +2,7 @@
 #include "scheduling.h"
 
 #include <sched.h>
+#include <stdbool.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
@@ -9,9 +10,10 @@
 
 int thread_lower_priority(int thread, int niceness) {
   const struct sched_param none = {0};
-  // On Linux both calls affect only the specified thread. The scheduler is set with a raw system call because
+  // On Linux each call affects only the specified thread. The scheduler is set with a raw system call because
   // not every libc implements the wrapper.
-  if (setpriority(PRIO_PROCESS, (id_t)thread, niceness) < 0) return -errno;
+  const bool is_lower = niceness > getpriority(PRIO_PROCESS, (id_t)thread);
+  if (is_lower && setpriority(PRIO_PROCESS, (id_t)thread, niceness) < 0) return -errno;
   // Without SCHED_BATCH, a waking thread may preempt its waker even though another CPU is idle.
   return syscall(SYS_sched_setscheduler, thread, SCHED_BATCH, &none) < 0 ? -errno : 0;
 }

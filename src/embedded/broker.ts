@@ -216,7 +216,8 @@ export class Broker {
 
   /**
    * Compacts a topic, including its most recent records, and resolves when done. Without an argument,
-   * compacts every topic that has compaction enabled.
+   * compacts every topic that has compaction enabled. Expired tombstones are removed without waiting for the
+   * cleaners of other replicas.
    * @throws BrokerError `NOT_COMPACTED` if the topic's `cleanup.policy` does not include `compact`
    */
   async compact(topic?: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { loadAddon } from '../node/addon/loader.ts';
 
 const TASK_DIRECTORY = '/proc/self/task';
@@ -17,7 +18,7 @@ export function deprioritizeV8Threads(): number {
   try {
     for (const thread of readdirSync(TASK_DIRECTORY)) {
       if (readFileSync(`${TASK_DIRECTORY}/${thread}/comm`, 'utf8').trim() !== 'V8Worker') continue;
-      if (binding.threadYields(Number(thread), 0) === 0) count++;
+      if (binding.threadYields(Number(thread), getPriority()) === 0) count++;
     }
   } catch {
     // /proc is missing or inaccessible. Leaving the threads unchanged only affects latency.
