@@ -270,6 +270,20 @@ test("an empty follower starts at the leader's log start offset, even inside a b
   assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
 });
 
+test('a follower checkpoints its log start offset again after restarting inside a batch', () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  harness.produce(leaderLog, harness.batch(10), { leaderEpoch: 3 });
+  leaderLog.highWatermark = 10;
+  leaderLog.advanceLogStart(5);
+  followerLog.truncateFullyAndStartAt(5, assert.ifError);
+  followerLog.saveLogStart(assert.ifError);
+  harness.clock.runFor(1000);
+  pair.catchUp(pair.becomeLeader());
+  harness.crash('process');
+  assert.equal(harness.open().log('follower').logStartOffset, 5);
+});
+
 test("ending a follower waits for its in-flight append and ignores the response's high watermark", () => {
   const pair = new ReplicaPair();
   const follower = new Follower(pair.followerLog, {

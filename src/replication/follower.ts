@@ -293,7 +293,7 @@ export class Follower {
     }
     // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
     // repaired.
-    if (isRefetching) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
+    if (isRefetching) this.#advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset)
       return this.#log.truncateTo(
@@ -482,7 +482,7 @@ export class Follower {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
     this.#adoptHighWatermark(highWatermark);
-    log.advanceLogStart(Math.min(logStartOffset, log.highWatermark));
+    this.#advanceLogStart(Math.min(logStartOffset, log.highWatermark));
     this.#replica?.notifyWatchers();
     // Checkpoint a new log start offset before reporting it, so that deleted records do not reappear after a
     // crash.
@@ -493,6 +493,12 @@ export class Follower {
       if (error === null) this.#durableLogStartOffset = startOffset;
       done();
     });
+  }
+
+  #advanceLogStart(offset: number): void {
+    // A truncation may have lowered the log start offset, and its checkpoint with it.
+    this.#durableLogStartOffset = Math.min(this.#durableLogStartOffset, this.#log.logStartOffset);
+    this.#log.advanceLogStart(offset);
   }
 
   #adoptHighWatermark(highWatermark: number): void {
