@@ -457,6 +457,7 @@ export class PartitionLog extends ReadableLog {
       seal: () => this.sealActive(),
       truncation: () => this.#getTruncation(),
       resetCheckpoints: (done) => this.#resetCheckpoints(done),
+      checkpointEpochs: () => this.#lifecycle.flusher.checkpointEpochs(),
       markedOffset: () => this.corruption.markedOffset,
     });
   }

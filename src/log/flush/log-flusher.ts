@@ -278,6 +278,15 @@ export class LogFlusher implements FlushHost, Sweepable {
   }
 
   /**
+   * Durably writes the epoch checkpoint if it has changed.
+   * @throws DiskError
+   */
+  *checkpointEpochs(): Steps<void> {
+    this.#saveEpochs();
+    yield* completeDisk((done) => whenSaved(this.#getWriters().files.epoch, done));
+  }
+
+  /**
    * Checkpoints the epochs of remote records before `steps` add them to an empty log, because recovery could
    * not restore them. Loading drops them if the log is still empty.
    * @throws DiskError
@@ -285,8 +294,7 @@ export class LogFlusher implements FlushHost, Sweepable {
   *withSavedEpochs(epochs: readonly EpochEntry[], steps: Steps<void>): Steps<void> {
     this.#upcomingEpochs = epochs;
     try {
-      this.#saveEpochs();
-      yield* completeDisk((done) => whenSaved(this.#getWriters().files.epoch, done));
+      yield* this.checkpointEpochs();
       yield* steps;
     } finally {
       this.#upcomingEpochs = null;

@@ -89,8 +89,12 @@ export class LeaderEpochCache {
     const index = this.#floorOfOffset(offset);
     const next = this.#entries[index + 1];
     if (next === undefined || epoch > next.epoch || epoch <= this.epochOf(offset)) return false;
-    if (this.#entries[index]?.startOffset === offset) return false;
-    this.#entries.splice(index + 1, epoch === next.epoch ? 1 : 0, { epoch, startOffset: offset });
+    const isTaken = this.#entries[index]?.startOffset === offset;
+    // Only the first entry can be wrong here, because `truncateFromStart` may have moved it into the gap.
+    if (isTaken && index > 0) return false;
+    const start = isTaken ? index : index + 1;
+    const end = epoch === next.epoch ? index + 2 : index + 1;
+    this.#entries.splice(start, end - start, { epoch, startOffset: offset });
     this.#onChange();
     return true;
   }

@@ -48,6 +48,7 @@ export interface RepairContext {
   readonly truncation: () => LogTruncation;
   /** Lowers the checkpoints that are ahead of the log's offsets. */
   readonly resetCheckpoints: (done: DiskCallback) => void;
+  readonly checkpointEpochs: () => Steps<void>;
   /** See `LogCorruption.markedOffset`. */
   readonly markedOffset: () => number | null;
 }
@@ -527,6 +528,8 @@ export class LogRepair {
     // The leader may have supplied deleted records, which must be compacted before their tombstones expire.
     if (source.baseOffset < offsets.cleaned) offsets.cleaned = source.baseOffset;
     yield* completeDisk(this.#context.resetCheckpoints);
+    // Recovery does not read a flushed segment, so it would miss the epochs that were restored in it.
+    yield* this.#context.checkpointEpochs();
     return true;
   }
 

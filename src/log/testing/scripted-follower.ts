@@ -53,10 +53,10 @@ export class ScriptedFollower {
     return this;
   }
 
-  replicate(offset: number, batch: Buffer): this {
-    assignOffsetAndEpoch(batch, 0, offset, 0);
+  replicate(offset: number, batch: Buffer, leaderEpoch = 0): this {
+    assignOffsetAndEpoch(batch, 0, offset, leaderEpoch);
     this.batches.set(offset, batch);
-    this.harness.produce(this.harness.log(), batch, { origin: 'replica' });
+    this.harness.produce(this.harness.log(), batch, { origin: 'replica', leaderEpoch });
     return this;
   }
 
