@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import type { DiskError } from '../../io/disk.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import { HeaderEvidence } from '../segment/header-evidence.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
@@ -238,4 +239,30 @@ test('an exception in a flush callback does not block later flushes', () => {
   });
   assert.ok(flushed);
   assert.equal(log.flushedEndOffset, 2);
+});
+
+test('the epoch checkpoint is still trusted after two failed replacements and a crash', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  const appendAndFlush = (leaderEpoch) => {
+    harness.produce(log, harness.batch(1), { leaderEpoch });
+    log.flush(() => {});
+    harness.clock.runFor(100);
+  };
+  appendAndFlush(1);
+  const path = `${log.path}/leader-epoch-checkpoint`;
+  const removeFault = harness.disk.faults.add({ matches: (name) => name.startsWith(path), code: 'ENOSPC' });
+  appendAndFlush(2);
+  appendAndFlush(3);
+  removeFault();
+  harness.crash('process');
+  const text = harness.disk.readFile(path).toString();
+  assert.equal(text, '0\n1\n1 0\n');
+  const evidence = HeaderEvidence.load(
+    harness.disk,
+    log.path,
+    harness.disk.list(log.path).map(({ name }) => name),
+  );
+  assert.ok(evidence.exists);
+  assert.equal(evidence.contradictsCheckpoint(text, false, harness.compute), false);
 });

@@ -8,15 +8,16 @@ import type { Disk, DiskError } from '../../io/disk.ts';
 export class SmallFileWriter {
   readonly #disk: Disk;
   readonly #path: () => string;
-  readonly #content: () => string;
+  readonly #content: (isRetry: boolean) => string;
   #writing = false;
   #dirty = false;
+  #hasFailed = false;
   #closed = false;
   #paused = false;
   #waiting: ((error: DiskError | null) => void)[] = [];
 
-  /** `path` and `content` are evaluated at the start of each write. */
-  constructor(disk: Disk, path: () => string, content: () => string) {
+  /** `path` and `content` are evaluated at the start of each write. A retry follows a failed write. */
+  constructor(disk: Disk, path: () => string, content: (isRetry: boolean) => string) {
     this.#disk = disk;
     this.#path = path;
     this.#content = content;
@@ -29,7 +30,7 @@ export class SmallFileWriter {
 
   /** Starts writing the current content. After a failure, the next `save` or `whenSaved` retries. */
   save(): void {
-    this.#dirty = true;
+    this.#dirty = !this.#closed;
     this.#write();
   }
 
@@ -66,8 +67,9 @@ export class SmallFileWriter {
     this.#dirty = false;
     const waiters = this.#waiting;
     this.#waiting = [];
-    this.#disk.replaceFile(this.#path(), Buffer.from(this.#content()), (error) => {
+    this.#disk.replaceFile(this.#path(), Buffer.from(this.#content(this.#hasFailed)), (error) => {
       this.#writing = false;
+      this.#hasFailed = error !== null;
       if (error !== null && !this.#closed) this.#dirty = true;
       // Callers that arrived during the write wait for the next one if the content has changed since.
       const completed = this.#dirty && error === null ? waiters : [...waiters, ...this.#waiting.splice(0)];

@@ -167,11 +167,14 @@ export class HeaderEvidence {
     this.isDirty = true;
   }
 
-  /** Call before the leader epoch checkpoint is replaced with `text`. */
-  expectCheckpoint(text: string, compute: Compute): void {
+  /**
+   * Call before the leader epoch checkpoint is replaced with `text`.
+   * @param isRetry whether the last replacement failed, so that the file still has the previous content
+   */
+  expectCheckpoint(text: string, compute: Compute, isRetry = false): void {
     const crc = crcOf(text, compute);
     if (crc === this.#checkpointCrc) return;
-    this.#previousCheckpointCrc = this.#checkpointCrc;
+    if (!isRetry) this.#previousCheckpointCrc = this.#checkpointCrc;
     this.#checkpointCrc = crc;
     this.isDirty = true;
   }
