@@ -92,6 +92,7 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
   const segments = [...loaded.segments];
   const first = segments.length;
   let { logEndOffset } = loaded;
+  let batchEndOffset = logEndOffset;
   let hasLoss = false;
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
   if (corruptOffset !== null) reportCorruptReplay(context, loaded, corruptOffset);
@@ -125,10 +126,12 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
     if (hasLoss) yield* skipLostBatches(context, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
       yield* dropExpiredProducers(source, baseOffset);
-    const recovered = yield* recoverSegmentAt(context, i, logEndOffset);
+    const recovered = yield* recoverSegmentAt(context, i, batchEndOffset);
     const { segment, endOffset, tornBytes } = recovered;
     segments.push(segment);
     logEndOffset = endOffset;
+    // Epochs may start anywhere in a gap that spans several lost segments.
+    if (endOffset > baseOffset) batchEndOffset = endOffset;
     hasLoss ||= recovered.corruptOffset >= 0;
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);

@@ -1,30 +1,49 @@
-// Recovery cannot see the leader epochs that start in a lost, unflushed segment, so a repair restores them.
+// Leader epochs that start in lost, unflushed batches. A repair restores those that recovery cannot.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { ScriptedFollower } from '../testing/scripted-follower.ts';
 
 expectErrors('log.records_missing_between_segments');
 
 const EPOCHS = [0, 0, 1, 2, 2, 2];
 
-/** Loses offsets 1 to 4, and checkpoints the epochs without those that start there. */
-function withLostEpochs(logStartOffset: number): ScriptedFollower {
-  const follower = new ScriptedFollower();
+/** Loses offsets 2 to 4 in a crash, as two segments or as the tail of one. */
+function crashWithLoss(loss: 'segments' | 'tail'): ScriptedFollower {
+  const follower = new ScriptedFollower(1, { latency: SSD_LATENCY });
   const { harness } = follower;
   Object.assign(harness.config, { cleanupPolicy: ['delete'] });
   follower.run('restart');
   for (const [offset, epoch] of EPOCHS.entries()) {
     follower.replicate(offset, harness.batch(1), epoch);
-    if ([0, 3, 4].includes(offset)) follower.run('roll');
+    if ((loss === 'segments' ? [1, 3, 4] : [4]).includes(offset)) follower.run('roll');
   }
+  harness.log().highWatermark = EPOCHS.length;
+  harness.clock.runFor(500);
+  harness.crash('process');
+  const pathOf = (offset: number) => `/data/t-0/0000000000000000000${offset}.log`;
+  if (loss === 'segments') for (const offset of [2, 4]) harness.disk.remove(pathOf(offset));
+  else {
+    const file = harness.disk.open(pathOf(0), 'open-or-create');
+    file.truncate(2 * harness.batch(1).length);
+    file.close();
+  }
+  return follower;
+}
+
+/** Also loses the other copies of the epochs, and then checkpoints the wrong ones. */
+function withLostEpochs(logStartOffset: number, loss: 'segments' | 'tail' = 'segments'): ScriptedFollower {
+  const follower = crashWithLoss(loss);
+  const { harness } = follower;
+  for (const { name } of harness.disk.list('/data/t-0'))
+    if (name === 'leader-epoch-checkpoint' || isHeaderEvidenceFile(name))
+      harness.disk.remove(`/data/t-0/${name}`);
+  harness.open();
   harness.log().highWatermark = EPOCHS.length;
   harness.log().advanceLogStart(logStartOffset);
   harness.log().saveLogStart(assert.ifError);
-  harness.clock.runFor(500);
-  harness.crash('process');
-  for (const offset of [1, 4]) harness.disk.remove(`/data/t-0/0000000000000000000${offset}.log`);
-  harness.open();
   follower.run('restart');
   assert.equal(harness.log().epochOfOffset(4), 0);
   return follower;
@@ -35,6 +54,14 @@ function epochsFromLogStart({ harness }: ScriptedFollower): number[] {
   return EPOCHS.map((_, offset) => log.epochOfOffset(offset)).slice(log.logStartOffset);
 }
 
+test('recovery keeps the recorded leader epochs of lost batches', () => {
+  for (const loss of ['tail', 'segments'] as const) {
+    const follower = crashWithLoss(loss);
+    follower.harness.open();
+    assert.deepEqual(epochsFromLogStart(follower), EPOCHS, loss);
+  }
+});
+
 test('a repair restores the leader epoch at the log start offset', () => {
   for (const offset of [2, 3])
     assert.deepEqual(epochsFromLogStart(withLostEpochs(offset).repair()), EPOCHS.slice(offset));
@@ -43,4 +70,27 @@ test('a repair restores the leader epoch at the log start offset', () => {
 test('restored leader epochs survive a crash before the next flush', () => {
   for (const crash of ['process', 'power'] as const)
     assert.deepEqual(epochsFromLogStart(withLostEpochs(0).repair().run(crash)), EPOCHS, crash);
+});
+
+test('a repair that replaces a whole segment restores the leader epochs of its lost tail', () => {
+  // A corrupt batch below the log start offset is dropped by replacing the segment.
+  const follower = withLostEpochs(1, 'tail').corrupt(0, 70, 0x7b);
+  assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
+});
+
+test('a repair ends if its log is deleted at any point', () => {
+  for (let steps = 0, wasComplete = false; !wasComplete; steps++) {
+    const { harness, batches } = withLostEpochs(0);
+    const repair = harness.log().corruption.repairFrom(0, new Map());
+    repair.advance((errorCode) => assert.equal(errorCode, 0));
+    harness.clock.runFor(1000);
+    let hasEnded = false;
+    repair.applyLeaderBatches(Buffer.concat([...batches.values()].slice(2)), () => (hasEnded = true));
+    let remaining = steps;
+    harness.clock.runUntilTrue(() => hasEnded || remaining-- === 0);
+    wasComplete = hasEnded;
+    harness.manager.delete('t', 0);
+    harness.clock.runFor(1000);
+    assert.ok(hasEnded, `deleted after ${steps} steps`);
+  }
 });

@@ -126,10 +126,10 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   if (view.magic !== CURRENT_MAGIC) return;
   const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
   // Recovery cannot see an epoch that starts in a gap.
-  const fillsGap = rewrite.position === rewrite.source.sizeBytes;
+  const mayFillGap = rewrite.replacesAll || rewrite.position === rewrite.source.sizeBytes;
   // An epoch that starts below the log start offset would lower that offset at the next startup.
   const epochOffset = Math.max(baseOffset, core.offsets.start);
-  if (fillsGap && core.epochs.restore(partitionLeaderEpoch, epochOffset)) core.resetHeaderEvidence();
+  if (mayFillGap && core.epochs.restore(partitionLeaderEpoch, epochOffset)) core.resetHeaderEvidence();
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
