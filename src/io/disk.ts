@@ -294,6 +294,7 @@ export interface Disk {
   /**
    * Replaces a small file atomically and durably: writes `path + '.tmp'`, flushes it, renames it over `path`
    * and flushes the directory before calling `done`. Replacements of the same path run in submission order.
+   * Only an error that names the directory can follow the rename.
    */
   replaceFile(path: string, content: Buffer, done: DiskCallback): void;
   /**

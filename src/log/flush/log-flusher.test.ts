@@ -241,28 +241,37 @@ test('an exception in a flush callback does not block later flushes', () => {
   assert.equal(log.flushedEndOffset, 2);
 });
 
-test('the epoch checkpoint is still trusted after two failed replacements and a crash', () => {
+/** Fails two checkpoint writes, crashes, and returns the checkpoint if it is trusted. */
+function checkpointAfterFailures(failsAfterRename: boolean): string | null {
   const harness = new LogHarness().open();
   const log = harness.log();
-  const appendAndFlush = (leaderEpoch) => {
+  const appendAndFlush = (leaderEpoch: number) => {
     harness.produce(log, harness.batch(1), { leaderEpoch });
     log.flush(() => {});
     harness.clock.runFor(100);
   };
   appendAndFlush(1);
   const path = `${log.path}/leader-epoch-checkpoint`;
-  const removeFault = harness.disk.faults.add({ matches: (name) => name.startsWith(path), code: 'ENOSPC' });
+  const fail = (matches: (name: string) => boolean) => harness.disk.faults.add({ matches, code: 'ENOSPC' });
+  const failWrites = () => fail((name) => name.startsWith(path));
+  const removeFirstFault = failsAfterRename ? fail((name) => name === log.path) : failWrites();
   appendAndFlush(2);
+  removeFirstFault();
+  const removeFault = failWrites();
   appendAndFlush(3);
   removeFault();
   harness.crash('process');
   const text = harness.disk.readFile(path).toString();
-  assert.equal(text, '0\n1\n1 0\n');
   const evidence = HeaderEvidence.load(
     harness.disk,
     log.path,
     harness.disk.list(log.path).map(({ name }) => name),
   );
   assert.ok(evidence.exists);
-  assert.equal(evidence.contradictsCheckpoint(text, false, harness.compute), false);
+  return evidence.contradictsCheckpoint(text, false, harness.compute) ? null : text;
+}
+
+test('the epoch checkpoint is still trusted after two failed replacements and a crash', () => {
+  assert.equal(checkpointAfterFailures(false), '0\n1\n1 0\n');
+  assert.equal(checkpointAfterFailures(true), '0\n2\n1 0\n2 1\n');
 });

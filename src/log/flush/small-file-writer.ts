@@ -11,12 +11,12 @@ export class SmallFileWriter {
   readonly #content: (isRetry: boolean) => string;
   #writing = false;
   #dirty = false;
-  #hasFailed = false;
+  #isRetry = false;
   #closed = false;
   #paused = false;
   #waiting: ((error: DiskError | null) => void)[] = [];
 
-  /** `path` and `content` are evaluated at the start of each write. A retry follows a failed write. */
+  /** `path` and `content` are evaluated as each write starts. A retry follows a write without effect. */
   constructor(disk: Disk, path: () => string, content: (isRetry: boolean) => string) {
     this.#disk = disk;
     this.#path = path;
@@ -67,9 +67,10 @@ export class SmallFileWriter {
     this.#dirty = false;
     const waiters = this.#waiting;
     this.#waiting = [];
-    this.#disk.replaceFile(this.#path(), Buffer.from(this.#content(this.#hasFailed)), (error) => {
+    const path = this.#path();
+    this.#disk.replaceFile(path, Buffer.from(this.#content(this.#isRetry)), (error) => {
       this.#writing = false;
-      this.#hasFailed = error !== null;
+      this.#isRetry = error?.path.startsWith(path) === true;
       if (error !== null && !this.#closed) this.#dirty = true;
       // Callers that arrived during the write wait for the next one if the content has changed since.
       const completed = this.#dirty && error === null ? waiters : [...waiters, ...this.#waiting.splice(0)];

@@ -169,7 +169,7 @@ export class HeaderEvidence {
 
   /**
    * Call before the leader epoch checkpoint is replaced with `text`.
-   * @param isRetry whether the last replacement failed, so that the file still has the previous content
+   * @param isRetry whether the last replacement failed and left the previous content
    */
   expectCheckpoint(text: string, compute: Compute, isRetry = false): void {
     const crc = crcOf(text, compute);
