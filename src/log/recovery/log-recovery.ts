@@ -25,6 +25,7 @@ function* recoverSegmentAt(
   context: LoadContext,
   i: number,
   logEndOffset: number,
+  gapOffset: number,
 ): Steps<RecoveredSegment & { readonly segment: Segment }> {
   const { request, producers, txnChecksums, logger, baseOffsets } = context;
   const baseOffset = baseOffsets[i] as number;
@@ -41,7 +42,7 @@ function* recoverSegmentAt(
     keepEntriesBelow,
   );
   const segment = openUnindexed(context, baseOffset, txnIndex);
-  const options = { ...recoveryOptions(context, i, logEndOffset), producers, durableOffset };
+  const options = { ...recoveryOptions(context, i, logEndOffset), producers, durableOffset, gapOffset };
   const recovered = yield* recoverSegment(segment, options);
   const { corruptOffset, lastGapEnd } = recovered;
   // The evidence for a replicated gap becomes durable only with the next flush.
@@ -92,7 +93,7 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
   const segments = [...loaded.segments];
   const first = segments.length;
   let { logEndOffset } = loaded;
-  let batchEndOffset = logEndOffset;
+  let gapOffset = logEndOffset;
   let hasLoss = false;
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
   if (corruptOffset !== null) reportCorruptReplay(context, loaded, corruptOffset);
@@ -126,12 +127,11 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
     if (hasLoss) yield* skipLostBatches(context, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
       yield* dropExpiredProducers(source, baseOffset);
-    const recovered = yield* recoverSegmentAt(context, i, batchEndOffset);
+    const recovered = yield* recoverSegmentAt(context, i, logEndOffset, gapOffset);
     const { segment, endOffset, tornBytes } = recovered;
     segments.push(segment);
     logEndOffset = endOffset;
-    // Epochs may start anywhere in a gap that spans several lost segments.
-    if (endOffset > baseOffset) batchEndOffset = endOffset;
+    if (endOffset > baseOffset) gapOffset = endOffset;
     hasLoss ||= recovered.corruptOffset >= 0;
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);

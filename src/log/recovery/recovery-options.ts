@@ -14,8 +14,10 @@ export interface RecoveryOptions {
   readonly checkpointedEpochs: LeaderEpochCache;
   readonly headers: HeaderEvidence;
   readonly gaps: GapEvidence;
-  /** End offset of the last batch before the segment. */
+  /** End offset of the previous segment, which is its base offset if it is empty. */
   readonly previousEndOffset: number;
+  /** The start of a preceding gap that includes empty segments. Epochs may start anywhere in it. */
+  readonly gapOffset?: number;
   /** The producer state to apply the batches to, or null if it needs no update. */
   readonly producers: ProducerStateManager<unknown> | null;
   /**

@@ -40,7 +40,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   const { scanner, epochs, checkpointedEpochs, producers, headers } = options;
   const fileBytes = segment.file.sizeBytes;
   let endOffset = segment.baseOffset;
-  let { previousEndOffset } = options;
+  let { previousEndOffset, gapOffset = previousEndOffset } = options;
   let lastGapEnd = 0;
   let contiguousOffset = endOffset;
   let lastBatchOffset = endOffset;
@@ -65,8 +65,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
     if (!indexBatch(segment, options) && invalidCrcOffset < 0) invalidCrcOffset = scanner.baseOffset;
     hasMarkers ||= scanner.magic === CURRENT_MAGIC && scanner.view.isControl;
-    if (scanner.baseOffset > previousEndOffset) recoverEpochsInGap(options, leaderEpoch, previousEndOffset);
-    epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
+    if (scanner.baseOffset > gapOffset) recoverEpochsInGap(options, leaderEpoch, gapOffset);
+    epochs.recover(leaderEpoch, scanner.baseOffset, gapOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options) && corruptOffset < 0)
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) {
@@ -79,7 +79,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (!hasUnflushedGap) contiguousOffset = endOffset;
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
-    previousEndOffset = endOffset;
+    previousEndOffset = gapOffset = endOffset;
     if (scanner.isNextVerified) continue;
     yield;
     if (verifier.isActive) yield* verifier.refill();

@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { BatchField } from '../../records/batch.ts';
 import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { ScriptedFollower } from '../testing/scripted-follower.ts';
 
 expectErrors('log.records_missing_between_segments');
 
 const EPOCHS = [0, 0, 1, 2, 2, 2];
+const pathOf = (offset: number) => `/data/t-0/0000000000000000000${offset}.log`;
 
 /** Loses offsets 2 to 4 in a crash, as two segments or as the tail of one. */
 function crashWithLoss(loss: 'segments' | 'tail'): ScriptedFollower {
@@ -23,7 +25,6 @@ function crashWithLoss(loss: 'segments' | 'tail'): ScriptedFollower {
   harness.log().highWatermark = EPOCHS.length;
   harness.clock.runFor(500);
   harness.crash('process');
-  const pathOf = (offset: number) => `/data/t-0/0000000000000000000${offset}.log`;
   if (loss === 'segments') for (const offset of [2, 4]) harness.disk.remove(pathOf(offset));
   else {
     const file = harness.disk.open(pathOf(0), 'open-or-create');
@@ -33,13 +34,17 @@ function crashWithLoss(loss: 'segments' | 'tail'): ScriptedFollower {
   return follower;
 }
 
+function removeEpochCopies({ harness }: ScriptedFollower): void {
+  for (const { name } of harness.disk.list('/data/t-0'))
+    if (name === 'leader-epoch-checkpoint' || isHeaderEvidenceFile(name))
+      harness.disk.remove(`/data/t-0/${name}`);
+}
+
 /** Also loses the other copies of the epochs, and then checkpoints the wrong ones. */
 function withLostEpochs(logStartOffset: number, loss: 'segments' | 'tail' = 'segments'): ScriptedFollower {
   const follower = crashWithLoss(loss);
   const { harness } = follower;
-  for (const { name } of harness.disk.list('/data/t-0'))
-    if (name === 'leader-epoch-checkpoint' || isHeaderEvidenceFile(name))
-      harness.disk.remove(`/data/t-0/${name}`);
+  removeEpochCopies(follower);
   harness.open();
   harness.log().highWatermark = EPOCHS.length;
   harness.log().advanceLogStart(logStartOffset);
@@ -78,6 +83,53 @@ test('a repair that replaces a whole segment restores the leader epochs of its l
   assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
 });
 
+test('a repair restores the leader epochs of a log that has lost all its batches', () => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  for (const [offset, epoch] of EPOCHS.entries()) follower.replicate(offset, harness.batch(1), epoch);
+  follower.run('roll');
+  harness.close();
+  harness.disk.remove(pathOf(0));
+  removeEpochCopies(follower);
+  harness.open();
+  assert.equal(harness.log().latestEpoch, -1);
+  assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS);
+});
+
+test('a repair that replaces a whole segment keeps the epochs of an imported log, which may decrease', () => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  for (const [offset, epoch] of [1, 1, 3, 1, 1, 3].entries()) {
+    follower.replicate(offset, harness.batch(1), epoch);
+    if (offset === 4) follower.run('roll');
+  }
+  harness.log().highWatermark = 6;
+  harness.log().advanceLogStart(1);
+  harness.log().saveLogStart(assert.ifError);
+  follower.run('restart').corrupt(0, 70, 0x7b).repair();
+  assert.deepEqual(epochsFromLogStart(follower), [1, 1, 1, 1, 3]);
+});
+
+test('recovery corrects the epoch of a last batch that follows several lost segments', () => {
+  const follower = new ScriptedFollower();
+  const { harness } = follower;
+  Object.assign(harness.config, { cleanupPolicy: ['delete'] });
+  follower.run('restart');
+  for (const [offset, epoch] of [1, 3, 3, 3, 4].entries()) {
+    follower.replicate(offset, harness.batch(1), epoch);
+    harness.log().highWatermark = offset + 1;
+    if (offset === 2) harness.flush(harness.log());
+    // Long enough to checkpoint the recovery point.
+    if (offset === 2) harness.clock.runFor(70_000);
+    if (offset < 4) follower.run('roll');
+  }
+  follower.corrupt(4, BatchField.partitionLeaderEpoch + 3, 2);
+  harness.crash('process');
+  for (const offset of [1, 2, 3]) harness.disk.remove(pathOf(offset));
+  const log = harness.open().log();
+  assert.deepEqual([log.logEndOffset, log.latestEpoch], [5, 4]);
+});
+
 test('a repair ends if its log is deleted at any point', () => {
   for (let steps = 0, wasComplete = false; !wasComplete; steps++) {
     const { harness, batches } = withLostEpochs(0);
@@ -89,7 +141,7 @@ test('a repair ends if its log is deleted at any point', () => {
     let remaining = steps;
     harness.clock.runUntilTrue(() => hasEnded || remaining-- === 0);
     wasComplete = hasEnded;
-    harness.manager.delete('t', 0);
+    (harness.manager ?? assert.fail()).delete('t', 0);
     harness.clock.runFor(1000);
     assert.ok(hasEnded, `deleted after ${steps} steps`);
   }

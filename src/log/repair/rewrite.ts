@@ -20,6 +20,8 @@ export interface Rewrite {
   readonly endOffset: number;
   /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
   readonly replacesAll: boolean;
+  /** Whether all later segments are empty. */
+  readonly isLast: boolean;
   /** The current position in the source segment. */
   position: number;
   /** End offset of the last batch added to the output. */
@@ -48,6 +50,7 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     output: new CleanedSegment(core, [source]),
     endOffset,
     replacesAll,
+    isLast: core.segments.all().findLast((segment) => segment === source || segment.sizeBytes > 0) === source,
     position: 0,
     nextOffset: source.baseOffset,
     corruptOffset: source.baseOffset,
@@ -126,10 +129,13 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   if (view.magic !== CURRENT_MAGIC) return;
   const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
   // Recovery cannot see an epoch that starts in a gap.
-  const mayFillGap = rewrite.replacesAll || rewrite.position === rewrite.source.sizeBytes;
+  const mayFillGap =
+    rewrite.position === rewrite.source.sizeBytes ||
+    (rewrite.replacesAll && !core.irregularities.has('epoch-decrease'));
   // An epoch that starts below the log start offset would lower that offset at the next startup.
   const epochOffset = Math.max(baseOffset, core.offsets.start);
-  if (mayFillGap && core.epochs.restore(partitionLeaderEpoch, epochOffset)) core.resetHeaderEvidence();
+  if (mayFillGap && core.epochs.restore(partitionLeaderEpoch, epochOffset, rewrite.isLast))
+    core.resetHeaderEvidence();
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
