@@ -23,6 +23,7 @@ export interface Expectation {
 /**
  * Reads a partition from slightly before `verifiedEnd` to its current end. Every record must be intact, have
  * the next offset and have the expected number.
+ * @param startOffset where to start instead, if that is earlier
  * @returns the new verified end offset.
  * @throws Error describing the first violation.
  */
@@ -30,11 +31,12 @@ export async function verify(
   { topic, partition, mix, expectedNumber }: Expectation,
   bootstrap: string,
   verifiedEnd: number,
+  startOffset = Infinity,
 ): Promise<number> {
   const name = `${topic}-${partition}`;
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [bootstrap] });
-  let nextOffset = Math.max(verifiedEnd - OVERLAP_RECORDS, 0);
+  let nextOffset = Math.max(Math.min(verifiedEnd - OVERLAP_RECORDS, startOffset), 0);
   consumer.assign([{ topic, partition, offset: nextOffset }]);
   let deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
   try {

@@ -102,7 +102,10 @@ export class Writer {
       this.acknowledged.delete(offset);
       return number;
     };
-    const end = await verify({ topic, partition, mix: MIXED, expectedNumber }, bootstrap, verifiedEnd);
+    // A retry may have been acknowledged after the last call had read its records.
+    const firstOffset = unverified.keys().reduce((first, offset) => Math.min(first, offset), Infinity);
+    const expectation = { topic, partition, mix: MIXED, expectedNumber };
+    const end = await verify(expectation, bootstrap, verifiedEnd, firstOffset);
     // Any remaining record lies beyond the end of the log. Report the first.
     for (const [offset, number] of unverified)
       throw new Error(
