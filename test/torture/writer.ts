@@ -103,7 +103,7 @@ export class Writer {
       return number;
     };
     // A retry may have been acknowledged after the last call had read its records.
-    const firstOffset = unverified.keys().reduce((first, offset) => Math.min(first, offset), Infinity);
+    const firstOffset = [...unverified.keys()].reduce((first, offset) => Math.min(first, offset), Infinity);
     const expectation = { topic, partition, mix: MIXED, expectedNumber };
     const end = await verify(expectation, bootstrap, verifiedEnd, firstOffset);
     // Any remaining record lies beyond the end of the log. Report the first.
