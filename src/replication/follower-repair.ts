@@ -41,10 +41,10 @@ export class FollowerRepair {
   #corruptResponses = 0;
   #isStopped = false;
 
-  constructor(log: PartitionLog, task: RepairTask) {
+  constructor(log: PartitionLog, task: RepairTask, leaderEpoch = Infinity) {
     this.#log = log;
     this.#task = task;
-    this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
+    this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges, leaderEpoch);
   }
 
   /** Whether normal replication can resume. */

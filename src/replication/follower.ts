@@ -99,7 +99,8 @@ export class Follower {
 
   /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
   setRepairTask(task: RepairTask | null): void {
-    if (task !== null && !task.isComplete) this.#repair = new FollowerRepair(this.#log, task);
+    if (task !== null && !task.isComplete)
+      this.#repair = new FollowerRepair(this.#log, task, this.leaderEpoch);
   }
 
   get isRepairing(): boolean {

@@ -74,7 +74,7 @@ export class LogFlusher implements FlushHost, Sweepable {
     return true;
   }
 
-  #createWriter(fileName: string, content: (isRetry: boolean) => string): SmallFileWriter {
+  #createWriter(fileName: string, content: (wasLastWriteLost: boolean) => string): SmallFileWriter {
     const { resources, location, closed } = this.#core;
     const writer = new SmallFileWriter(
       resources.environment.disk,
@@ -268,9 +268,9 @@ export class LogFlusher implements FlushHost, Sweepable {
     const text = formatEpochCheckpoint(epochs);
     if (text === this.#epochText) return;
     this.#epochText = intern(text);
-    writers.files.epoch ??= this.#createWriter(LEADER_EPOCH_FILE, (isRetry) => {
+    writers.files.epoch ??= this.#createWriter(LEADER_EPOCH_FILE, (wasLastWriteLost) => {
       const content = this.#epochContent();
-      this.#core.headers.expectCheckpoint(content, this.#core.compute, isRetry);
+      this.#core.headers.expectCheckpoint(content, this.#core.compute, wasLastWriteLost);
       this.#core.saveHeaderEvidence();
       return content;
     });

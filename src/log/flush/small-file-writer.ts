@@ -8,16 +8,16 @@ import type { Disk, DiskError } from '../../io/disk.ts';
 export class SmallFileWriter {
   readonly #disk: Disk;
   readonly #path: () => string;
-  readonly #content: (isRetry: boolean) => string;
+  readonly #content: (wasLastWriteLost: boolean) => string;
   #writing = false;
   #dirty = false;
-  #isRetry = false;
+  #wasLastWriteLost = false;
   #closed = false;
   #paused = false;
   #waiting: ((error: DiskError | null) => void)[] = [];
 
-  /** `path` and `content` are evaluated as each write starts. A retry follows a write without effect. */
-  constructor(disk: Disk, path: () => string, content: (isRetry: boolean) => string) {
+  /** `path` and `content` are evaluated as each write starts. A lost write failed before its rename. */
+  constructor(disk: Disk, path: () => string, content: (wasLastWriteLost: boolean) => string) {
     this.#disk = disk;
     this.#path = path;
     this.#content = content;
@@ -68,9 +68,9 @@ export class SmallFileWriter {
     const waiters = this.#waiting;
     this.#waiting = [];
     const path = this.#path();
-    this.#disk.replaceFile(path, Buffer.from(this.#content(this.#isRetry)), (error) => {
+    this.#disk.replaceFile(path, Buffer.from(this.#content(this.#wasLastWriteLost)), (error) => {
       this.#writing = false;
-      this.#isRetry = error?.path.startsWith(path) === true;
+      this.#wasLastWriteLost = error?.path.startsWith(path) === true;
       if (error !== null && !this.#closed) this.#dirty = true;
       // Callers that arrived during the write wait for the next one if the content has changed since.
       const completed = this.#dirty && error === null ? waiters : [...waiters, ...this.#waiting.splice(0)];

@@ -86,18 +86,18 @@ export class LeaderEpochCache {
 
   /**
    * Records the epoch of a repaired batch if it starts there. Returns whether the cache changed.
-   * @param isLast whether the log has no later batch, whose epoch would be an upper bound
+   * @param maxNewEpoch the upper bound if no known epoch starts after `offset`
    */
-  restore(epoch: number, offset: number, isLast: boolean): boolean {
+  restore(epoch: number, offset: number, maxNewEpoch: number): boolean {
     const index = this.#floorOfOffset(offset);
     const next = this.#entries[index + 1];
-    const maxEpoch = next?.epoch ?? (isLast ? Infinity : -1);
+    const maxEpoch = next?.epoch ?? maxNewEpoch;
     if (epoch > maxEpoch || epoch <= this.epochOf(offset)) return false;
     const isTaken = this.#entries[index]?.startOffset === offset;
     // Only the first entry can be wrong here, because `truncateFromStart` may have moved it into the gap.
     if (isTaken && index > 0) return false;
     const start = isTaken ? index : index + 1;
-    const end = epoch === maxEpoch ? index + 2 : index + 1;
+    const end = epoch === next?.epoch ? index + 2 : index + 1;
     this.#entries.splice(start, end - start, { epoch, startOffset: offset });
     this.#onChange();
     return true;

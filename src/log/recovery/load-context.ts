@@ -183,7 +183,7 @@ function staleFromOffset({ request, irregularities }: LoadContext): number {
   return acceptsLowerEpochs ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
 }
 
-/** Returns the recovery parameters for segment `i`. The preceding batch ends at `previousEndOffset`. */
+/** Returns the recovery parameters for segment `i`. The previous segment ends at `previousEndOffset`. */
 export function recoveryOptions(context: LoadContext, i: number, previousEndOffset: number) {
   return {
     previousEndOffset,

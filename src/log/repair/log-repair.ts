@@ -3,16 +3,13 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
-import { ChunkReader } from '../cleaner/chunk-reader.ts';
-import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
+import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
-import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { LogTruncation } from '../segment/log-truncation.ts';
 import type { Segment } from '../segment/segment.ts';
-import { isResourceExhausted } from '../disk-errors.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
 import { resolveUndecidedTransactions, restoreAbortedTransactions } from './restored-transactions.ts';
@@ -25,20 +22,17 @@ import {
   SegmentOverflowError,
   unconfirmedDigest,
 } from './rewrite.ts';
+import { ValidBatchReader } from './valid-batch-reader.ts';
 import {
   findNextValidBatch,
-  fitsAfterGap,
   hasValidBatchAt,
   hasValidCrc,
-  isValidBatch,
   mayFollowMovedBatch,
   MIN_ENTRY_BYTES,
   offsetsOf,
-  type OffsetBounds,
   type ResumePoint,
 } from './valid-batches.ts';
 
-const CHUNK_BYTES = 256 * 1024;
 /** How often to check whether the cleaner has finished with the log. */
 const CLEANER_POLL_INTERVAL_MS = 5;
 
@@ -51,6 +45,13 @@ export interface RepairContext {
   readonly checkpointEpochs: () => Steps<void>;
   /** See `LogCorruption.markedOffset`. */
   readonly markedOffset: () => number | null;
+}
+
+/** See `LogCorruption.repairFrom`. */
+interface RepairOptions {
+  readonly offset: number;
+  readonly unrecoverableRanges: UnrecoverableRanges;
+  readonly leaderEpoch: number;
 }
 
 /**
@@ -88,7 +89,8 @@ export class LogRepair {
   readonly #core: LogCore;
   readonly #context: RepairContext;
   readonly unrecoverableRanges: UnrecoverableRanges;
-  readonly #reader: ChunkReader;
+  readonly #reader: ValidBatchReader;
+  readonly #leaderEpoch: number;
   readonly #view = new BatchView();
   /** Where the first attempt began, before any leader change or restart. */
   #startOffset: number;
@@ -100,8 +102,7 @@ export class LogRepair {
   constructor(
     core: LogCore,
     context: RepairContext,
-    verifiedOffset: number,
-    unrecoverableRanges: UnrecoverableRanges,
+    { offset: verifiedOffset, unrecoverableRanges, leaderEpoch }: RepairOptions,
   ) {
     this.#core = core;
     this.#context = context;
@@ -110,9 +111,8 @@ export class LogRepair {
     this.#truncationCount = core.truncationCount;
     this.verifiedOffset = verifiedOffset;
     this.#startOffset = Math.min(verifiedOffset, context.markedOffset() ?? verifiedOffset);
-    this.#reader = new ChunkReader(core.resources.environment.disk, CHUNK_BYTES, () =>
-      this.#checkNotAborted(),
-    );
+    this.#reader = new ValidBatchReader(core, () => this.#checkNotAborted());
+    this.#leaderEpoch = leaderEpoch;
   }
 
   /** Whether the repair has reached the end of the log. */
@@ -269,77 +269,20 @@ export class LogRepair {
       const i = Math.max(segments.floor(Math.max(this.verifiedOffset, offsets.localStart)), 0);
       const segment = segments.at(i) as Segment;
       const endOffset = segmentEndOffset(this.#core, segment);
-      const bounds = { nextOffset: segment.baseOffset, endOffset };
-      let digest = EMPTY_GAP_DIGEST;
-      const visit = (_sizeBytes: number, previousEndOffset: number): void => {
-        if (this.#view.magic === CURRENT_MAGIC)
-          digest = addGap(digest, previousEndOffset, this.#view.baseOffset);
-      };
-      if (!(yield* this.#readValidBatches(segment, 0, bounds, visit))) return segment;
-      // These reads were served from the page cache, so write that copy to new blocks.
-      if (segment.hasFailedScrub) return segment;
-      if (this.#core.gaps.contradicts(gapDigestOf(segment, endOffset, digest))) return segment;
+      if (!(yield* this.#reader.isIntact(segment, endOffset))) return segment;
       this.verifiedOffset = endOffset;
       isLast = segment === segments.active;
     }
     return null;
   }
 
-  /**
-   * Points the view at each valid batch from `position` on and calls `visit`. Returns true if the rest of the
-   * segment is valid and complete.
-   */
-  *#readValidBatches(
-    segment: Segment,
-    position: number,
-    bounds: OffsetBounds,
-    visit: (sizeBytes: number, previousEndOffset: number) => void,
-    afterChunk: () => Steps<void> = noOp,
-  ): Steps<boolean> {
-    const reader = this.#reader;
-    let { nextOffset } = bounds;
-    let endPosition = position;
-    try {
-      reader.startReading(segment.file, position, segment.sizeBytes);
-      while (yield* fillChunk(reader)) {
-        while (reader.next()) {
-          const view = this.#view.moveTo(reader.buffer, reader.start);
-          const { endOffset } = bounds;
-          if (!isValidBatch(this.#core, view, reader.sizeBytes, { nextOffset, endOffset })) return false;
-          const followsGap = view.magic === CURRENT_MAGIC && view.baseOffset > nextOffset;
-          const previousEndOffset = nextOffset;
-          nextOffset = offsetsOf(view).endOffset;
-          endPosition += reader.sizeBytes;
-          if (
-            followsGap &&
-            !fitsAfterGap(this.#core, segment, {
-              baseOffset: view.baseOffset,
-              endPosition,
-              endOffset: nextOffset,
-            })
-          )
-            return false;
-          visit(reader.sizeBytes, previousEndOffset);
-        }
-        yield* afterChunk();
-        yield;
-      }
-    } catch (error) {
-      if (!(error instanceof UncleanableLogError)) throw error;
-      return false;
-    } finally {
-      this.#view.release();
-    }
-    return this.#core.gaps.explainsTailGap(
-      Math.max(nextOffset, this.#core.offsets.localStart),
-      bounds.endOffset,
-    );
-  }
-
   *#startRewrite(corruptSegment: Segment): Steps<void> {
     if (corruptSegment === this.#core.segments.active) yield* this.#context.seal();
     this.#checkNotAborted();
-    this.#rewrite = newRewrite(this.#core, corruptSegment, false);
+    this.#rewrite = newRewrite(this.#core, corruptSegment, {
+      replacesAll: false,
+      leaderEpoch: this.#leaderEpoch,
+    });
   }
 
   #hasMisplacedBatch({ output, endOffset, replacesAll }: Rewrite): boolean {
@@ -352,7 +295,7 @@ export class LogRepair {
     if (replacesAll || this.unrecoverableRanges.has(source.baseOffset)) return false;
     this.#checkNotAborted();
     this.#endRewrite();
-    this.#rewrite = newRewrite(this.#core, source, true);
+    this.#rewrite = newRewrite(this.#core, source, { replacesAll: true, leaderEpoch: this.#leaderEpoch });
     this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.localStart);
     return true;
   }
@@ -361,14 +304,14 @@ export class LogRepair {
   *#copyValidBatches(rewrite: Rewrite): Steps<boolean> {
     const { source, endOffset } = rewrite;
     let endsWithLegacyEntry = false;
-    const copyBatch = (sizeBytes: number): void => {
-      endsWithLegacyEntry = this.#view.magic !== CURRENT_MAGIC;
-      addBatch(rewrite, this.#view);
-      rewrite.position += sizeBytes;
+    const copyBatch = (view: BatchView): void => {
+      endsWithLegacyEntry = view.magic !== CURRENT_MAGIC;
+      addBatch(rewrite, view);
+      rewrite.position += view.sizeBytes;
     };
     const write = (): Steps<void> => this.#write(rewrite);
     const bounds = { nextOffset: rewrite.nextOffset, endOffset };
-    const isEnd = yield* this.#readValidBatches(source, rewrite.position, bounds, copyBatch, write);
+    const isEnd = yield* this.#reader.read(source, rewrite.position, bounds, copyBatch, write);
     yield* write();
     if (isEnd) return true;
     const { position, nextOffset } = rewrite;
@@ -568,26 +511,9 @@ export class LogRepair {
   }
 }
 
-/**
- * Like `ChunkReader.fill`, but treats unreadable bytes as corrupt.
- * @throws UncleanableLogError, DiskError
- */
-function* fillChunk(reader: ChunkReader): Steps<boolean> {
-  try {
-    return yield* reader.fill();
-  } catch (error) {
-    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
-    throw new UncleanableLogError(error.message, { cause: error });
-  }
-}
-
 /** Thrown when the leader's copy of the batch is corrupt too. */
 class CorruptLeaderBatchError extends Error {
   constructor(offset: number) {
     super(`The leader's batch at offset ${offset} is corrupt`);
   }
-}
-
-function* noOp(): Steps<void> {
-  // Nothing to write.
 }

@@ -54,6 +54,10 @@ function withLostEpochs(logStartOffset: number, loss: 'segments' | 'tail' = 'seg
   return follower;
 }
 
+function corruptLeaderEpoch({ batches }: ScriptedFollower, offset: number, epoch: number): void {
+  (batches.get(offset) ?? assert.fail()).writeInt32BE(epoch, BatchField.partitionLeaderEpoch);
+}
+
 function epochsFromLogStart({ harness }: ScriptedFollower): number[] {
   const log = harness.log();
   return EPOCHS.map((_, offset) => log.epochOfOffset(offset)).slice(log.logStartOffset);
@@ -83,7 +87,7 @@ test('a repair that replaces a whole segment restores the leader epochs of its l
   assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
 });
 
-test('a repair restores the leader epochs of a log that has lost all its batches', () => {
+function withAllBatchesLost(): ScriptedFollower {
   const follower = new ScriptedFollower();
   const { harness } = follower;
   for (const [offset, epoch] of EPOCHS.entries()) follower.replicate(offset, harness.batch(1), epoch);
@@ -93,21 +97,41 @@ test('a repair restores the leader epochs of a log that has lost all its batches
   removeEpochCopies(follower);
   harness.open();
   assert.equal(harness.log().latestEpoch, -1);
-  assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS);
+  return follower;
+}
+
+test('a repair restores the leader epochs of a log that has lost all its batches', () => {
+  assert.deepEqual(epochsFromLogStart(withAllBatchesLost().repair(2)), EPOCHS);
 });
 
-test('a repair that replaces a whole segment keeps the epochs of an imported log, which may decrease', () => {
+test("a repair restores no epoch above the leader's current one", () => {
+  const follower = withAllBatchesLost();
+  corruptLeaderEpoch(follower, 4, 3);
+  assert.deepEqual(epochsFromLogStart(follower.repair(2)), EPOCHS);
+});
+
+/** Corrupts a batch below the log start offset, so that a repair replaces the whole first segment. */
+function withCorruptFirstBatch(epochs: readonly number[]): ScriptedFollower {
   const follower = new ScriptedFollower();
   const { harness } = follower;
-  for (const [offset, epoch] of [1, 1, 3, 1, 1, 3].entries()) {
+  for (const [offset, epoch] of epochs.entries()) {
     follower.replicate(offset, harness.batch(1), epoch);
     if (offset === 4) follower.run('roll');
   }
   harness.log().highWatermark = 6;
   harness.log().advanceLogStart(1);
   harness.log().saveLogStart(assert.ifError);
-  follower.run('restart').corrupt(0, 70, 0x7b).repair();
-  assert.deepEqual(epochsFromLogStart(follower), [1, 1, 1, 1, 3]);
+  return follower.run('restart').corrupt(0, 70, 0x7b);
+}
+
+test('a repair that replaces a whole segment keeps the epochs of an imported log, which may decrease', () => {
+  assert.deepEqual(epochsFromLogStart(withCorruptFirstBatch([1, 1, 3, 1, 1, 3]).repair()), [1, 1, 1, 1, 3]);
+});
+
+test("a corrupt epoch in the leader's copy does not replace that of a local batch", () => {
+  const follower = withCorruptFirstBatch([1, 1, 1, 1, 1, 3]);
+  corruptLeaderEpoch(follower, 2, 3);
+  assert.deepEqual(epochsFromLogStart(follower.repair(3)), [1, 1, 1, 1, 3]);
 });
 
 test('recovery corrects the epoch of a last batch that follows several lost segments', () => {

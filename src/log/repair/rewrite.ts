@@ -6,6 +6,7 @@ import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
+import { scanSegmentEnd } from '../segment/segment-end.ts';
 import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import type { OffsetRange } from '../segment/gap-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
@@ -20,8 +21,10 @@ export interface Rewrite {
   readonly endOffset: number;
   /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
   readonly replacesAll: boolean;
-  /** Whether all later segments are empty. */
-  readonly isLast: boolean;
+  /** The end offset of the source's last batch, or Infinity if its tail is unreadable. */
+  readonly sourceEndOffset: number;
+  /** The highest epoch to restore after the last known one, or -1 if a later segment has batches. */
+  readonly maxNewEpoch: number;
   /** The current position in the source segment. */
   position: number;
   /** End offset of the last batch added to the output. */
@@ -43,14 +46,22 @@ export interface Rewrite {
   resumePoint: ResumePoint | null;
 }
 
-export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean): Rewrite {
+/** @throws DiskError */
+export function newRewrite(
+  core: LogCore,
+  source: Segment,
+  { replacesAll, leaderEpoch }: { readonly replacesAll: boolean; readonly leaderEpoch: number },
+): Rewrite {
   const endOffset = segmentEndOffset(core, source);
+  const sourceEndOffset = findSourceEnd(source, endOffset);
+  const isLast = core.segments.all().findLast((other) => other === source || other.sizeBytes > 0) === source;
   return {
     source,
     output: new CleanedSegment(core, [source]),
     endOffset,
     replacesAll,
-    isLast: core.segments.all().findLast((segment) => segment === source || segment.sizeBytes > 0) === source,
+    sourceEndOffset,
+    maxNewEpoch: isLast ? leaderEpoch : -1,
     position: 0,
     nextOffset: source.baseOffset,
     corruptOffset: source.baseOffset,
@@ -60,6 +71,16 @@ export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean)
     restoredTransactions: new Map(),
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
+}
+
+function findSourceEnd(source: Segment, nextSegmentOffset: number): number {
+  try {
+    const { endOffset, isTorn } = scanSegmentEnd(source, newScanner(), nextSegmentOffset);
+    return isTorn ? Infinity : endOffset;
+  } catch (error) {
+    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+    return Infinity;
+  }
 }
 
 /**
@@ -128,13 +149,11 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
   const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
-  // Recovery cannot see an epoch that starts in a gap.
-  const mayFillGap =
-    rewrite.position === rewrite.source.sizeBytes ||
-    (rewrite.replacesAll && !core.irregularities.has('epoch-decrease'));
+  // Recovery cannot see an epoch that starts in a lost tail. Elsewhere, the leader's may be the corrupt one.
+  const isInLostTail = rewrite.position === rewrite.source.sizeBytes || baseOffset >= rewrite.sourceEndOffset;
   // An epoch that starts below the log start offset would lower that offset at the next startup.
   const epochOffset = Math.max(baseOffset, core.offsets.start);
-  if (mayFillGap && core.epochs.restore(partitionLeaderEpoch, epochOffset, rewrite.isLast))
+  if (isInLostTail && core.epochs.restore(partitionLeaderEpoch, epochOffset, rewrite.maxNewEpoch))
     core.resetHeaderEvidence();
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;

@@ -169,12 +169,12 @@ export class HeaderEvidence {
 
   /**
    * Call before the leader epoch checkpoint is replaced with `text`.
-   * @param isRetry whether the last replacement failed and left the previous content
+   * @param wasLastWriteLost whether the last replacement failed and left the previous content
    */
-  expectCheckpoint(text: string, compute: Compute, isRetry = false): void {
+  expectCheckpoint(text: string, compute: Compute, wasLastWriteLost = false): void {
     const crc = crcOf(text, compute);
     if (crc === this.#checkpointCrc) return;
-    if (!isRetry) this.#previousCheckpointCrc = this.#checkpointCrc;
+    if (!wasLastWriteLost) this.#previousCheckpointCrc = this.#checkpointCrc;
     this.#checkpointCrc = crc;
     this.isDirty = true;
   }

@@ -9,8 +9,8 @@ const MAX_FETCHES = 10;
  * Repairs the whole log from a leader that has `batches`.
  * @param batches null if the leader has lost them too
  */
-export function repairWith(harness: LogHarness, batches: Buffer | null): void {
-  const repair = harness.log().corruption.repairFrom(0, new Map());
+export function repairWith(harness: LogHarness, batches: Buffer | null, leaderEpoch = Infinity): void {
+  const repair = harness.log().corruption.repairFrom(0, new Map(), leaderEpoch);
   let fetches = 0;
   const fetch = (): void => {
     if (repair.isComplete || fetches++ === MAX_FETCHES) return;

@@ -126,11 +126,11 @@ export class ScriptedFollower {
     return this;
   }
 
-  repair(): this {
+  repair(leaderEpoch = Infinity): this {
     // Only a later batch confirms a gap at the end of the log.
     const next = this.harness.batch(1);
     assignOffsetAndEpoch(next, 0, this.harness.log().logEndOffset, 0);
-    repairWith(this.harness, Buffer.concat([...this.batches.values(), next]));
+    repairWith(this.harness, Buffer.concat([...this.batches.values(), next]), leaderEpoch);
     return this;
   }
 

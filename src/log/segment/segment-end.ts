@@ -1,7 +1,7 @@
 import { CURRENT_MAGIC } from '../../records/batch.ts';
-import type { BatchScanner } from '../segment/batch-scanner.ts';
-import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
-import type { Segment } from '../segment/segment.ts';
+import type { BatchScanner } from './batch-scanner.ts';
+import { MAX_INDEX_VALUE } from './roll-policy.ts';
+import type { Segment } from './segment.ts';
 
 export interface SegmentEnd {
   /** Offset after the last valid batch. */
@@ -16,13 +16,12 @@ export interface SegmentEnd {
  * @param trustedEndOffset a batch that follows an offset gap must be entirely below this offset
  * @throws DiskError
  */
-export function findSegmentEnd(
+export function scanSegmentEnd(
   segment: Segment,
   scanner: BatchScanner,
   trustedEndOffset: number,
 ): SegmentEnd {
   const { baseOffset, offsetIndex, timeIndex } = segment;
-  segment.rescanTail(scanner);
   const last = offsetIndex.count - 1;
   const indexedOffset = Math.max(
     last < 0 ? -1 : offsetIndex.offsetAt(last),
