@@ -91,7 +91,6 @@ export class LogRepair {
   readonly unrecoverableRanges: UnrecoverableRanges;
   readonly #reader: ValidBatchReader;
   readonly #leaderEpoch: number;
-  readonly #view = new BatchView();
   /** Where the first attempt began, before any leader change or restart. */
   #startOffset: number;
   #truncationCount: number;
@@ -399,7 +398,7 @@ export class LogRepair {
     this.#checkNotAborted();
     const resumeOffset = rewrite.resumePoint.offset;
     const { compute } = this.#core.resources.environment;
-    const view = this.#view;
+    const view = new BatchView();
     const startOffset = rewrite.nextOffset;
     const divergingOffset = this.divergingOffset ?? Infinity;
     let isRangeReplaced = false;

@@ -26,12 +26,14 @@ function crashWithLoss(loss: 'segments' | 'tail'): ScriptedFollower {
   harness.clock.runFor(500);
   harness.crash('process');
   if (loss === 'segments') for (const offset of [2, 4]) harness.disk.remove(pathOf(offset));
-  else {
-    const file = harness.disk.open(pathOf(0), 'open-or-create');
-    file.truncate(2 * harness.batch(1).length);
-    file.close();
-  }
+  else loseTail(follower);
   return follower;
+}
+
+function loseTail({ harness }: ScriptedFollower): void {
+  const file = harness.disk.open(pathOf(0), 'open-or-create');
+  file.truncate(2 * harness.batch(1).length);
+  file.close();
 }
 
 function removeEpochCopies({ harness }: ScriptedFollower): void {
@@ -83,8 +85,14 @@ test('restored leader epochs survive a crash before the next flush', () => {
 
 test('a repair that replaces a whole segment restores the leader epochs of its lost tail', () => {
   // A corrupt batch below the log start offset is dropped by replacing the segment.
-  const follower = withLostEpochs(1, 'tail').corrupt(0, 70, 0x7b);
-  assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
+  const withCorruptByte = (position: number) => withLostEpochs(1, 'tail').corrupt(0, position, 0x7b);
+  for (const follower of [
+    withCorruptByte(70),
+    withCorruptByte(BatchField.batchLength),
+    withCorruptByte(70).corrupt(1, BatchField.batchLength, 0x7b),
+    withCorruptByte(70).move(1, 3),
+  ])
+    assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
 });
 
 function withAllBatchesLost(): ScriptedFollower {
@@ -125,7 +133,16 @@ function withCorruptFirstBatch(epochs: readonly number[]): ScriptedFollower {
 }
 
 test('a repair that replaces a whole segment keeps the epochs of an imported log, which may decrease', () => {
-  assert.deepEqual(epochsFromLogStart(withCorruptFirstBatch([1, 1, 3, 1, 1, 3]).repair()), [1, 1, 1, 1, 3]);
+  for (const hasLostTail of [false, true]) {
+    const follower = withCorruptFirstBatch([1, 1, 3, 1, 1, 3]);
+    const { harness } = follower;
+    if (hasLostTail) {
+      harness.close();
+      loseTail(follower);
+      harness.open();
+    }
+    assert.deepEqual(epochsFromLogStart(follower.repair()), [1, 1, 1, 1, 3]);
+  }
 });
 
 test("a corrupt epoch in the leader's copy does not replace that of a local batch", () => {
@@ -152,6 +169,16 @@ test('recovery corrects the epoch of a last batch that follows several lost segm
   for (const offset of [1, 2, 3]) harness.disk.remove(pathOf(offset));
   const log = harness.open().log();
   assert.deepEqual([log.logEndOffset, log.latestEpoch], [5, 4]);
+});
+
+test('a repair replaces a segment whose last index entry has a negative position', () => {
+  const follower = new ScriptedFollower();
+  follower.batchBytes = 5000;
+  const { harness } = follower.run(0, 1, 2, 'roll', 3, 'restart');
+  const index = harness.disk.open(pathOf(0).replace('.log', '.index'), 'read-write');
+  index.write(index.sizeBytes - 4, Buffer.of(0x80));
+  index.close();
+  follower.corrupt(1, 70, 0x7b).repair().assertIntact();
 });
 
 test('a repair ends if its log is deleted at any point', () => {

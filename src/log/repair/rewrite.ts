@@ -21,7 +21,7 @@ export interface Rewrite {
   readonly endOffset: number;
   /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
   readonly replacesAll: boolean;
-  /** The end offset of the source's last batch, or Infinity if its tail is unreadable. */
+  /** The end offset of the source's last batch with a plausible header. */
   readonly sourceEndOffset: number;
   /** The highest epoch to restore after the last known one, or -1 if a later segment has batches. */
   readonly maxNewEpoch: number;
@@ -53,7 +53,7 @@ export function newRewrite(
   { replacesAll, leaderEpoch }: { readonly replacesAll: boolean; readonly leaderEpoch: number },
 ): Rewrite {
   const endOffset = segmentEndOffset(core, source);
-  const sourceEndOffset = findSourceEnd(source, endOffset);
+  const sourceEndOffset = findSourceEnd(core, source, endOffset);
   const isLast = core.segments.all().findLast((other) => other === source || other.sizeBytes > 0) === source;
   return {
     source,
@@ -73,13 +73,13 @@ export function newRewrite(
   };
 }
 
-function findSourceEnd(source: Segment, nextSegmentOffset: number): number {
+function findSourceEnd({ gaps }: LogCore, source: Segment, nextSegmentOffset: number): number {
+  const gapsEndOffset = gaps.mayBeSparse(source.baseOffset) ? nextSegmentOffset : source.baseOffset;
   try {
-    const { endOffset, isTorn } = scanSegmentEnd(source, newScanner(), nextSegmentOffset);
-    return isTorn ? Infinity : endOffset;
+    return scanSegmentEnd(source, newScanner(), gapsEndOffset).endOffset;
   } catch (error) {
     if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
-    return Infinity;
+    return source.baseOffset;
   }
 }
 
@@ -148,18 +148,29 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   const localPosition = rewrite.position + rewrite.replacedBytes;
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
-  const { baseOffset, lastOffset, isControl, isTransactional, partitionLeaderEpoch } = view;
-  // Recovery cannot see an epoch that starts in a lost tail. Elsewhere, the leader's may be the corrupt one.
-  const isInLostTail = rewrite.position === rewrite.source.sizeBytes || baseOffset >= rewrite.sourceEndOffset;
-  // An epoch that starts below the log start offset would lower that offset at the next startup.
-  const epochOffset = Math.max(baseOffset, core.offsets.start);
-  if (isInLostTail && core.epochs.restore(partitionLeaderEpoch, epochOffset, rewrite.maxNewEpoch))
-    core.resetHeaderEvidence();
+  const { baseOffset, lastOffset, isControl, isTransactional } = view;
+  restoreEpoch(core, rewrite, view);
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
   const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
   restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
+}
+
+/** Recovery cannot see an epoch that starts in a lost tail. Elsewhere, the leader's may be corrupt. */
+function restoreEpoch(
+  core: LogCore,
+  rewrite: Rewrite,
+  { baseOffset, partitionLeaderEpoch }: BatchView,
+): void {
+  const { source, position, resumePoint, sourceEndOffset, maxNewEpoch } = rewrite;
+  const isAfterLastBatch = resumePoint?.position === source.sizeBytes && baseOffset >= sourceEndOffset;
+  if (position < source.sizeBytes && !isAfterLastBatch) return;
+  // The cache omits the higher epochs of imported batches on purpose.
+  if (core.irregularities.has('epoch-decrease')) return;
+  // An epoch that starts below the log start offset would lower that offset at the next startup.
+  const offset = Math.max(baseOffset, core.offsets.start);
+  if (core.epochs.restore(partitionLeaderEpoch, offset, maxNewEpoch)) core.resetHeaderEvidence();
 }
 
 /** Whether the corrupt segment has a batch with the same offset and producer at `position`. */

@@ -27,7 +27,9 @@ export function scanSegmentEnd(
     last < 0 ? -1 : offsetIndex.offsetAt(last),
     timeIndex.count === 0 ? -1 : timeIndex.offsetAt(timeIndex.count - 1),
   );
-  scanner.over(segment.file, last < 0 ? 0 : offsetIndex.positionAt(last), segment.sizeBytes);
+  const position = last < 0 ? 0 : offsetIndex.positionAt(last);
+  if (position < 0) return { endOffset: baseOffset, isTorn: true };
+  scanner.over(segment.file, position, segment.sizeBytes);
   let endOffset = baseOffset;
   for (let isIndexedBatch = last >= 0; scanner.next(); isIndexedBatch = false) {
     const isOutOfOrder = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
