@@ -6,12 +6,15 @@ export interface FrameAllocator {
   acquire(minBytes: number): Buffer;
   /** Releases the entire allocation underlying `part`. No view of it may be used afterward. */
   release(part: Buffer): void;
+  /** Frees a received chunk that has been copied. No view of it may be used afterward. */
+  freeChunk(chunk: Buffer): void;
 }
 
 /** Allocates a new buffer for every frame. */
 export const UNPOOLED_ALLOCATOR: FrameAllocator = {
   acquire: (minBytes) => Buffer.allocUnsafeSlow(minBytes),
   release: () => undefined,
+  freeChunk: () => undefined,
 };
 
 const MIN_BUFFER_BYTES = 4 * 1024;
@@ -57,6 +60,11 @@ export class FramePool implements FrameAllocator {
     this.#pooledBytes += lengthBytes;
     this.#lastUsedMs = this.#clock.monotonicMs();
     if (this.#timer === null) this.#scheduleIdleCheck(this.#lastUsedMs + IDLE_TIMEOUT_MS);
+  }
+
+  /** Node.js allocates a buffer for each read, and a GC of a large heap cannot keep up with fast senders. */
+  freeChunk({ buffer, length }: Buffer): void {
+    if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
   }
 
   /** Drops all pooled buffers. */

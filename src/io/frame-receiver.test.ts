@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
+import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { FrameBatch } from './frame-batch.ts';
+import { FramePool } from './frame-pool.ts';
 import { FrameReceiver } from './frame-receiver.ts';
 
 function framed(frame: Buffer): Buffer {
@@ -71,4 +73,25 @@ test('a frame can be retained only once and is inaccessible after the batch is c
   shared.fill(0);
   assert.equal(retained.toString(), 'abc');
   assert.throws(() => batch.buffer(0), /outside onFrames/);
+});
+
+test('frees the chunks that were copied entirely, and none that another frame may refer to', () => {
+  const frames = [Buffer.alloc(10, 1), Buffer.alloc(200_000, 2), Buffer.alloc(10, 3)];
+  const stream = Buffer.concat(frames.map(framed));
+  const receiver = new FrameReceiver(7, 200_000, new FramePool(new VirtualClock()));
+  const chunks = [0, 1, 2, 3].map(
+    (i) => new Uint8Array(stream.subarray(i * 65_536, (i + 1) * 65_536)).buffer,
+  );
+  for (const chunk of chunks) receiver.push(Buffer.from(chunk));
+  const batch = new FrameBatch();
+  receiver.credits = frames.length;
+  receiver.drainTo(batch);
+  assert.deepEqual(
+    frames.map((_, i) => batch.buffer(i).subarray(batch.start(i), batch.end(i))),
+    frames,
+  );
+  assert.deepEqual(
+    chunks.map(({ detached }) => detached),
+    [false, true, true, false],
+  );
 });

@@ -156,6 +156,8 @@ export class FrameReceiver {
     chunk.copy(buffer, this.#receivedBytes, this.#position, this.#position + count);
     this.#receivedBytes += count;
     this.#advance(chunk, this.#position + count);
+    // Other frames may be views of a chunk that was only partly copied.
+    if (count === chunk.length) this.#allocator.freeChunk(chunk);
     if (this.#receivedBytes === this.#frameBytes) this.#finish(buffer, batch);
   }
 
