@@ -39,3 +39,9 @@ test('does not pool very small or very large frames, and keeps at most 32 MiB', 
   const reacquired = Array.from({ length: 40 }, () => pool.acquire(1_000_000));
   assert.equal(reacquired.filter(({ buffer }) => known.has(buffer)).length, 32);
 });
+
+test('does not free a chunk that shares its memory', () => {
+  const slab = Buffer.alloc(65_536, 1);
+  new FramePool(new VirtualClock()).freeChunk(slab.subarray(0, 1000));
+  assert.equal(slab.at(-1), 1);
+});
