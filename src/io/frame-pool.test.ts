@@ -35,6 +35,7 @@ test('does not pool very small or very large frames, and keeps at most 32 MiB', 
   pool.release(Buffer.from('a slice of the shared Node.js buffer pool'));
   const acquired = Array.from({ length: 40 }, () => pool.acquire(1_000_000));
   for (const buffer of acquired) pool.release(buffer);
+  assert.equal(acquired.filter(({ buffer }) => buffer.byteLength === 0).length, 8, 'the rest is freed');
   const known = new Set(acquired.map(({ buffer }) => buffer));
   const reacquired = Array.from({ length: 40 }, () => pool.acquire(1_000_000));
   assert.equal(reacquired.filter(({ buffer }) => known.has(buffer)).length, 32);

@@ -26,6 +26,11 @@ const MAX_POOLED_BYTES = 32 * 1024 * 1024;
 /** The pool is emptied when no buffer has been returned to it for this long. */
 const IDLE_TIMEOUT_MS = 1000;
 
+/** Frees the memory now, because the GC of a large heap cannot keep up with fast senders. */
+function free(buffer: ArrayBufferLike): void {
+  (buffer as ArrayBuffer).transfer(0);
+}
+
 /** Pools frame buffers in power-of-two sizes to reduce GC pressure. */
 export class FramePool implements FrameAllocator {
   readonly #clock: Clock;
@@ -52,7 +57,8 @@ export class FramePool implements FrameAllocator {
   release(part: Buffer): void {
     const lengthBytes = part.buffer.byteLength - MARKER_BYTES;
     const isPoolBuffer = lengthBytes >= MIN_BUFFER_BYTES && Number.isInteger(Math.log2(lengthBytes));
-    if (!isPoolBuffer || this.#pooledBytes + lengthBytes > MAX_POOLED_BYTES) return;
+    if (!isPoolBuffer) return;
+    if (this.#pooledBytes + lengthBytes > MAX_POOLED_BYTES) return free(part.buffer);
     const freeList = this.#free.get(lengthBytes);
     const memory = Buffer.from(part.buffer, 0, lengthBytes);
     if (freeList === undefined) this.#free.set(lengthBytes, [memory]);
@@ -62,9 +68,9 @@ export class FramePool implements FrameAllocator {
     if (this.#timer === null) this.#scheduleIdleCheck(this.#lastUsedMs + IDLE_TIMEOUT_MS);
   }
 
-  /** Node.js allocates a buffer for each read, and a GC of a large heap cannot keep up with fast senders. */
+  /** Node.js allocates a buffer for each read. */
   freeChunk({ buffer, length }: Buffer): void {
-    if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
+    if (length === buffer.byteLength) free(buffer);
   }
 
   /** Drops all pooled buffers. */

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
-import { Produce } from '../broker/helpers/apis.ts';
+import { ApiVersions, Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { append, commit, idempotentBatch, initProducer, produceRequest } from './requests.ts';
@@ -57,7 +57,13 @@ export function offerGroups(open: Connect, total: number): Promise<Outcomes> {
 export function offerLargeBatches(open: Connect, total: number): Promise<Outcomes> {
   const request = produceRequest(batchOf(['x'.repeat(1_000_000)], {}, Date.now()));
   const frame = Buffer.concat(encodeRequest(Produce, 11, 1, 'large', request) as Buffer[]);
-  return offer(open, total, total, async (client) => {
+  // A busy node accepts connections slowly, which would spread out the batches.
+  const openAccepted = async (): Promise<TestClient> => {
+    const client = await open();
+    await client.call(ApiVersions, 0, {});
+    return client;
+  };
+  return offer(openAccepted, total, total, async (client) => {
     client.sendRaw(frame);
     const bytes = await client.expectResponse(1);
     const start = responseBodyStart(Produce, 11, bytes, 0, bytes.length);
