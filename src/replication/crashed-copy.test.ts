@@ -50,10 +50,16 @@ class Leader {
     return true;
   }
 
+  endOffsetFor(requestedEpoch: number) {
+    if (requestedEpoch < 0) return { epoch: -1, endOffset: -1 };
+    const { epoch } = this.epochs.findLast((entry) => entry.epoch <= requestedEpoch) ?? assert.fail();
+    const endOffset = this.epochs.find((entry) => entry.epoch > epoch)?.startOffset ?? this.endOffset;
+    return { epoch, endOffset };
+  }
+
   divergingEpoch(fetchOffset: number, lastFetchedEpoch: number) {
     if (lastFetchedEpoch < 0) return null;
-    const { epoch } = this.epochs.findLast((entry) => entry.epoch <= lastFetchedEpoch) ?? assert.fail();
-    const endOffset = this.epochs.find((entry) => entry.epoch > epoch)?.startOffset ?? this.endOffset;
+    const { epoch, endOffset } = this.endOffsetFor(lastFetchedEpoch);
     return epoch < lastFetchedEpoch || endOffset < fetchOffset ? { epoch, endOffset } : null;
   }
 }
@@ -181,6 +187,10 @@ class Scenario {
   #fetch(maxSteps = MAX_STEPS): boolean {
     const follower = this.#follower;
     if (!follower.isReady) return this.#wait((done) => follower.prepare(done), maxSteps);
+    if (follower.epochToConfirm !== null) {
+      follower.processEpochEnd(this.#leader.endOffsetFor(follower.epochToConfirm));
+      return true;
+    }
     const { batches, startOffset, endOffset } = this.#leader;
     const { fetchOffset, lastFetchedEpoch } = follower.position;
     const divergingEpoch = this.#leader.divergingEpoch(fetchOffset, lastFetchedEpoch);

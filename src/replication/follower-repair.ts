@@ -2,6 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnrecoverableRanges } from '../log/repair/corruption-report.ts';
 import type { LogRepair } from '../log/repair/log-repair.ts';
+import type { RestoredEpochs } from '../log/repair/restored-epochs.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
@@ -41,10 +42,10 @@ export class FollowerRepair {
   #corruptResponses = 0;
   #isStopped = false;
 
-  constructor(log: PartitionLog, task: RepairTask, leaderEpoch = Infinity) {
+  constructor(log: PartitionLog, task: RepairTask) {
     this.#log = log;
     this.#task = task;
-    this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges, leaderEpoch);
+    this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
   }
 
   /** Whether normal replication can resume. */
@@ -59,6 +60,11 @@ export class FollowerRepair {
 
   set divergingOffset(offset: number) {
     this.#repair.divergingOffset = offset;
+  }
+
+  /** See `LogRepair.restoredEpochs`. */
+  get restoredEpochs(): RestoredEpochs {
+    return this.#repair.restoredEpochs;
   }
 
   /** The position from which to fetch replacement batches, or null if `advance` must be called first. */

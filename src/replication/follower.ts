@@ -99,8 +99,7 @@ export class Follower {
 
   /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
   setRepairTask(task: RepairTask | null): void {
-    if (task !== null && !task.isComplete)
-      this.#repair = new FollowerRepair(this.#log, task, this.leaderEpoch);
+    if (task !== null && !task.isComplete) this.#repair = new FollowerRepair(this.#log, task);
   }
 
   get isRepairing(): boolean {
@@ -122,16 +121,19 @@ export class Follower {
 
   /**
    * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair
-   * must know where the log diverges, which a fetch below that offset does not reveal.
+   * must know where the log diverges, which a fetch below that offset does not reveal, and then where the
+   * epochs start that it restores.
    */
   get epochToConfirm(): number | null {
-    const isNeeded = this.isRepairing && this.#repair?.divergingOffset === null;
-    return isNeeded ? this.#log.epochOfOffset(this.#commonOffset - 1) : null;
+    if (this.#repair === null || this.#repair.isDone) return null;
+    if (this.#repair.divergingOffset === null) return this.#log.epochOfOffset(this.#commonOffset - 1);
+    return this.#repair.restoredEpochs.epochToConfirm;
   }
 
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
     if (this.#ended || this.#repair === null) return;
+    if (this.#repair.divergingOffset !== null) return this.#repair.restoredEpochs.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
     else this.#repair.divergingOffset = this.#commonOffset;

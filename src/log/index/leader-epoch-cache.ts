@@ -84,15 +84,11 @@ export class LeaderEpochCache {
     this.assign(epoch, baseOffset);
   }
 
-  /**
-   * Records the epoch of a repaired batch if it starts there. Returns whether the cache changed.
-   * @param maxNewEpoch the upper bound if no known epoch starts after `offset`
-   */
-  restore(epoch: number, offset: number, maxNewEpoch: number): boolean {
+  /** Records the epoch of a repaired batch if it starts there. Returns whether the cache changed. */
+  restore(epoch: number, offset: number): boolean {
     const index = this.#floorOfOffset(offset);
     const next = this.#entries[index + 1];
-    const maxEpoch = next?.epoch ?? maxNewEpoch;
-    if (epoch > maxEpoch || epoch <= this.epochOf(offset)) return false;
+    if (epoch > (next?.epoch ?? Infinity) || epoch <= this.epochOf(offset)) return false;
     const isTaken = this.#entries[index]?.startOffset === offset;
     // Only the first entry can be wrong here, because `truncateFromStart` may have moved it into the gap.
     if (isTaken && index > 0) return false;

@@ -11,7 +11,7 @@ import { createGapMarker, GAP_MARKER_FILE, removeGapEvidence } from '../segment/
 import type { Segment } from '../segment/segment.ts';
 import { orphanedIndexOffsets } from './interrupted-operations.ts';
 import type { LoadContext, LoadedSegments } from './load-context.ts';
-import type { SegmentEnd } from '../segment/segment-end.ts';
+import type { SegmentEnd } from './segment-end.ts';
 import { openIndexes } from './trusted-segments.ts';
 
 /**

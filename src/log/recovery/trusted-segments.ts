@@ -18,7 +18,7 @@ import {
   trustedEndOffset,
 } from './load-context.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
-import { scanSegmentEnd, type SegmentEnd } from '../segment/segment-end.ts';
+import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
 import { restoreGapDigest } from '../segment/active-digest.ts';
 import { Segment } from '../segment/segment.ts';
@@ -45,16 +45,10 @@ export function checkSealedEnd(
   });
 }
 
-/** Also updates the segment's max timestamp from its unindexed tail. */
-function findSegmentEnd({ scanner }: LoadContext, segment: Segment, trustedEnd: number): SegmentEnd {
-  segment.rescanTail(scanner);
-  return scanSegmentEnd(segment, scanner, trustedEnd);
-}
-
 /** Finds the gaps again that were unrepaired at shutdown. */
 export function recheckSealedEnd(context: LoadContext, segment: Segment, nextOffset: number): void {
   if (!context.files.has(CORRUPTION_MARKER_FILE)) return;
-  const { endOffset } = findSegmentEnd(context, segment, nextOffset);
+  const { endOffset } = findSegmentEnd(segment, context.scanner, nextOffset);
   checkSealedEnd(context, segment, endOffset, nextOffset);
 }
 
@@ -133,11 +127,11 @@ function openSegment(context: LoadContext, baseOffset: number): Segment | null {
  * @throws DiskError
  */
 export function openUnlessSplit(context: LoadContext, i: number): Segment | null {
-  const { baseOffsets, gaps } = context;
+  const { baseOffsets, gaps, scanner } = context;
   const segment = openSegment(context, baseOffsets[i] as number);
   const nextOffset = baseOffsets[i + 1] ?? Infinity;
   if (segment === null || nextOffset > gaps.knownLossEnd) return segment;
-  const { endOffset, isTorn } = findSegmentEnd(context, segment, nextOffset);
+  const { endOffset, isTorn } = findSegmentEnd(segment, scanner, nextOffset);
   if (!isTorn && endOffset <= nextOffset && gaps.explainsTailGap(endOffset, nextOffset)) return segment;
   segment.close();
   return null;
@@ -161,7 +155,7 @@ export function* scanSegment(
   const baseOffset = context.baseOffsets[i] as number;
   const isLast = i === context.baseOffsets.length - 1;
   if (indexed !== null && !context.needsEpochRebuild) {
-    const { endOffset, isTorn } = findSegmentEnd(context, indexed, trustedEndOffset(context));
+    const { endOffset, isTorn } = findSegmentEnd(indexed, context.scanner, trustedEndOffset(context));
     const stored = context.gaps.activeDigestOf(indexed);
     if (stored !== null && stored[2] <= indexed.sizeBytes) restoreGapDigest(indexed, stored);
     return {

@@ -174,11 +174,8 @@ export class LogCorruption {
     return { result: yield* new SegmentScrub(core, index, context).run(), endOffset: next.baseOffset };
   }
 
-  /**
-   * Creates a repair for the corrupt batches from `offset` on.
-   * @param leaderEpoch the current epoch of the leader that supplies the batches
-   */
-  repairFrom(offset: number, unrecoverableRanges: UnrecoverableRanges, leaderEpoch = Infinity): LogRepair {
-    return new LogRepair(this.#core, this.#context, { offset, unrecoverableRanges, leaderEpoch });
+  /** Creates a repair for the corrupt batches from `offset` on. */
+  repairFrom(offset: number, unrecoverableRanges: UnrecoverableRanges): LogRepair {
+    return new LogRepair(this.#core, this.#context, offset, unrecoverableRanges);
   }
 }

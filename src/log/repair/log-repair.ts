@@ -12,6 +12,7 @@ import type { LogTruncation } from '../segment/log-truncation.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
+import { RestoredEpochs } from './restored-epochs.ts';
 import { resolveUndecidedTransactions, restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   addBatch,
@@ -47,13 +48,6 @@ export interface RepairContext {
   readonly markedOffset: () => number | null;
 }
 
-/** See `LogCorruption.repairFrom`. */
-interface RepairOptions {
-  readonly offset: number;
-  readonly unrecoverableRanges: UnrecoverableRanges;
-  readonly leaderEpoch: number;
-}
-
 /**
  * Receives `NONE` if the step succeeded, and also if it was aborted because the repair was stopped or the log
  * changed.
@@ -86,11 +80,12 @@ export class LogRepair {
    */
   divergingOffset: number | null = null;
   replacedBatches = 0;
+  /** Its `epochToConfirm` must be looked up before each fetch. */
+  readonly restoredEpochs: RestoredEpochs;
   readonly #core: LogCore;
   readonly #context: RepairContext;
   readonly unrecoverableRanges: UnrecoverableRanges;
   readonly #reader: ValidBatchReader;
-  readonly #leaderEpoch: number;
   /** Where the first attempt began, before any leader change or restart. */
   #startOffset: number;
   #truncationCount: number;
@@ -101,7 +96,8 @@ export class LogRepair {
   constructor(
     core: LogCore,
     context: RepairContext,
-    { offset: verifiedOffset, unrecoverableRanges, leaderEpoch }: RepairOptions,
+    verifiedOffset: number,
+    unrecoverableRanges: UnrecoverableRanges,
   ) {
     this.#core = core;
     this.#context = context;
@@ -111,7 +107,7 @@ export class LogRepair {
     this.verifiedOffset = verifiedOffset;
     this.#startOffset = Math.min(verifiedOffset, context.markedOffset() ?? verifiedOffset);
     this.#reader = new ValidBatchReader(core, () => this.#checkNotAborted());
-    this.#leaderEpoch = leaderEpoch;
+    this.restoredEpochs = new RestoredEpochs(core);
   }
 
   /** Whether the repair has reached the end of the log. */
@@ -278,10 +274,7 @@ export class LogRepair {
   *#startRewrite(corruptSegment: Segment): Steps<void> {
     if (corruptSegment === this.#core.segments.active) yield* this.#context.seal();
     this.#checkNotAborted();
-    this.#rewrite = newRewrite(this.#core, corruptSegment, {
-      replacesAll: false,
-      leaderEpoch: this.#leaderEpoch,
-    });
+    this.#rewrite = newRewrite(this.#core, corruptSegment, false);
   }
 
   #hasMisplacedBatch({ output, endOffset, replacesAll }: Rewrite): boolean {
@@ -294,7 +287,7 @@ export class LogRepair {
     if (replacesAll || this.unrecoverableRanges.has(source.baseOffset)) return false;
     this.#checkNotAborted();
     this.#endRewrite();
-    this.#rewrite = newRewrite(this.#core, source, { replacesAll: true, leaderEpoch: this.#leaderEpoch });
+    this.#rewrite = newRewrite(this.#core, source, true);
     this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.localStart);
     return true;
   }
@@ -425,6 +418,7 @@ export class LogRepair {
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
+        if (!this.restoredEpochs.tryRestore(view)) break;
         addLeaderBatch(this.#core, rewrite, view);
         this.replacedBatches++;
         isRangeReplaced = endOffset >= resumeOffset;

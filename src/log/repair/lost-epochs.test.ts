@@ -91,6 +91,7 @@ test('a repair that replaces a whole segment restores the leader epochs of its l
     withCorruptByte(BatchField.batchLength),
     withCorruptByte(70).corrupt(1, BatchField.batchLength, 0x7b),
     withCorruptByte(70).move(1, 3),
+    withCorruptByte(70).corrupt(1, BatchField.lastOffsetDelta + 3, 3),
   ])
     assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS.slice(1));
 });
@@ -109,13 +110,13 @@ function withAllBatchesLost(): ScriptedFollower {
 }
 
 test('a repair restores the leader epochs of a log that has lost all its batches', () => {
-  assert.deepEqual(epochsFromLogStart(withAllBatchesLost().repair(2)), EPOCHS);
+  assert.deepEqual(epochsFromLogStart(withAllBatchesLost().repair()), EPOCHS);
 });
 
 test("a repair restores no epoch above the leader's current one", () => {
   const follower = withAllBatchesLost();
   corruptLeaderEpoch(follower, 4, 3);
-  assert.deepEqual(epochsFromLogStart(follower.repair(2)), EPOCHS);
+  assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS);
 });
 
 /** Corrupts a batch below the log start offset, so that a repair replaces the whole first segment. */
@@ -146,9 +147,11 @@ test('a repair that replaces a whole segment keeps the epochs of an imported log
 });
 
 test("a corrupt epoch in the leader's copy does not replace that of a local batch", () => {
-  const follower = withCorruptFirstBatch([1, 1, 1, 1, 1, 3]);
-  corruptLeaderEpoch(follower, 2, 3);
-  assert.deepEqual(epochsFromLogStart(follower.repair(3)), [1, 1, 1, 1, 3]);
+  const create = () => withCorruptFirstBatch([1, 1, 1, 1, 1, 3]);
+  for (const follower of [create(), create().move(1, 3), create().corrupt(1, BatchField.batchLength, 0x7b)]) {
+    corruptLeaderEpoch(follower, 2, 3);
+    assert.deepEqual(epochsFromLogStart(follower.repair()), [1, 1, 1, 1, 3]);
+  }
 });
 
 test('recovery corrects the epoch of a last batch that follows several lost segments', () => {
@@ -183,12 +186,19 @@ test('a repair replaces a segment whose last index entry has a negative position
 
 test('a repair ends if its log is deleted at any point', () => {
   for (let steps = 0, wasComplete = false; !wasComplete; steps++) {
-    const { harness, batches } = withLostEpochs(0);
+    const { harness, batches, leaderEpochs } = withLostEpochs(0);
     const repair = harness.log().corruption.repairFrom(0, new Map());
     repair.advance((errorCode) => assert.equal(errorCode, 0));
     harness.clock.runFor(1000);
     let hasEnded = false;
-    repair.applyLeaderBatches(Buffer.concat([...batches.values()].slice(2)), () => (hasEnded = true));
+    const fetch = (): void => {
+      const { epochToConfirm } = repair.restoredEpochs;
+      if (epochToConfirm !== null)
+        repair.restoredEpochs.processEpochEnd(leaderEpochs.endOffsetFor(epochToConfirm, 6) ?? assert.fail());
+      if (repair.fetchOffset < 0) hasEnded = true;
+      else repair.applyLeaderBatches(Buffer.concat([...batches.values()].slice(repair.fetchOffset)), fetch);
+    };
+    fetch();
     let remaining = steps;
     harness.clock.runUntilTrue(() => hasEnded || remaining-- === 0);
     wasComplete = hasEnded;

@@ -6,7 +6,6 @@ import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
-import { scanSegmentEnd } from '../segment/segment-end.ts';
 import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import type { OffsetRange } from '../segment/gap-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
@@ -21,10 +20,6 @@ export interface Rewrite {
   readonly endOffset: number;
   /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
   readonly replacesAll: boolean;
-  /** The end offset of the source's last batch with a plausible header. */
-  readonly sourceEndOffset: number;
-  /** The highest epoch to restore after the last known one, or -1 if a later segment has batches. */
-  readonly maxNewEpoch: number;
   /** The current position in the source segment. */
   position: number;
   /** End offset of the last batch added to the output. */
@@ -46,22 +41,13 @@ export interface Rewrite {
   resumePoint: ResumePoint | null;
 }
 
-/** @throws DiskError */
-export function newRewrite(
-  core: LogCore,
-  source: Segment,
-  { replacesAll, leaderEpoch }: { readonly replacesAll: boolean; readonly leaderEpoch: number },
-): Rewrite {
+export function newRewrite(core: LogCore, source: Segment, replacesAll: boolean): Rewrite {
   const endOffset = segmentEndOffset(core, source);
-  const sourceEndOffset = findSourceEnd(core, source, endOffset);
-  const isLast = core.segments.all().findLast((other) => other === source || other.sizeBytes > 0) === source;
   return {
     source,
     output: new CleanedSegment(core, [source]),
     endOffset,
     replacesAll,
-    sourceEndOffset,
-    maxNewEpoch: isLast ? leaderEpoch : -1,
     position: 0,
     nextOffset: source.baseOffset,
     corruptOffset: source.baseOffset,
@@ -71,16 +57,6 @@ export function newRewrite(
     restoredTransactions: new Map(),
     resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
   };
-}
-
-function findSourceEnd({ gaps }: LogCore, source: Segment, nextSegmentOffset: number): number {
-  const gapsEndOffset = gaps.mayBeSparse(source.baseOffset) ? nextSegmentOffset : source.baseOffset;
-  try {
-    return scanSegmentEnd(source, newScanner(), gapsEndOffset).endOffset;
-  } catch (error) {
-    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
-    return source.baseOffset;
-  }
 }
 
 /**
@@ -149,28 +125,11 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
   const { baseOffset, lastOffset, isControl, isTransactional } = view;
-  restoreEpoch(core, rewrite, view);
   rewrite.hasNewMarkers ||= isControl;
   if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
   const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
   restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
-}
-
-/** Recovery cannot see an epoch that starts in a lost tail. Elsewhere, the leader's may be corrupt. */
-function restoreEpoch(
-  core: LogCore,
-  rewrite: Rewrite,
-  { baseOffset, partitionLeaderEpoch }: BatchView,
-): void {
-  const { source, position, resumePoint, sourceEndOffset, maxNewEpoch } = rewrite;
-  const isAfterLastBatch = resumePoint?.position === source.sizeBytes && baseOffset >= sourceEndOffset;
-  if (position < source.sizeBytes && !isAfterLastBatch) return;
-  // The cache omits the higher epochs of imported batches on purpose.
-  if (core.irregularities.has('epoch-decrease')) return;
-  // An epoch that starts below the log start offset would lower that offset at the next startup.
-  const offset = Math.max(baseOffset, core.offsets.start);
-  if (core.epochs.restore(partitionLeaderEpoch, offset, maxNewEpoch)) core.resetHeaderEvidence();
 }
 
 /** Whether the corrupt segment has a batch with the same offset and producer at `position`. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { BatchView } from '../../records/batch.ts';
+import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { offsetsOf } from '../repair/valid-batches.ts';
 import type { LogHarness } from './log-harness.ts';
 
@@ -9,11 +10,20 @@ const MAX_FETCHES = 10;
  * Repairs the whole log from a leader that has `batches`.
  * @param batches null if the leader has lost them too
  */
-export function repairWith(harness: LogHarness, batches: Buffer | null, leaderEpoch = Infinity): void {
-  const repair = harness.log().corruption.repairFrom(0, new Map(), leaderEpoch);
+export function repairWith(
+  harness: LogHarness,
+  batches: Buffer | null,
+  leaderEpochs = new LeaderEpochCache(),
+): void {
+  const repair = harness.log().corruption.repairFrom(0, new Map());
   let fetches = 0;
   const fetch = (): void => {
     if (repair.isComplete || fetches++ === MAX_FETCHES) return;
+    const { epochToConfirm } = repair.restoredEpochs;
+    if (epochToConfirm !== null)
+      repair.restoredEpochs.processEpochEnd(
+        leaderEpochs.endOffsetFor(epochToConfirm, Infinity) ?? { epoch: -1, endOffset: -1 },
+      );
     if (batches === null) repair.skipCorruptBatch(fetch);
     else repair.applyLeaderBatches(batchesFrom(batches, repair.fetchOffset), fetch);
   };

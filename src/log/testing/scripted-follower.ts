@@ -5,6 +5,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { runSteps } from '../../base/steps.ts';
 import { assignOffsetAndEpoch, BatchField, BatchView } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
+import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { LogHarness } from './log-harness.ts';
 import { repairWith } from './run-repair.ts';
@@ -16,6 +17,7 @@ export class ScriptedFollower {
   readonly harness: LogHarness;
   /** The leader's batches by offset. */
   readonly batches = new Map<number, Buffer>();
+  readonly leaderEpochs = new LeaderEpochCache();
   batchBytes = 100;
 
   constructor(seed = 1, disk: VirtualDiskOptions = {}) {
@@ -44,6 +46,7 @@ export class ScriptedFollower {
       else {
         const endOffset = Number(step.split(' ')[1]);
         log.truncateTo(endOffset, assert.ifError);
+        this.leaderEpochs.truncateFromEnd(endOffset);
         for (const offset of this.batches.keys()) if (offset >= endOffset) this.batches.delete(offset);
       }
       if (harness.manager === null) harness.open();
@@ -56,6 +59,7 @@ export class ScriptedFollower {
   replicate(offset: number, batch: Buffer, leaderEpoch = 0): this {
     assignOffsetAndEpoch(batch, 0, offset, leaderEpoch);
     this.batches.set(offset, batch);
+    this.leaderEpochs.assign(leaderEpoch, offset);
     this.harness.produce(this.harness.log(), batch, { origin: 'replica', leaderEpoch });
     return this;
   }
@@ -126,11 +130,11 @@ export class ScriptedFollower {
     return this;
   }
 
-  repair(leaderEpoch = Infinity): this {
+  repair(): this {
     // Only a later batch confirms a gap at the end of the log.
     const next = this.harness.batch(1);
     assignOffsetAndEpoch(next, 0, this.harness.log().logEndOffset, 0);
-    repairWith(this.harness, Buffer.concat([...this.batches.values(), next]), leaderEpoch);
+    repairWith(this.harness, Buffer.concat([...this.batches.values(), next]), this.leaderEpochs);
     return this;
   }
 

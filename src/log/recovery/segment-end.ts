@@ -1,7 +1,7 @@
 import { CURRENT_MAGIC } from '../../records/batch.ts';
-import type { BatchScanner } from './batch-scanner.ts';
-import { MAX_INDEX_VALUE } from './roll-policy.ts';
-import type { Segment } from './segment.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
+import type { Segment } from '../segment/segment.ts';
 
 export interface SegmentEnd {
   /** Offset after the last valid batch. */
@@ -16,20 +16,19 @@ export interface SegmentEnd {
  * @param trustedEndOffset a batch that follows an offset gap must be entirely below this offset
  * @throws DiskError
  */
-export function scanSegmentEnd(
+export function findSegmentEnd(
   segment: Segment,
   scanner: BatchScanner,
   trustedEndOffset: number,
 ): SegmentEnd {
   const { baseOffset, offsetIndex, timeIndex } = segment;
+  segment.rescanTail(scanner);
   const last = offsetIndex.count - 1;
   const indexedOffset = Math.max(
     last < 0 ? -1 : offsetIndex.offsetAt(last),
     timeIndex.count === 0 ? -1 : timeIndex.offsetAt(timeIndex.count - 1),
   );
-  const position = last < 0 ? 0 : offsetIndex.positionAt(last);
-  if (position < 0) return { endOffset: baseOffset, isTorn: true };
-  scanner.over(segment.file, position, segment.sizeBytes);
+  scanner.over(segment.file, last < 0 ? 0 : offsetIndex.positionAt(last), segment.sizeBytes);
   let endOffset = baseOffset;
   for (let isIndexedBatch = last >= 0; scanner.next(); isIndexedBatch = false) {
     const isOutOfOrder = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
