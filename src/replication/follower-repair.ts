@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnrecoverableRanges } from '../log/repair/corruption-report.ts';
 import type { LogRepair } from '../log/repair/log-repair.ts';
-import type { RestoredEpochs } from '../log/repair/restored-epochs.ts';
+import type { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
@@ -62,9 +62,9 @@ export class FollowerRepair {
     this.#repair.divergingOffset = offset;
   }
 
-  /** See `LogRepair.restoredEpochs`. */
-  get restoredEpochs(): RestoredEpochs {
-    return this.#repair.restoredEpochs;
+  /** See `LogRepair.leaderEpochs`. */
+  get leaderEpochs(): LeaderEpochCache {
+    return this.#repair.leaderEpochs;
   }
 
   /** The position from which to fetch replacement batches, or null if `advance` must be called first. */

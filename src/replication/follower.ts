@@ -14,6 +14,7 @@ import type {
   LeaderRange,
   Restoration,
 } from './fetched-records.ts';
+import { EpochHistory } from './epoch-history.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
@@ -61,6 +62,7 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
+  #epochHistory: EpochHistory | null = null;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -99,7 +101,9 @@ export class Follower {
 
   /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
   setRepairTask(task: RepairTask | null): void {
-    if (task !== null && !task.isComplete) this.#repair = new FollowerRepair(this.#log, task);
+    if (task === null || task.isComplete) return;
+    this.#repair = new FollowerRepair(this.#log, task);
+    this.#epochHistory = new EpochHistory(this.leaderEpoch, this.#repair.leaderEpochs);
   }
 
   get isRepairing(): boolean {
@@ -122,18 +126,18 @@ export class Follower {
   /**
    * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair
    * must know where the log diverges, which a fetch below that offset does not reveal, and then where the
-   * epochs start that it restores.
+   * leader's epochs start.
    */
   get epochToConfirm(): number | null {
     if (this.#repair === null || this.#repair.isDone) return null;
     if (this.#repair.divergingOffset === null) return this.#log.epochOfOffset(this.#commonOffset - 1);
-    return this.#repair.restoredEpochs.epochToConfirm;
+    return this.#epochHistory?.nextLookup(this.fetchOffset) ?? null;
   }
 
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
     if (this.#ended || this.#repair === null) return;
-    if (this.#repair.divergingOffset !== null) return this.#repair.restoredEpochs.processEpochEnd(end);
+    if (this.#repair.divergingOffset !== null) return this.#epochHistory?.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
     else this.#repair.divergingOffset = this.#commonOffset;

@@ -5,6 +5,7 @@ import { completeDisk } from '../../io/disk-steps.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import { swapSegments } from '../cleaner/segment-swap.ts';
+import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogCore } from '../log-core.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
@@ -12,13 +13,13 @@ import type { LogTruncation } from '../segment/log-truncation.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
-import { RestoredEpochs } from './restored-epochs.ts';
 import { resolveUndecidedTransactions, restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   addBatch,
   addLeaderBatch,
   findLocalBatch,
   newRewrite,
+  restoreEpoch,
   type Rewrite,
   SegmentOverflowError,
   unconfirmedDigest,
@@ -80,8 +81,8 @@ export class LogRepair {
    */
   divergingOffset: number | null = null;
   replacedBatches = 0;
-  /** Its `epochToConfirm` must be looked up before each fetch. */
-  readonly restoredEpochs: RestoredEpochs;
+  /** The leader's epochs from `fetchOffset` on. The caller adds them before it applies the batches. */
+  readonly leaderEpochs = new LeaderEpochCache();
   readonly #core: LogCore;
   readonly #context: RepairContext;
   readonly unrecoverableRanges: UnrecoverableRanges;
@@ -107,7 +108,6 @@ export class LogRepair {
     this.verifiedOffset = verifiedOffset;
     this.#startOffset = Math.min(verifiedOffset, context.markedOffset() ?? verifiedOffset);
     this.#reader = new ValidBatchReader(core, () => this.#checkNotAborted());
-    this.restoredEpochs = new RestoredEpochs(core);
   }
 
   /** Whether the repair has reached the end of the log. */
@@ -418,8 +418,8 @@ export class LogRepair {
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
-        if (!this.restoredEpochs.tryRestore(view)) break;
         addLeaderBatch(this.#core, rewrite, view);
+        restoreEpoch(this.#core, this.leaderEpochs, view);
         this.replacedBatches++;
         isRangeReplaced = endOffset >= resumeOffset;
       }

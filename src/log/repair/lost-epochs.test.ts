@@ -191,14 +191,8 @@ test('a repair ends if its log is deleted at any point', () => {
     repair.advance((errorCode) => assert.equal(errorCode, 0));
     harness.clock.runFor(1000);
     let hasEnded = false;
-    const fetch = (): void => {
-      const { epochToConfirm } = repair.restoredEpochs;
-      if (epochToConfirm !== null)
-        repair.restoredEpochs.processEpochEnd(leaderEpochs.endOffsetFor(epochToConfirm, 6) ?? assert.fail());
-      if (repair.fetchOffset < 0) hasEnded = true;
-      else repair.applyLeaderBatches(Buffer.concat([...batches.values()].slice(repair.fetchOffset)), fetch);
-    };
-    fetch();
+    repair.leaderEpochs.replace(leaderEpochs.entries);
+    repair.applyLeaderBatches(Buffer.concat([...batches.values()].slice(2)), () => (hasEnded = true));
     let remaining = steps;
     harness.clock.runUntilTrue(() => hasEnded || remaining-- === 0);
     wasComplete = hasEnded;

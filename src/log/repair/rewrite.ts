@@ -3,6 +3,7 @@ import { DiskError } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { segmentEndOffset } from '../read/checked-lookup.ts';
@@ -130,6 +131,17 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   const { restoredTransactions, corruptOffset } = rewrite;
   const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
   restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
+}
+
+/**
+ * Records the epoch of a leader's batch if it starts there, which recovery cannot see in a lost batch. The
+ * header is trusted only for epoch 0: no CRC covers it, and caches omit the higher epochs of imported batches.
+ */
+export function restoreEpoch(core: LogCore, leaderEpochs: LeaderEpochCache, view: BatchView): void {
+  if (view.magic !== CURRENT_MAGIC) return;
+  const epoch = Math.max(leaderEpochs.epochOf(view.lastOffset), view.partitionLeaderEpoch === 0 ? 0 : -1);
+  // An epoch that starts below the log start offset would lower that offset at the next startup.
+  if (core.epochs.restore(epoch, Math.max(view.baseOffset, core.offsets.start))) core.resetHeaderEvidence();
 }
 
 /** Whether the corrupt segment has a batch with the same offset and producer at `position`. */

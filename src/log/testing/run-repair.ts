@@ -16,14 +16,10 @@ export function repairWith(
   leaderEpochs = new LeaderEpochCache(),
 ): void {
   const repair = harness.log().corruption.repairFrom(0, new Map());
+  repair.leaderEpochs.replace(leaderEpochs.entries);
   let fetches = 0;
   const fetch = (): void => {
     if (repair.isComplete || fetches++ === MAX_FETCHES) return;
-    const { epochToConfirm } = repair.restoredEpochs;
-    if (epochToConfirm !== null)
-      repair.restoredEpochs.processEpochEnd(
-        leaderEpochs.endOffsetFor(epochToConfirm, Infinity) ?? { epoch: -1, endOffset: -1 },
-      );
     if (batches === null) repair.skipCorruptBatch(fetch);
     else repair.applyLeaderBatches(batchesFrom(batches, repair.fetchOffset), fetch);
   };

@@ -1,4 +1,4 @@
-// A follower restores the leader epochs of a lost segment, as far as the leader's epoch cache confirms them.
+// A follower restores the leader epochs of a lost segment from the leader's epoch cache.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
@@ -52,6 +52,7 @@ function repair({ leaderLog, harness, batches }: ReturnType<typeof createReplica
   const progress = { verifiedOffset: 0, replacedBatches: 0, unrecoverableRanges: new Map() };
   follower.setRepairTask({ ...progress, isComplete: false, mayLackRecords: false, onComplete: () => {} });
   const done = (errorCode: number): void => assert.equal(errorCode, 0);
+  let fetches = 0;
   for (let steps = 0; follower.isRepairing; steps++) {
     assert.ok(steps < MAX_STEPS, 'the repair never completed');
     const epoch = follower.epochToConfirm;
@@ -59,13 +60,21 @@ function repair({ leaderLog, harness, batches }: ReturnType<typeof createReplica
     else if (epoch !== null)
       follower.processEpochEnd(leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
     else {
-      const first = follower.fetchOffset / RECORDS_PER_BATCH;
+      const { fetchOffset, lastFetchedEpoch } = follower.position;
+      const epochEnd = leaderLog.endOffsetForEpoch(lastFetchedEpoch);
+      assert.ok(
+        epochEnd?.epoch === lastFetchedEpoch && epochEnd.endOffset >= fetchOffset,
+        'the fetch diverges',
+      );
+      const first = fetchOffset / RECORDS_PER_BATCH;
+      fetches++;
       const records = Buffer.concat(batches.slice(first, first + 2));
       const highWatermark = leaderLog.logEndOffset;
       follower.processResponse({ records, highWatermark, logStartOffset: 0, divergingEpoch: null }, 0, done);
     }
     harness.clock.runFor(100);
   }
+  assert.equal(fetches, 3);
   assert.equal(log.logEndOffset, leaderLog.logEndOffset);
   return EPOCHS.map((_, i) => log.epochOfOffset(i * RECORDS_PER_BATCH));
 }
@@ -75,9 +84,11 @@ test('a follower restores the leader epochs of a lost segment', () => {
 });
 
 test("a follower ignores a batch's epoch if the leader's epoch cache contradicts it", () => {
-  for (const epoch of [2, 3, 4, 5, LEADER_EPOCH, LEADER_EPOCH + 1, 2 ** 31 - 1]) {
-    const replicas = createReplicas();
-    replicas.batches[3]?.writeInt32BE(epoch, BatchField.partitionLeaderEpoch);
-    assert.deepEqual(repair(replicas), EPOCHS, `epoch ${epoch}`);
+  for (const batch of [2, 3, 5, 6]) {
+    for (const epoch of [-1, 0, 2, 3, 5, LEADER_EPOCH, 2 ** 31 - 1]) {
+      const replicas = createReplicas();
+      replicas.batches[batch]?.writeInt32BE(epoch, BatchField.partitionLeaderEpoch);
+      assert.deepEqual(repair(replicas), EPOCHS, `batch ${batch}, epoch ${epoch}`);
+    }
   }
 });
