@@ -2,8 +2,8 @@ import type { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 
 /**
- * Copies the leader's epoch cache with OffsetForLeaderEpoch, newest epoch first. Each response gives the start
- * offset of one epoch and the number of its predecessor. Epoch 0 has no predecessor to look up.
+ * Copies the leader's epoch cache with OffsetForLeaderEpoch, newest epoch first. Each response gives the
+ * start offset of one epoch and the number of its predecessor. Epoch 0 has no predecessor to look up.
  */
 export class EpochHistory {
   readonly #copy: LeaderEpochCache;

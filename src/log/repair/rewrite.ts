@@ -135,7 +135,7 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
 
 /**
  * Records the epoch of a leader's batch if it starts there, which recovery cannot see in a lost batch. The
- * header is trusted only for epoch 0: no CRC covers it, and caches omit the higher epochs of imported batches.
+ * header is trusted only for epoch 0: no CRC covers it, and caches omit imported batches' higher epochs.
  */
 export function restoreEpoch(core: LogCore, leaderEpochs: LeaderEpochCache, view: BatchView): void {
   if (view.magic !== CURRENT_MAGIC) return;

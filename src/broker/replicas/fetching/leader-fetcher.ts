@@ -325,7 +325,7 @@ export class LeaderFetcher {
   #maxWaitMs(throttleMs: number): number {
     const { maxWaitMs } = this.#options.limits;
     if (this.#session.hasBacklog) return 0;
-    if (this.#slowWrites > 0) return Math.min(WRITE_WAIT_MS, maxWaitMs);
+    if (this.#slowWrites > 0 || this.#lookups.isLookingUpEpochs) return Math.min(WRITE_WAIT_MS, maxWaitMs);
     return throttleMs > 0 ? Math.min(Math.max(WRITE_WAIT_MS, throttleMs), maxWaitMs) : maxWaitMs;
   }
 

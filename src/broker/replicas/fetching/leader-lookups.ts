@@ -28,9 +28,15 @@ export interface LeaderLookupOptions {
 /** Repositions followers whose Fetch response does not say how to continue. */
 export class LeaderLookups {
   readonly #options: LeaderLookupOptions;
+  #pendingEpochLookups = 0;
 
   constructor(options: LeaderLookupOptions) {
     this.#options = options;
+  }
+
+  /** Such lookups come in series, and each one waits for the fetch ahead of it on the connection. */
+  get isLookingUpEpochs(): boolean {
+    return this.#pendingEpochLookups > 0;
   }
 
   /** Handles OFFSET_MOVED_TO_TIERED_STORAGE. A role change does not wait for the object store. */
@@ -78,12 +84,14 @@ export class LeaderLookups {
       replicaId: brokerId,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
     };
+    this.#pendingEpochLookups++;
     return peerConnections.send(
       address,
       OFFSET_FOR_LEADER_EPOCH,
       request,
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
+        this.#pendingEpochLookups--;
         if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
         const result = outcome.topics[0]?.partitions[0];
         if (result?.errorCode === ErrorCode.NONE)
