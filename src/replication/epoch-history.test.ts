@@ -16,7 +16,7 @@ const RECORDS_PER_BATCH = 20;
 const MAX_STEPS = 50;
 
 /** The follower has lost batches 2 to 6 and every copy of their epochs. */
-function createReplicas() {
+function createReplicas(latestEpoch = LEADER_EPOCH) {
   const leader = new LogHarness().open();
   const harness = new LogHarness().open();
   const batches = EPOCHS.map((leaderEpoch, i) => {
@@ -28,7 +28,7 @@ function createReplicas() {
     harness.clock.runFor(50);
     return batch;
   });
-  leader.log().assignEpoch(LEADER_EPOCH, leader.log().logEndOffset);
+  leader.log().assignEpoch(latestEpoch, leader.log().logEndOffset);
   const lostSegment = harness.log().segments[1]?.file.path ?? assert.fail();
   harness.crash('process');
   harness.disk.remove(lostSegment);
@@ -81,6 +81,10 @@ function repair({ leaderLog, harness, batches }: ReturnType<typeof createReplica
 
 test('a follower restores the leader epochs of a lost segment', () => {
   assert.deepEqual(repair(createReplicas()), EPOCHS);
+});
+
+test("a follower restores leader epochs although the leader's cache lacks its current epoch", () => {
+  assert.deepEqual(repair(createReplicas(5)), EPOCHS);
 });
 
 test("a follower ignores a batch's epoch if the leader's epoch cache contradicts it", () => {

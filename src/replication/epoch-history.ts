@@ -25,8 +25,13 @@ export class EpochHistory {
   }
 
   processEpochEnd({ epoch, endOffset }: EpochEnd): void {
+    // When Apache Kafka moves a log to another directory, it forgets the latest epochs that have no records.
+    if (endOffset < 0) {
+      this.#epoch--;
+      return;
+    }
     // Below its first epoch, the leader repeats that epoch's start offset.
-    const isEarlier = epoch < this.#epoch && endOffset >= 0 && endOffset < this.#startOffset;
+    const isEarlier = epoch < this.#epoch && endOffset < this.#startOffset;
     if (isEarlier)
       this.#copy.replace([{ epoch: this.#epoch, startOffset: endOffset }, ...this.#copy.entries]);
     this.#epoch = isEarlier ? epoch : -1;

@@ -7,10 +7,9 @@ import { isEvent } from '../harness/logged-events.ts';
 
 expectErrors('log.records_missing_between_segments', 'replica.corrupt');
 
-test('a repair restores the epochs of a lost segment without waiting for idle partitions', async () => {
+test('a repair restores the epochs of a lost segment', async () => {
   const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
   await cluster.createTopic('t', [[1, 2, 3]], { 'segment.bytes': String(1 << 20) });
-  await cluster.createTopic('idle', [[1, 2, 3]]);
   const producer = cluster.producer();
   const logOf = (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail();
   const epochsOf = (id: number) =>
@@ -20,9 +19,7 @@ test('a repair restores the epochs of a lost segment without waiting for idle pa
     const { leader } = cluster.partition('t');
     await cluster.stopNode(leader);
     await cluster.startNode(leader);
-    await cluster.waitUntil('the ISRs are full', () =>
-      ['t', 'idle'].every((topic) => cluster.partition(topic).isr.length === 3),
-    );
+    await cluster.waitUntil('the ISR is full', () => cluster.partition('t').isr.length === 3);
     await cluster.wait(producer.send({ topic: 't', value: Buffer.alloc(sizeBytes) }));
   }
   const lostSegment = logOf(3).segments[1]?.file.path ?? assert.fail();

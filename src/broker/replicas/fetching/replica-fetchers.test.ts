@@ -136,3 +136,28 @@ for (const isLeaderCorrupt of [false, true])
     assert.deepEqual([log.refetchOffset, log.logEndOffset], [null, isLeaderCorrupt ? 6 : 0]);
     fetchers.close();
   });
+
+test('epoch lookups do not wait for a long poll each', () => {
+  const { clock, network, broker } = createClientFixture();
+  broker.createTopic('t', 2);
+  const harness = new LogHarness().open();
+  const [idle, corrupt] = [0, 1].map((i) => followerOf(harness, 't', broker.topics.get('t')?.id ?? '', i));
+  assert.ok(idle && corrupt);
+  harness.produce(corrupt.log, harness.batchOf(200));
+  corrupt.log.segments[0]?.file.write(180, Buffer.alloc(10, 0xee));
+  const progress = { verifiedOffset: 0, replacedBatches: 0, unrecoverableRanges: new Map() };
+  corrupt.setRepairTask({ ...progress, isComplete: false, mayLackRecords: false, onComplete: () => {} });
+  corrupt.prepare(() => {});
+  assert.ok(harness.clock.runUntilTrue(() => corrupt.isReady));
+  const waitsMs: number[] = [];
+  broker.injectFault = ({ apiKey, body }) => {
+    if (apiKey === ApiKey.FETCH) waitsMs.push((body as FetchRequest).maxWaitMs);
+    return apiKey === ApiKey.OFFSET_FOR_LEADER_EPOCH ? 'silence' : null;
+  };
+  const fetchers = createFetchers({ clock, network });
+  fetchers.follow(idle);
+  fetchers.follow(corrupt);
+  assert.ok(clock.runUntilTrue(() => waitsMs.length > 0));
+  assert.deepEqual(waitsMs, [10]);
+  fetchers.close();
+});
