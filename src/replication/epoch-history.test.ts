@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { runSteps } from '../base/steps.ts';
+import { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import { isHeaderEvidenceFile } from '../log/segment/header-evidence.ts';
 import { LogHarness } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
+import { EpochHistory } from './epoch-history.ts';
 import { Follower } from './follower.ts';
 
 expectErrors('log.records_missing_between_segments');
@@ -95,4 +97,20 @@ test("a follower ignores a batch's epoch if the leader's epoch cache contradicts
       assert.deepEqual(repair(replicas), EPOCHS, `batch ${batch}, epoch ${epoch}`);
     }
   }
+});
+
+test("the lookups stop below the leader's first epoch", () => {
+  const entries = [
+    { epoch: 3, startOffset: 40 },
+    { epoch: LEADER_EPOCH, startOffset: 60 },
+  ];
+  const leader = new LeaderEpochCache(entries);
+  const copy = new LeaderEpochCache();
+  const history = new EpochHistory(LEADER_EPOCH, copy);
+  for (const epoch of [6, 2, 1]) {
+    assert.equal(history.nextLookup(0), epoch);
+    history.processEpochEnd(leader.endOffsetFor(epoch, 80) ?? assert.fail());
+  }
+  assert.equal(history.nextLookup(0), null);
+  assert.deepEqual(copy.entries, entries);
 });

@@ -25,7 +25,8 @@ export class EpochHistory {
   }
 
   processEpochEnd({ epoch, endOffset }: EpochEnd): void {
-    // When Apache Kafka moves a log to another directory, it forgets the latest epochs that have no records.
+    // The leader knows no epoch this high. Apache Kafka drops its latest epochs, if they have no records, when
+    // it moves a log to another directory.
     if (endOffset < 0) {
       this.#epoch--;
       return;

@@ -146,8 +146,9 @@ export class FetchReader {
     isolation: ReadIsolation,
   ): ReadOptions['checkOffsets'] {
     if (isolation !== 'log-end') return 'untrusted';
-    if (fetchOffset >= this.#bounds.highWatermark) return log.config.mirror === null ? undefined : 'first';
-    return log.expectsGaps ? 'first' : 'untrusted';
+    const acceptsGap =
+      fetchOffset < this.#bounds.highWatermark ? log.expectsGaps : log.config.mirror !== null;
+    return acceptsGap ? 'first' : 'untrusted';
   }
 
   /**

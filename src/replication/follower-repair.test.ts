@@ -27,7 +27,7 @@ function startRepair(corruptOffsets: readonly number[]) {
     unrecoverableRanges: new Map(),
     onComplete: () => undefined,
   };
-  const repair = new FollowerRepair(log, task);
+  const repair = new FollowerRepair(log, task, 0);
   const step = (start: (done: FollowerCallback) => void): void => {
     let outcome: ErrorCode | null = null;
     start((errorCode) => (outcome = errorCode));

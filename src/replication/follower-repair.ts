@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnrecoverableRanges } from '../log/repair/corruption-report.ts';
 import type { LogRepair } from '../log/repair/log-repair.ts';
-import type { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
+import { EpochHistory } from './epoch-history.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
@@ -34,6 +34,8 @@ export interface RepairTask {
  * records as replicated.
  */
 export class FollowerRepair {
+  /** Must reach down to `position` before a fetch. */
+  readonly epochHistory: EpochHistory;
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
   readonly #repair: LogRepair;
@@ -42,10 +44,11 @@ export class FollowerRepair {
   #corruptResponses = 0;
   #isStopped = false;
 
-  constructor(log: PartitionLog, task: RepairTask) {
+  constructor(log: PartitionLog, task: RepairTask, leaderEpoch: number) {
     this.#log = log;
     this.#task = task;
     this.#repair = log.corruption.repairFrom(task.verifiedOffset, task.unrecoverableRanges);
+    this.epochHistory = new EpochHistory(leaderEpoch, this.#repair.leaderEpochs);
   }
 
   /** Whether normal replication can resume. */
@@ -60,11 +63,6 @@ export class FollowerRepair {
 
   set divergingOffset(offset: number) {
     this.#repair.divergingOffset = offset;
-  }
-
-  /** See `LogRepair.leaderEpochs`. */
-  get leaderEpochs(): LeaderEpochCache {
-    return this.#repair.leaderEpochs;
   }
 
   /** The position from which to fetch replacement batches, or null if `advance` must be called first. */

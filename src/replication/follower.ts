@@ -14,7 +14,6 @@ import type {
   LeaderRange,
   Restoration,
 } from './fetched-records.ts';
-import { EpochHistory } from './epoch-history.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
@@ -62,7 +61,6 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
-  #epochHistory: EpochHistory | null = null;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -101,9 +99,8 @@ export class Follower {
 
   /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
   setRepairTask(task: RepairTask | null): void {
-    if (task === null || task.isComplete) return;
-    this.#repair = new FollowerRepair(this.#log, task);
-    this.#epochHistory = new EpochHistory(this.leaderEpoch, this.#repair.leaderEpochs);
+    if (task !== null && !task.isComplete)
+      this.#repair = new FollowerRepair(this.#log, task, this.leaderEpoch);
   }
 
   get isRepairing(): boolean {
@@ -131,13 +128,13 @@ export class Follower {
   get epochToConfirm(): number | null {
     if (this.#repair === null || this.#repair.isDone) return null;
     if (this.#repair.divergingOffset === null) return this.#log.epochOfOffset(this.#commonOffset - 1);
-    return this.#epochHistory?.nextLookup(this.fetchOffset) ?? null;
+    return this.#repair.epochHistory.nextLookup(this.fetchOffset);
   }
 
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
     if (this.#ended || this.#repair === null) return;
-    if (this.#repair.divergingOffset !== null) return this.#epochHistory?.processEpochEnd(end);
+    if (this.#repair.divergingOffset !== null) return this.#repair.epochHistory.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
     else this.#repair.divergingOffset = this.#commonOffset;

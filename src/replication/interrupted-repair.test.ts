@@ -40,7 +40,7 @@ function runStep(
 function repairUpTo(follower: ScriptedFollower, divergingOffset: number) {
   const { harness, batches } = follower;
   const task = newTask();
-  const repair = new FollowerRepair(harness.log(), task);
+  const repair = new FollowerRepair(harness.log(), task, 0);
   const advance = (maxSteps = Infinity): boolean =>
     runStep(follower, (done) => repair.advance(done), maxSteps);
   const fetchAll = (leader: 'healthy' | 'corrupt'): void => {
@@ -82,7 +82,7 @@ const taskWithout = (offset: number): RepairTask => ({
 
 function repairRanges(follower: ScriptedFollower, task: RepairTask, ...responses: Buffer[][]): void {
   const log = follower.harness.log();
-  const repair = new FollowerRepair(log, task);
+  const repair = new FollowerRepair(log, task, 0);
   repair.divergingOffset = log.logEndOffset;
   runStep(follower, (done) => repair.advance(done));
   for (const batches of responses)
@@ -240,7 +240,7 @@ for (const name of ['a crash', 'a power loss', 'an election'])
       follower.corrupt(1, BatchField.crc, 0xee).run('truncate 3');
       follower.replicate(3, batch(1)).replicate(4, follower.marker('ABORT')).run('roll', 5, 'restart');
       const isAborted = () => follower.fetch(0)?.aborted?.some(({ firstOffset }) => firstOffset === 0);
-      const repair = new FollowerRepair(harness.log(), newTask());
+      const repair = new FollowerRepair(harness.log(), newTask(), 0);
       repair.divergingOffset = 6;
       runStep(follower, (done) => repair.advance(done));
       const records = batches.get(1) ?? assert.fail();
@@ -268,7 +268,7 @@ for (const name of ['a crash', 'a power loss', 'an election'])
       follower.corrupt(1, BatchField.crc, 0xee);
       const aborted = transactionalBatch(follower, 2);
       const records = Buffer.concat([batches.get(1) ?? assert.fail(), aborted]);
-      const repair = new FollowerRepair(harness.log(), newTask());
+      const repair = new FollowerRepair(harness.log(), newTask(), 0);
       repair.divergingOffset = 6;
       runStep(follower, (done) => repair.advance(done));
       const isDone = runStep(follower, (done) => repair.processResponse({ records }, done), steps);

@@ -1,10 +1,11 @@
 /**
  * No CRC covers a batch's base offset and leader epoch. A consumer that receives a corrupt offset skips
- * records, and one that receives a future epoch may stall.
+ * records, and one that receives a future epoch may stall. A follower would adopt a corrupt epoch.
  */
 import type { FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
+import { correctEpochs, type EpochMismatch } from '../repair/epoch-correction.ts';
 import { isEpochValid } from '../repair/valid-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type FetchedRange, headerReadBytes, segmentOf } from './batch-headers.ts';
@@ -34,10 +35,9 @@ export function checkOffsets(
   // Probed for every reader, because sending the range reloads it for the others too.
   const cacheMisses = segment.file.cacheMisses(range);
   if (options.checkOffsets === undefined) return result;
-  if (options.checkOffsets === 'untrusted') {
-    segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs(), cacheMisses);
-    if (segment.trusted.has(range.position, range.position + range.lengthBytes)) return result;
-  }
+  segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs(), cacheMisses);
+  const isTrusted = segment.trusted.has(range.position, range.position + range.lengthBytes);
+  if (isTrusted && options.checkOffsets === 'untrusted') return result;
   try {
     const lengthBytes = checkedLength(core, segment, fetched, options);
     if (lengthBytes === 0) return CORRUPT;
@@ -71,24 +71,28 @@ function checkedLength(
     core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
     return 0;
   }
-  if (options.checkOffsets === 'first') return lengthBytes;
-  const found: Findings = { end: position, corruptEpochOffset: -1 };
+  if (segment.trusted.has(position, position + lengthBytes)) return lengthBytes;
+  const found: Findings = { end: position, futureEpochOffset: Infinity, epochMismatches: [] };
   const scan = (): void => scanOrderedBatches(core, segment, { position, lengthBytes }, found);
   if (options.nonBlocking === true) file.readWindow(scan, position, lengthBytes);
   else scan();
-  const { end, corruptEpochOffset } = found;
+  const { end, futureEpochOffset, epochMismatches } = found;
+  const correctedOffset = correctEpochs(core, segment, epochMismatches, options.nonBlocking === true);
+  const corruptEpochOffset = Math.min(correctedOffset, futureEpochOffset);
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
   else segment.trusted.add(position, end);
   // The records are intact, so they are served unless another replica takes over.
-  if (corruptEpochOffset >= 0) core.reportCorruption(corruptEpochOffset, 'a leader epoch is corrupt');
+  if (corruptEpochOffset < Infinity) core.reportCorruption(corruptEpochOffset, 'a leader epoch is corrupt');
   return end - position;
 }
 
 interface Findings {
   /** The position up to which the complete batches of the range follow each other. */
   end: number;
-  /** The first of those batches whose leader epoch has not begun yet, or -1. */
-  corruptEpochOffset: number;
+  /** The first of those batches whose leader epoch has not begun yet, or Infinity. */
+  futureEpochOffset: number;
+  /** The first batch of each run that contradicts the epoch cache. */
+  readonly epochMismatches: EpochMismatch[];
 }
 
 function scanOrderedBatches(
@@ -102,6 +106,7 @@ function scanOrderedBatches(
   const successorOffset = (): number =>
     scanner.endPosition === sizeBytes ? segmentEnd : (scanner.peekNext()?.baseOffset ?? -1);
   let lastPosition = position;
+  let wasEpochValid = true;
   scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
   while (scanner.next()) {
     const { baseOffset, lastOffset, previousEndOffset: expected } = scanner;
@@ -118,10 +123,12 @@ function scanOrderedBatches(
       if (!isPreviousValid) found.end = lastPosition;
       return;
     }
-    // For other mismatches, only a scrub can tell whether the batch or the cache is wrong.
-    const isFutureEpoch = scanner.leaderEpoch > core.epochs.latestEpoch;
-    if (isFutureEpoch && found.corruptEpochOffset < 0 && !isEpochValid(core, baseOffset, scanner.leaderEpoch))
-      found.corruptEpochOffset = baseOffset;
+    const hasValidEpoch = isEpochValid(core, baseOffset, scanner.leaderEpoch);
+    if (!hasValidEpoch && wasEpochValid)
+      found.epochMismatches.push({ position: scanner.position, baseOffset });
+    if (!hasValidEpoch && scanner.leaderEpoch > core.epochs.latestEpoch)
+      found.futureEpochOffset = Math.min(found.futureEpochOffset, baseOffset);
+    wasEpochValid = hasValidEpoch;
     lastPosition = found.end;
     found.end = scanner.endPosition;
     scanner.setReadSize(headerReadBytes(scanner.sizeBytes));

@@ -16,8 +16,8 @@ export interface ReadOptions {
    */
   readonly skipEmptyLastBatch?: boolean;
   /**
-   * Whose base offsets to check. `first` suits a reader that compares the later batches itself. `untrusted`
-   * checks every batch outside the `TrustedBytes`. Both may shorten the range.
+   * Whose headers to check. `untrusted` checks every batch outside the `TrustedBytes`, and `first` also checks
+   * the first one inside them. Both may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
   /** Set if only the length of the range is needed. */

@@ -113,7 +113,7 @@ test('a repair restores the leader epochs of a log that has lost all its batches
   assert.deepEqual(epochsFromLogStart(withAllBatchesLost().repair()), EPOCHS);
 });
 
-test("a repair restores no epoch above the leader's current one", () => {
+test("a log that has lost all its batches does not take a corrupt epoch from the leader's copy", () => {
   const follower = withAllBatchesLost();
   corruptLeaderEpoch(follower, 4, 3);
   assert.deepEqual(epochsFromLogStart(follower.repair()), EPOCHS);

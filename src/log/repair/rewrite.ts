@@ -134,8 +134,9 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
 }
 
 /**
- * Records the epoch of a leader's batch if it starts there, which recovery cannot see in a lost batch. The
- * header is trusted only for epoch 0: no CRC covers it, and caches omit imported batches' higher epochs.
+ * Adds the epoch of a leader's batch to the local cache, which lacks it if it started in a lost batch. It
+ * comes from the leader's cache, because a header's epoch may be corrupt or imported. Only epoch 0 comes from
+ * the header, since no lookup returns its start offset.
  */
 export function restoreEpoch(core: LogCore, leaderEpochs: LeaderEpochCache, view: BatchView): void {
   if (view.magic !== CURRENT_MAGIC) return;

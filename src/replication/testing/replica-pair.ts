@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
+import type { LogConfig } from '../../log/log-config.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { LogHarness, readAll } from '../../log/testing/log-harness.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
+import { Follower } from '../follower.ts';
+import type { PartitionRead } from '../partition-read.ts';
+import { Partition } from '../partition.ts';
+import { FakeReplicaHost } from './fake-replica-host.ts';
+
+export const LEADER_EPOCH = 1000;
+export const FETCH_OPTIONS = {
+  minOneBatch: true,
+  isolation: 'log-end',
+  currentLeaderEpoch: LEADER_EPOCH,
+} as const;
+
+export function createHarness(config: Partial<LogConfig> = {}): LogHarness {
+  return new LogHarness({
+    config: { segmentBytes: 71_000, indexIntervalBytes: 200, ...config },
+    disk: { latency: SSD_LATENCY },
+  }).open();
+}
+
+/** A leader log and a follower log that can be written independently. */
+export class ReplicaPair {
+  readonly harness: LogHarness;
+  readonly leaderLog: PartitionLog;
+  readonly followerLog: PartitionLog;
+  readonly host = new FakeReplicaHost();
+
+  constructor(harness = createHarness(), leader = 'leader', follower = 'follower') {
+    this.harness = harness;
+    this.leaderLog = harness.log(leader);
+    this.followerLog = harness.log(follower);
+  }
+
+  write(to: 'both' | 'leader' | 'follower', leaderEpoch: number, sizeBytes: number): void {
+    const batch = this.harness.batchOf(sizeBytes, { key: 'k' });
+    if (to !== 'follower') this.harness.produce(this.leaderLog, Buffer.from(batch), { leaderEpoch });
+    if (to !== 'leader') this.harness.produce(this.followerLog, Buffer.from(batch), { leaderEpoch });
+  }
+
+  becomeLeader(minInsyncReplicas = 1): Partition {
+    const partition = new Partition({
+      topic: this.leaderLog.topic,
+      partition: 0,
+      topicId: this.leaderLog.topicId,
+      localId: 1,
+      minInsyncReplicas,
+      host: this.host,
+    });
+    partition.attach(this.leaderLog);
+    const assignment = { leaderEpoch: LEADER_EPOCH, partitionEpoch: 0, replicas: [1, 2], isr: [1] };
+    partition.assign({ leaderId: 1, ...assignment });
+    return partition;
+  }
+
+  /** Starts a repair of the batch at `corruptOffset` and runs it up to its first fetch. */
+  startRepair(corruptOffset: number): Follower {
+    const { followerLog, leaderLog, harness } = this;
+    const follower = new Follower(followerLog, {
+      leaderId: 1,
+      leaderEpoch: LEADER_EPOCH,
+      beganInSync: false,
+    });
+    leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
+    const batchBytes = followerLog.sizeBytes / followerLog.logEndOffset;
+    followerLog.segments[0]?.file.write(
+      corruptOffset * batchBytes + BATCH_HEADER_BYTES,
+      Buffer.alloc(8, 0xee),
+    );
+    follower.setRepairTask({
+      verifiedOffset: 0,
+      isComplete: false,
+      mayLackRecords: false,
+      replacedBatches: 0,
+      unrecoverableRanges: new Map(),
+      onComplete: () => undefined,
+    });
+    for (let steps = 0; !follower.isReady || follower.epochToConfirm !== null; steps++) {
+      assert.ok(steps < 20, 'the follower never fetches');
+      let outcome: ErrorCode | null = null;
+      if (follower.isReady) {
+        const end = leaderLog.endOffsetForEpoch(follower.epochToConfirm ?? assert.fail());
+        follower.processEpochEnd(end ?? { epoch: -1, endOffset: -1 });
+        continue;
+      }
+      follower.prepare((errorCode) => (outcome = errorCode));
+      assert.ok(harness.clock.runUntilTrue(() => outcome !== null));
+      assert.equal(outcome, ErrorCode.NONE);
+    }
+    return follower;
+  }
+
+  /** Fetches until the follower has caught up, and returns the number of fetches. */
+  catchUp(leader: Partition, maxBytes = 700): number {
+    const follower = new Follower(this.followerLog, {
+      leaderId: 1,
+      leaderEpoch: LEADER_EPOCH,
+      beganInSync: false,
+    });
+    for (let fetches = 1; ; fetches++) {
+      assert.ok(fetches < 500, 'the follower did not catch up');
+      const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
+      const result = {} as PartitionRead;
+      const replicaState = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
+      leader.read(
+        fetchOffset,
+        { ...FETCH_OPTIONS, maxBytes, lastFetchedEpoch, follower: replicaState },
+        result,
+      );
+      let outcome: ErrorCode | null = null;
+      const done = (errorCode: ErrorCode): void => {
+        outcome = errorCode;
+      };
+      if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+        const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
+        follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
+      } else {
+        assert.equal(errorName(result.errorCode), 'NONE');
+        const records = Buffer.alloc(result.lengthBytes);
+        result.range?.read(records, 0, 0, records.length);
+        result.range?.release();
+        const isCaughtUp = records.length === 0 && result.divergingEpoch === null;
+        follower.processResponse({ ...result, records }, 0, done);
+        if (isCaughtUp) return fetches;
+      }
+      assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
+      assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
+      this.followerLog.checkInvariants();
+    }
+  }
+}
+
+/** Returns each record together with its epoch from the leader epoch cache. */
+export function contentOf(log: PartitionLog): unknown[] {
+  return readAll(log).map((record, i) => [record, log.epochOfOffset(log.logStartOffset + i)]);
+}
