@@ -3,18 +3,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { readAll } from '../log/testing/log-harness.ts';
-import { BatchField } from '../records/batch.ts';
+import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
 import { contentOf, createHarness, ReplicaPair } from './testing/replica-pair.ts';
 
 const EPOCHS = [1, 1, 2, 2, 4, 4, 4, 6];
 const BATCH_BYTES = 300;
 
-/** Overwrites a header as the device would, so that the next read reloads it. */
-function corruptEpoch({ harness, leaderLog }: ReplicaPair, batch: number, epoch: number): void {
-  const file = harness.disk.open(leaderLog.segments[0]?.file.path ?? assert.fail(), 'read-write');
-  file.write(batch * BATCH_BYTES + BatchField.partitionLeaderEpoch + 3, Buffer.of(epoch));
-  file.close();
+/** Overwrites a byte of the leader's log as the device would, so that the next read reloads it. */
+function corrupt({ harness, leaderLog }: ReplicaPair, batch: number, field: number, value: number): void {
+  let position = batch * BATCH_BYTES + field;
+  for (const { file, sizeBytes } of leaderLog.segments) {
+    if (position >= 0 && position < sizeBytes) file.write(position, Buffer.of(value));
+    position -= sizeBytes;
+  }
   harness.disk.evict();
+}
+
+function corruptEpoch(pair: ReplicaPair, batch: number, epoch: number): void {
+  corrupt(pair, batch, BatchField.partitionLeaderEpoch + 3, epoch);
 }
 
 function bytesOf({ harness }: ReplicaPair, log: PartitionLog): Buffer {
@@ -27,8 +33,9 @@ for (const policy of ['delete', 'compact'] as const)
       for (const maxBytes of [BATCH_BYTES, 1 << 20])
         for (const batch of EPOCHS.keys())
           for (const epoch of [0, 2, 3, 4, 6]) {
-            const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
-            for (const leaderEpoch of EPOCHS) pair.write('leader', leaderEpoch, BATCH_BYTES);
+            const pair = withEpochs(
+              createHarness({ cleanupPolicy: [policy], segmentBytes: 5 * BATCH_BYTES }),
+            );
             const original = bytesOf(pair, pair.leaderLog);
             const leader = pair.becomeLeader(isCommitted ? 1 : 2);
             assert.equal(leader.highWatermark, isCommitted ? EPOCHS.length : 0);
@@ -56,19 +63,119 @@ test('a replica that copied from a leader with a corrupt epoch later truncates a
   assert.deepEqual(readAll(last.followerLog), acknowledged);
 });
 
+/** Reads every offset from the device, and returns the offsets that were reported as corrupt. */
+function readEach({ harness, leaderLog }: ReplicaPair, maxBytes: number): number[] {
+  const reported: number[] = [];
+  harness.manager?.onCorruption(({ offset }) => reported.push(offset));
+  const options = {
+    maxBytes,
+    upperBoundOffset: leaderLog.logEndOffset,
+    minOneBatch: true,
+    correctsEpochs: true,
+  };
+  for (let offset = leaderLog.logStartOffset; offset < leaderLog.logEndOffset; offset++) {
+    harness.disk.evict();
+    leaderLog.read(offset, { ...options, checkOffsets: 'untrusted' }).range?.release();
+  }
+  return reported;
+}
+
+function withEpochs(harness = createHarness()): ReplicaPair {
+  const pair = new ReplicaPair(harness);
+  for (const leaderEpoch of EPOCHS) pair.write('leader', leaderEpoch, BATCH_BYTES);
+  return pair;
+}
+
+test('a corrected epoch is reported once', () => {
+  const pair = withEpochs();
+  corruptEpoch(pair, 5, 2);
+  assert.deepEqual(readEach(pair, 1 << 20), [5]);
+});
+
+test("a consumer's read changes no header, and does not spare a follower the check", () => {
+  const pair = withEpochs();
+  const original = bytesOf(pair, pair.leaderLog);
+  corruptEpoch(pair, 5, 2);
+  const stored = bytesOf(pair, pair.leaderLog);
+  const options = { maxBytes: 1 << 20, upperBoundOffset: EPOCHS.length, minOneBatch: true };
+  pair.leaderLog.read(0, { ...options, checkOffsets: 'untrusted' }).range?.release();
+  assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
+  pair.catchUp(pair.becomeLeader(), 1 << 20);
+  assert.deepEqual(bytesOf(pair, pair.followerLog), original);
+});
+
 test('a leader keeps adjacent headers that contradict its epoch cache, which may be the one that is wrong', () => {
-  for (const maxBytes of [BATCH_BYTES, 1 << 20]) {
-    const pair = new ReplicaPair();
-    for (const leaderEpoch of EPOCHS) pair.write('leader', leaderEpoch, BATCH_BYTES);
-    for (const batch of [4, 5]) corruptEpoch(pair, batch, 3);
-    const stored = bytesOf(pair, pair.leaderLog);
-    for (const offset of EPOCHS.keys()) {
-      const options = { maxBytes, upperBoundOffset: EPOCHS.length, minOneBatch: true };
-      pair.leaderLog.read(offset, { ...options, checkOffsets: 'untrusted' }).range?.release();
-      pair.harness.disk.evict();
+  for (const segmentBytes of [BATCH_BYTES, 5 * BATCH_BYTES, 1 << 20])
+    for (const maxBytes of [BATCH_BYTES, 1 << 20]) {
+      const pair = withEpochs(createHarness({ segmentBytes }));
+      for (const batch of [4, 5]) corruptEpoch(pair, batch, 3);
+      const stored = bytesOf(pair, pair.leaderLog);
+      assert.deepEqual(readEach(pair, maxBytes), []);
+      assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
     }
+});
+
+test('a leader keeps the epoch of a batch whose CRC is invalid', () => {
+  const pair = withEpochs();
+  corruptEpoch(pair, 5, 2);
+  corrupt(pair, 5, BATCH_BYTES - 1, 0x7b);
+  const stored = bytesOf(pair, pair.leaderLog);
+  readEach(pair, 1 << 20);
+  assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
+});
+
+function withGaps(): ReplicaPair {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'], segmentBytes: 4 * BATCH_BYTES }));
+  for (const offset of [0, 2, 10, 20, 21]) {
+    const batch = pair.harness.batchOf(BATCH_BYTES, { key: String(offset) });
+    assignOffsetAndEpoch(batch, 0, offset, offset < 10 ? 1 : 2);
+    pair.harness.produce(pair.leaderLog, batch, { origin: 'replica', leaderEpoch: -1 });
+  }
+  return pair;
+}
+
+test('a leader corrects an epoch between gaps that a digest confirms', () => {
+  const pair = withGaps();
+  const original = bytesOf(pair, pair.leaderLog);
+  corruptEpoch(pair, 2, 1);
+  assert.deepEqual(readEach(pair, 1 << 20), [10]);
+  assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
+});
+
+test('a leader keeps the epoch of a batch that may have moved within a gap', () => {
+  for (const baseOffset of [3, 8]) {
+    const { harness } = withGaps();
+    harness.close();
+    harness.removeEvidence('/data/leader-0');
+    const pair = new ReplicaPair(harness.open());
+    corrupt(pair, 2, BatchField.baseOffset + 7, baseOffset);
+    const stored = bytesOf(pair, pair.leaderLog);
+    assert.deepEqual(readEach(pair, 1 << 20), []);
     assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
   }
+});
+
+test('a leader corrects the epoch of the batch that contains the log start offset', () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog } = pair;
+  for (let i = 0; i < 3; i++) harness.produce(leaderLog, harness.batch(3), { leaderEpoch: 2 });
+  const original = bytesOf(pair, leaderLog);
+  const leader = pair.becomeLeader();
+  leaderLog.advanceLogStart(1);
+  corruptEpoch(pair, 0, 1);
+  pair.catchUp(leader);
+  assert.deepEqual(bytesOf(pair, pair.followerLog), original);
+});
+
+test('a leader corrects a raised epoch in an imported log, and keeps the imported ones', () => {
+  const pair = new ReplicaPair();
+  pair.write('leader', 9, BATCH_BYTES);
+  pair.leaderLog.assignEpoch(1, 1);
+  for (const leaderEpoch of EPOCHS) pair.write('leader', leaderEpoch, BATCH_BYTES);
+  const original = bytesOf(pair, pair.leaderLog);
+  corruptEpoch(pair, 4, 4);
+  assert.deepEqual(readEach(pair, 1 << 20), [4]);
+  assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
 });
 
 test("a repair from a leader whose epoch cache is too high keeps the follower's records", () => {

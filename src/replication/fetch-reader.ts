@@ -86,6 +86,7 @@ export class FetchReader {
       minOneBatch: options.minOneBatch,
       skipEmptyLastBatch: options.isolation !== 'log-end',
       checkOffsets: this.#offsetCheck(log, fetchOffset, options.isolation),
+      correctsEpochs: options.isolation === 'log-end',
       nonBlocking: options.nonBlocking === true,
     });
     // Another replica is about to take over, so return an error that clients retry.

@@ -239,6 +239,7 @@ export class ReplicaMoves {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
       checkOffsets: 'first',
+      correctsEpochs: true,
     });
     const buffer = read.range === null ? null : readAndRelease(read.range);
     if (buffer === null) return fail(UNREADABLE_SOURCE_ERROR);

@@ -5,7 +5,7 @@
 import type { FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { correctEpochs, type EpochMismatch } from '../repair/epoch-correction.ts';
+import { correctEpochs, type EpochMismatch, hasExpectedEpoch } from '../repair/epoch-correction.ts';
 import { isEpochValid } from '../repair/valid-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type FetchedRange, headerReadBytes, segmentOf } from './batch-headers.ts';
@@ -77,10 +77,13 @@ function checkedLength(
   if (options.nonBlocking === true) file.readWindow(scan, position, lengthBytes);
   else scan();
   const { end, futureEpochOffset, epochMismatches } = found;
-  const correctedOffset = correctEpochs(core, segment, epochMismatches, options.nonBlocking === true);
+  const correctedOffset =
+    options.correctsEpochs === true
+      ? correctEpochs(core, segment, epochMismatches, options.nonBlocking === true)
+      : Infinity;
   const corruptEpochOffset = Math.min(correctedOffset, futureEpochOffset);
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
-  else segment.trusted.add(position, end);
+  else if (epochMismatches.length === 0) segment.trusted.add(position, end);
   // The records are intact, so they are served unless another replica takes over.
   if (corruptEpochOffset < Infinity) core.reportCorruption(corruptEpochOffset, 'a leader epoch is corrupt');
   return end - position;
@@ -91,7 +94,7 @@ interface Findings {
   end: number;
   /** The first of those batches whose leader epoch has not begun yet, or Infinity. */
   futureEpochOffset: number;
-  /** The first batch of each run that contradicts the epoch cache. */
+  /** The first batch of each run whose epochs are unexpected. */
   readonly epochMismatches: EpochMismatch[];
 }
 
@@ -106,7 +109,7 @@ function scanOrderedBatches(
   const successorOffset = (): number =>
     scanner.endPosition === sizeBytes ? segmentEnd : (scanner.peekNext()?.baseOffset ?? -1);
   let lastPosition = position;
-  let wasEpochValid = true;
+  let wasEpochExpected = true;
   scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
   while (scanner.next()) {
     const { baseOffset, lastOffset, previousEndOffset: expected } = scanner;
@@ -123,12 +126,13 @@ function scanOrderedBatches(
       if (!isPreviousValid) found.end = lastPosition;
       return;
     }
-    const hasValidEpoch = isEpochValid(core, baseOffset, scanner.leaderEpoch);
-    if (!hasValidEpoch && wasEpochValid)
-      found.epochMismatches.push({ position: scanner.position, baseOffset });
-    if (!hasValidEpoch && scanner.leaderEpoch > core.epochs.latestEpoch)
+    const { leaderEpoch } = scanner;
+    const isEpochExpected = hasExpectedEpoch(core, scanner);
+    if (!isEpochExpected && wasEpochExpected)
+      found.epochMismatches.push({ position: scanner.position, baseOffset, lastOffset });
+    if (leaderEpoch > core.epochs.latestEpoch && !isEpochValid(core, lastOffset, leaderEpoch))
       found.futureEpochOffset = Math.min(found.futureEpochOffset, baseOffset);
-    wasEpochValid = hasValidEpoch;
+    wasEpochExpected = isEpochExpected;
     lastPosition = found.end;
     found.end = scanner.endPosition;
     scanner.setReadSize(headerReadBytes(scanner.sizeBytes));

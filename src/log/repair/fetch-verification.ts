@@ -67,11 +67,11 @@ function* verify(verification: Verification): Steps<boolean> {
         const isInOrder = verifiedBytes === 0 || view.baseOffset >= verification.offset;
         if (!isInOrder || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
         if (view.endOffset > core.offsets.end) return false;
-        const { baseOffset, partitionLeaderEpoch: epoch } = view;
+        const { baseOffset, lastOffset, partitionLeaderEpoch: epoch } = view;
         if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
         // Followers reject an epoch that has not begun yet.
-        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, baseOffset, epoch)) {
-          correctEpochIfKnown(core, segment, range.position + verifiedBytes, baseOffset);
+        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, lastOffset, epoch)) {
+          correctEpochIfKnown(core, segment, range.position + verifiedBytes, lastOffset);
           return false;
         }
         verification.offset = view.endOffset;

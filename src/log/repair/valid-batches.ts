@@ -46,7 +46,7 @@ export function isValidBatch(
   const { baseOffset, endOffset } = offsetsOf(view);
   if (!(baseOffset >= bounds.nextOffset && endOffset > baseOffset && endOffset <= bounds.endOffset))
     return false;
-  return view.magic !== CURRENT_MAGIC || isEpochValid(core, baseOffset, view.partitionLeaderEpoch);
+  return view.magic !== CURRENT_MAGIC || isEpochValid(core, endOffset - 1, view.partitionLeaderEpoch);
 }
 
 /** Accepts any magic. The buffer must contain the entire batch. */
@@ -66,13 +66,13 @@ export function offsetsOf(view: BatchView): { readonly baseOffset: number; reado
   return { baseOffset: lastOffset, endOffset: lastOffset + 1 };
 }
 
-/** Whether the batch's epoch is consistent with the leader epoch cache. */
+/** Whether the batch's epoch is consistent with the leader epoch cache, which may start inside the batch. */
 export function isEpochValid(
   { epochs, irregularities }: LogCore,
-  baseOffset: number,
+  lastOffset: number,
   leaderEpoch: number,
 ): boolean {
-  const epoch = epochs.epochOf(baseOffset);
+  const epoch = epochs.epochOf(lastOffset);
   // In a log imported from another topic, epochs may decrease. The cache then drops the higher epochs of the
   // imported batches.
   if (leaderEpoch > epoch && irregularities.has('epoch-decrease')) return true;
@@ -137,7 +137,7 @@ export function findNextValidBatch(
     if (!scanner.next() || scanner.magic !== CURRENT_MAGIC) return null;
     const { baseOffset, lastOffset, leaderEpoch } = scanner;
     const isInBounds = baseOffset > bounds.nextOffset && lastOffset < bounds.endOffset;
-    if (!isInBounds || !isEpochValid(core, baseOffset, leaderEpoch)) return null;
+    if (!isInBounds || !isEpochValid(core, lastOffset, leaderEpoch)) return null;
     return scanner.isValid(core.resources.environment.compute)
       ? { position: candidate, offset: baseOffset }
       : null;

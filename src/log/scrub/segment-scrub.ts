@@ -181,7 +181,7 @@ export class SegmentScrub {
       return false;
     if (!headers && crc !== (yield* this.#checksum(position + BatchField.attributes, position + sizeBytes)))
       return false;
-    if (!isEpochValid(this.#core, baseOffset, partitionLeaderEpoch)) {
+    if (!isEpochValid(this.#core, endOffset - 1, partitionLeaderEpoch)) {
       this.#epochMismatchCount++;
       this.#epochMismatchOffset = baseOffset;
     }

@@ -112,9 +112,9 @@ export class LogHarness {
   }
 
   /** Removes the files of `t-0` that Apache Kafka and earlier releases remove when they load it. */
-  removeEvidence(): void {
-    for (const { name } of this.disk.list('/data/t-0'))
-      if (name.includes('-evidence')) this.disk.remove(`/data/t-0/${name}`);
+  removeEvidence(path = '/data/t-0'): void {
+    for (const { name } of this.disk.list(path))
+      if (name.includes('-evidence')) this.disk.remove(`${path}/${name}`);
   }
 
   /** Returns the log of a partition, creating it if necessary. */
