@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
-import { contentOf, createHarness, ReplicaPair } from './testing/replica-pair.ts';
+import type { PartitionRead } from './partition-read.ts';
+import { contentOf, createHarness, FETCH_OPTIONS, ReplicaPair } from './testing/replica-pair.ts';
 
 const EPOCHS = [1, 1, 2, 2, 4, 4, 4, 6];
 const BATCH_BYTES = 300;
@@ -63,21 +64,15 @@ test('a replica that copied from a leader with a corrupt epoch later truncates a
   assert.deepEqual(readAll(last.followerLog), acknowledged);
 });
 
-/** Reads every offset from the device, and returns the offsets that were reported as corrupt. */
-function readEach({ harness, leaderLog }: ReplicaPair, maxBytes: number): number[] {
-  const reported: number[] = [];
-  harness.manager?.onCorruption(({ offset }) => reported.push(offset));
-  const options = {
-    maxBytes,
-    upperBoundOffset: leaderLog.logEndOffset,
-    minOneBatch: true,
-    correctsEpochs: true,
-  };
-  for (let offset = leaderLog.logStartOffset; offset < leaderLog.logEndOffset; offset++) {
+/** Reads every offset from the device for a copy, which must report no corruption. */
+function readEach({ harness, leaderLog }: ReplicaPair, maxBytes: number): void {
+  harness.manager?.onCorruption(({ reason }) => assert.fail(reason));
+  const upperBoundOffset = leaderLog.logEndOffset;
+  const options = { maxBytes, upperBoundOffset, minOneBatch: true, correctsEpochs: true };
+  for (let offset = leaderLog.logStartOffset; offset < upperBoundOffset; offset++) {
     harness.disk.evict();
     leaderLog.read(offset, { ...options, checkOffsets: 'untrusted' }).range?.release();
   }
-  return reported;
 }
 
 function withEpochs(harness = createHarness()): ReplicaPair {
@@ -86,21 +81,19 @@ function withEpochs(harness = createHarness()): ReplicaPair {
   return pair;
 }
 
-test('a corrected epoch is reported once', () => {
-  const pair = withEpochs();
-  corruptEpoch(pair, 5, 2);
-  assert.deepEqual(readEach(pair, 1 << 20), [5]);
-});
-
 test("a consumer's read changes no header, and does not spare a follower the check", () => {
   const pair = withEpochs();
   const original = bytesOf(pair, pair.leaderLog);
   corruptEpoch(pair, 5, 2);
   const stored = bytesOf(pair, pair.leaderLog);
-  const options = { maxBytes: 1 << 20, upperBoundOffset: EPOCHS.length, minOneBatch: true };
-  pair.leaderLog.read(0, { ...options, checkOffsets: 'untrusted' }).range?.release();
+  const leader = pair.becomeLeader();
+  const result = {} as PartitionRead;
+  const options = { ...FETCH_OPTIONS, maxBytes: 1 << 20, lastFetchedEpoch: -1 };
+  leader.read(0, { ...options, isolation: 'high-watermark' }, result);
+  result.range?.release();
+  assert.equal(result.lengthBytes, stored.length);
   assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
-  pair.catchUp(pair.becomeLeader(), 1 << 20);
+  pair.catchUp(leader, 1 << 20);
   assert.deepEqual(bytesOf(pair, pair.followerLog), original);
 });
 
@@ -110,7 +103,7 @@ test('a leader keeps adjacent headers that contradict its epoch cache, which may
       const pair = withEpochs(createHarness({ segmentBytes }));
       for (const batch of [4, 5]) corruptEpoch(pair, batch, 3);
       const stored = bytesOf(pair, pair.leaderLog);
-      assert.deepEqual(readEach(pair, maxBytes), []);
+      readEach(pair, maxBytes);
       assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
     }
 });
@@ -124,21 +117,23 @@ test('a leader keeps the epoch of a batch whose CRC is invalid', () => {
   assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
 });
 
-function withGaps(): ReplicaPair {
-  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'], segmentBytes: 4 * BATCH_BYTES }));
+/** The follower has the batches below `copiedOffset`. */
+function withGaps(segmentBytes = 4 * BATCH_BYTES, copiedOffset = 0): ReplicaPair {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'], segmentBytes }));
   for (const offset of [0, 2, 10, 20, 21]) {
     const batch = pair.harness.batchOf(BATCH_BYTES, { key: String(offset) });
     assignOffsetAndEpoch(batch, 0, offset, offset < 10 ? 1 : 2);
-    pair.harness.produce(pair.leaderLog, batch, { origin: 'replica', leaderEpoch: -1 });
+    for (const log of offset < copiedOffset ? [pair.leaderLog, pair.followerLog] : [pair.leaderLog])
+      pair.harness.produce(log, Buffer.from(batch), { origin: 'replica', leaderEpoch: -1 });
   }
   return pair;
 }
 
-test('a leader corrects an epoch between gaps that a digest confirms', () => {
+test('a leader corrects an epoch that fits nowhere in the gaps around its batch', () => {
   const pair = withGaps();
   const original = bytesOf(pair, pair.leaderLog);
-  corruptEpoch(pair, 2, 1);
-  assert.deepEqual(readEach(pair, 1 << 20), [10]);
+  corruptEpoch(pair, 2, 3);
+  readEach(pair, 1 << 20);
   assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
 });
 
@@ -150,9 +145,18 @@ test('a leader keeps the epoch of a batch that may have moved within a gap', () 
     const pair = new ReplicaPair(harness.open());
     corrupt(pair, 2, BatchField.baseOffset + 7, baseOffset);
     const stored = bytesOf(pair, pair.leaderLog);
-    assert.deepEqual(readEach(pair, 1 << 20), []);
+    readEach(pair, 1 << 20);
     assert.deepEqual(bytesOf(pair, pair.leaderLog), stored);
   }
+});
+
+test('a follower catches up above the high watermark although an earlier batch has moved on the leader', () => {
+  const pair = withGaps(1 << 20, 21);
+  pair.harness.clock.runFor(2000);
+  const leader = pair.becomeLeader(2);
+  corrupt(pair, 1, BatchField.baseOffset + 7, 3);
+  pair.catchUp(leader);
+  assert.equal(pair.followerLog.logEndOffset, pair.leaderLog.logEndOffset);
 });
 
 test('a leader corrects the epoch of the batch that contains the log start offset', () => {
@@ -169,12 +173,12 @@ test('a leader corrects the epoch of the batch that contains the log start offse
 
 test('a leader corrects a raised epoch in an imported log, and keeps the imported ones', () => {
   const pair = new ReplicaPair();
-  pair.write('leader', 9, BATCH_BYTES);
-  pair.leaderLog.assignEpoch(1, 1);
+  for (const leaderEpoch of [0, 9]) pair.write('leader', leaderEpoch, BATCH_BYTES);
+  pair.leaderLog.assignEpoch(1, 2);
   for (const leaderEpoch of EPOCHS) pair.write('leader', leaderEpoch, BATCH_BYTES);
   const original = bytesOf(pair, pair.leaderLog);
-  corruptEpoch(pair, 4, 4);
-  assert.deepEqual(readEach(pair, 1 << 20), [4]);
+  corruptEpoch(pair, 5, 4);
+  readEach(pair, 1 << 20);
   assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
 });
 

@@ -147,9 +147,8 @@ export class FetchReader {
     isolation: ReadIsolation,
   ): ReadOptions['checkOffsets'] {
     if (isolation !== 'log-end') return 'untrusted';
-    const acceptsGap =
-      fetchOffset < this.#bounds.highWatermark ? log.expectsGaps : log.config.mirror !== null;
-    return acceptsGap ? 'first' : 'untrusted';
+    if (fetchOffset >= this.#bounds.highWatermark) return log.config.mirror === null ? undefined : 'first';
+    return log.expectsGaps ? 'first' : 'untrusted';
   }
 
   /**

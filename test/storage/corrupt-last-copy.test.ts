@@ -4,6 +4,7 @@ import { CLEAN_SHUTDOWN_FILE, offsetFileName } from '../../src/log/directory/fil
 import { BatchField } from '../../src/records/batch.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { isEvent } from '../harness/logged-events.ts';
 
 expectErrors('replica.corrupt', 'replica.unrepairable', 'log.records_missing_at_end');
 
@@ -50,5 +51,26 @@ test('the only copy of a batch with a corrupt leader epoch is corrected and repl
   for (const id of [1, 2]) await cluster.startNode(id);
   await cluster.runFor(30_000);
   assert.equal(cluster.partition('t').isr.length, 2);
+  for (const id of [1, 2]) assert.deepEqual(cluster.disk(id).readFile(SEGMENT), original);
+});
+
+test('a leader that has corrected an epoch for its follower keeps leading', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [[1, 2]], { 'min.insync.replicas': '1' });
+  await cluster.stopNode(2);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  const producer = cluster.producer();
+  for (const value of ['a', 'b', 'c']) await cluster.wait(producer.send({ topic: 't', value }));
+  const original = Buffer.from(cluster.disk(1).readFile(SEGMENT));
+  const file = cluster.disk(1).open(SEGMENT, 'read-write');
+  file.write(original.length / 3 + BatchField.partitionLeaderEpoch + 3, Buffer.of(0));
+  file.close();
+  cluster.disk(1).evict();
+  const { leaderEpoch } = cluster.partition('t');
+  await cluster.startNode(2);
+  await cluster.runFor(30_000);
+  assert.deepEqual([cluster.partition('t').isr.length, cluster.partition('t').leaderEpoch], [2, leaderEpoch]);
+  assert.equal(cluster.lines.filter(isEvent('log.batch_epoch_corrected')).length, 1);
   for (const id of [1, 2]) assert.deepEqual(cluster.disk(id).readFile(SEGMENT), original);
 });

@@ -168,6 +168,19 @@ test('a move does not confirm a last batch with a corrupt epoch', () => {
   assert.deepEqual([replica.log.directory.path, replica.log.logEndOffset], [to, 2]);
 });
 
+test('a move corrects a corrupt epoch before it copies the batch', () => {
+  const replica = new FollowerFixture(1, 1 << 20, (harness) => {
+    const log = harness.log();
+    for (const leaderEpoch of [1, 2, 2]) harness.produce(log, harness.batchOf(100), { leaderEpoch });
+    log.segments[0]?.file.write(100 + BatchField.partitionLeaderEpoch + 3, Buffer.of(1));
+    harness.disk.evict();
+  });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
+  replica.harness.clock.runFor(1000);
+  assert.deepEqual([replica.log.directory.path, replica.log.epochOfOffset(1)], [to, 2]);
+});
+
 test('an exception while copying abandons the move and resumes appends', (t) => {
   expectErrors(/injected/);
   const replica = new FollowerFixture(1);

@@ -21,8 +21,6 @@ export interface CheckedRange {
   readonly nonBlocking: boolean;
 }
 
-type RangeStart = Pick<CheckedRange, 'fetchOffset' | 'position'>;
-
 /** The batches that start between two points at which the digest is known. */
 interface Span {
   readonly start: DigestMark;
@@ -54,12 +52,11 @@ export function hasMovedBatch(core: LogCore, segment: Segment, range: CheckedRan
   return digests.length > 0 && digests.every(contradicts);
 }
 
-/** Whether `hasMovedBatch` can tell if the batch at the start of `range` has moved. */
-export function hasGapDigest(core: LogCore, segment: Segment, range: RangeStart): boolean {
-  return digestsFor(core, segment, range).length > 0;
-}
-
-function digestsFor({ segments, gaps, offsets }: LogCore, segment: Segment, range: RangeStart): GapDigest[] {
+function digestsFor(
+  { segments, gaps, offsets }: LogCore,
+  segment: Segment,
+  range: CheckedRange,
+): GapDigest[] {
   const next = segments.at(segments.floor(segment.baseOffset) + 1);
   if (next !== undefined) return digestsOfSegment(gaps.digests, segment, next.baseOffset);
   const active = gaps.activeDigestOf(segment);

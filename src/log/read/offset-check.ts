@@ -34,10 +34,10 @@ export function checkOffsets(
   const segment = segmentOf(core, fetched);
   // Probed for every reader, because sending the range reloads it for the others too.
   const cacheMisses = segment.file.cacheMisses(range);
-  if (options.checkOffsets === undefined) return result;
+  if (options.checkOffsets === undefined && options.correctsEpochs !== true) return result;
   segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs(), cacheMisses);
   const isTrusted = segment.trusted.has(range.position, range.position + range.lengthBytes);
-  if (isTrusted && options.checkOffsets === 'untrusted') return result;
+  if (isTrusted && options.checkOffsets !== 'first') return result;
   try {
     const lengthBytes = checkedLength(core, segment, fetched, options);
     if (lengthBytes === 0) return CORRUPT;
@@ -54,8 +54,12 @@ function checkedLength(
   { fetchOffset, range }: FetchedRange,
   options: ReadOptions,
 ): number {
-  const { file } = segment;
   const { position } = range;
+  if (options.checkOffsets === undefined) {
+    // The follower checks these offsets itself. It must catch up even if an earlier batch has moved.
+    scanRange(core, segment, range, options);
+    return range.lengthBytes;
+  }
   const { disk } = core.resources.environment;
   const confirm = (): boolean => confirmBatch(core, segment, position, fetchOffset);
   if (!(options.nonBlocking === true ? disk.nonBlocking(confirm) : confirm())) return 0;
@@ -72,27 +76,39 @@ function checkedLength(
     return 0;
   }
   if (segment.trusted.has(position, position + lengthBytes)) return lengthBytes;
-  const found: Findings = { end: position, futureEpochOffset: Infinity, epochMismatches: [] };
-  const scan = (): void => scanOrderedBatches(core, segment, { position, lengthBytes }, found);
-  if (options.nonBlocking === true) file.readWindow(scan, position, lengthBytes);
-  else scan();
-  const { end, futureEpochOffset, epochMismatches } = found;
-  const correctedOffset =
-    options.correctsEpochs === true
-      ? correctEpochs(core, segment, epochMismatches, options.nonBlocking === true)
-      : Infinity;
-  const corruptEpochOffset = Math.min(correctedOffset, futureEpochOffset);
+  const { end, futureEpochOffset, epochMismatches } = scanRange(
+    core,
+    segment,
+    { position, lengthBytes },
+    options,
+  );
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
+  // A later reader may have to correct an epoch.
   else if (epochMismatches.length === 0) segment.trusted.add(position, end);
   // The records are intact, so they are served unless another replica takes over.
-  if (corruptEpochOffset < Infinity) core.reportCorruption(corruptEpochOffset, 'a leader epoch is corrupt');
+  if (futureEpochOffset >= 0) core.reportCorruption(futureEpochOffset, 'a leader epoch is corrupt');
   return end - position;
+}
+
+/** Implements `ReadOptions.correctsEpochs`, and returns what it finds after the corrections. */
+function scanRange(
+  core: LogCore,
+  segment: Segment,
+  range: Pick<FileRange, 'position' | 'lengthBytes'>,
+  { nonBlocking = false, correctsEpochs = false }: Pick<ReadOptions, 'nonBlocking' | 'correctsEpochs'>,
+): Findings {
+  const found: Findings = { end: range.position, futureEpochOffset: -1, epochMismatches: [] };
+  const scan = (): void => scanOrderedBatches(core, segment, range, found);
+  if (nonBlocking) segment.file.readWindow(scan, range.position, range.lengthBytes);
+  else scan();
+  const hasChanged = correctsEpochs && correctEpochs(core, segment, found.epochMismatches, nonBlocking);
+  return hasChanged ? scanRange(core, segment, range, { nonBlocking }) : found;
 }
 
 interface Findings {
   /** The position up to which the complete batches of the range follow each other. */
   end: number;
-  /** The first of those batches whose leader epoch has not begun yet, or Infinity. */
+  /** The first of those batches whose leader epoch has not begun yet, or -1. */
   futureEpochOffset: number;
   /** The first batch of each run whose epochs are unexpected. */
   readonly epochMismatches: EpochMismatch[];
@@ -129,9 +145,10 @@ function scanOrderedBatches(
     const { leaderEpoch } = scanner;
     const isEpochExpected = hasExpectedEpoch(core, scanner);
     if (!isEpochExpected && wasEpochExpected)
-      found.epochMismatches.push({ position: scanner.position, baseOffset, lastOffset });
-    if (leaderEpoch > core.epochs.latestEpoch && !isEpochValid(core, lastOffset, leaderEpoch))
-      found.futureEpochOffset = Math.min(found.futureEpochOffset, baseOffset);
+      found.epochMismatches.push({ position: scanner.position, baseOffset, lastOffset, leaderEpoch });
+    const isFutureEpoch = leaderEpoch > core.epochs.latestEpoch;
+    if (isFutureEpoch && found.futureEpochOffset < 0 && !isEpochValid(core, lastOffset, leaderEpoch))
+      found.futureEpochOffset = baseOffset;
     wasEpochExpected = isEpochExpected;
     lastPosition = found.end;
     found.end = scanner.endPosition;

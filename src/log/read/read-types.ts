@@ -20,7 +20,7 @@ export interface ReadOptions {
    * the first one inside them. Both may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
-  /** Set with `checkOffsets` if the reader copies the batches to another log; see `correctEpochs`. */
+  /** Set if the reader copies the batches to another log; see `correctEpochs`. */
   readonly correctsEpochs?: boolean;
   /** Set if only the length of the range is needed. */
   readonly measureOnly?: boolean;

@@ -4,7 +4,6 @@
  */
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { hasGapDigest } from '../read/moved-batches.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -15,9 +14,10 @@ export interface EpochMismatch {
   readonly position: number;
   readonly baseOffset: number;
   readonly lastOffset: number;
+  readonly leaderEpoch: number;
 }
 
-/** Stricter than `isEpochValid`: the header evidence tells imported batches from those with a corrupt epoch. */
+/** Like `isEpochValid`, but rejects a higher epoch in an imported log if the header evidence does too. */
 export function hasExpectedEpoch(core: LogCore, { lastOffset, leaderEpoch }: BatchScanner): boolean {
   const epoch = core.epochs.epochOf(lastOffset);
   if (leaderEpoch === epoch || epoch < 0) return true;
@@ -26,8 +26,8 @@ export function hasExpectedEpoch(core: LogCore, { lastOffset, leaderEpoch }: Bat
 }
 
 /**
- * Corrects the batches whose neighbors have the expected epochs, and returns the first one's offset, or
- * Infinity. A longer run of mismatches means that the cache is wrong, or that the batches were imported.
+ * Corrects the batches whose neighbors have the expected epochs, and returns whether there were any. A longer
+ * run of mismatches means that the cache is wrong, or that the batches were imported.
  * @throws DiskError, ColdRead
  */
 export function correctEpochs(
@@ -35,35 +35,42 @@ export function correctEpochs(
   segment: Segment,
   mismatches: readonly EpochMismatch[],
   nonBlocking: boolean,
-): number {
-  // All reads come first, because a cold read would leave an earlier correction unreported.
+): boolean {
   const select = (): EpochMismatch[] => mismatches.filter((batch) => isCorrectable(core, segment, batch));
   const batches = nonBlocking ? core.resources.environment.disk.nonBlocking(select) : select();
-  for (const { position, lastOffset } of batches)
-    segment.writeEpoch(position, core.epochs.epochOf(lastOffset));
-  return batches[0]?.baseOffset ?? Infinity;
+  for (const { position, baseOffset, lastOffset, leaderEpoch } of batches) {
+    const epoch = core.epochs.epochOf(lastOffset);
+    segment.writeEpoch(position, epoch);
+    core.logger.warn('Corrected a batch header that contradicted the leader epoch cache; check the disk', {
+      event: 'log.batch_epoch_corrected',
+      offset: baseOffset,
+      storedEpoch: leaderEpoch,
+      epoch,
+    });
+  }
+  return batches.length > 0;
 }
 
 function isCorrectable(core: LogCore, segment: Segment, batch: EpochMismatch): boolean {
-  const { segments, scanner, compute } = core;
-  const { position, baseOffset, lastOffset } = batch;
+  const { segments, scanner, epochs, compute } = core;
+  const { position, baseOffset, leaderEpoch } = batch;
   const index = segments.floor(segment.baseOffset);
   const previous = position > 0 ? segment : segments.at(index - 1);
-  let previousEndOffset = segment.baseOffset;
+  let minOffset = segment.baseOffset;
   if (previous !== undefined && previous.sizeBytes > 0) {
     const end = previous === segment ? position : previous.sizeBytes;
     if (!seekToBatchBefore(scanner, previous, end, baseOffset) || !hasExpectedEpoch(core, scanner))
       return false;
-    previousEndOffset = scanner.lastOffset + 1;
+    minOffset = Math.max(minOffset, scanner.lastOffset + 1);
   }
   if (!seek(scanner, segment, position) || !scanner.isValid(compute)) return false;
   const next = segments.at(index + 1);
   const hasNext = scanner.next() || (next !== undefined && seek(scanner, next, 0));
   if (hasNext && !hasExpectedEpoch(core, scanner)) return false;
-  // Next to a gap, the base offset may be what is corrupt, and then only the epoch reveals that.
-  const nextOffset = hasNext ? scanner.baseOffset : core.logEndOffset;
-  const isContiguous = previousEndOffset === baseOffset && nextOffset === lastOffset + 1;
-  return isContiguous || hasGapDigest(core, segment, { position, fetchOffset: baseOffset });
+  // If the epoch fits elsewhere between the neighbors, the base offset may be what is corrupt.
+  const maxOffset = (hasNext ? scanner.baseOffset : core.logEndOffset) - 1;
+  minOffset = Math.max(minOffset, core.offsets.start);
+  return leaderEpoch < epochs.epochOf(minOffset) || leaderEpoch > epochs.epochOf(maxOffset);
 }
 
 function seek(scanner: BatchScanner, { file, sizeBytes }: Segment, position: number): boolean {
