@@ -46,6 +46,8 @@ export class Follower {
   #gapRefetches = 0;
   /** Whether the leader has accepted the end of the log in this epoch. */
   #hasMatched = false;
+  /** Whether a response has been checked with `#uncertainTailOffset`. */
+  #hasCheckedTail = false;
   /**
    * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
    * leader.
@@ -191,6 +193,8 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
+    if (this.#uncertainTailOffset({ highWatermark, logStartOffset }) !== null) return false;
+    this.#hasCheckedTail = true;
     this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
@@ -219,6 +223,12 @@ export class Follower {
       this.#deferredOffsets = { highWatermark, logStartOffset: fetched.logStartOffset };
       return this.#repair?.processResponse(fetched, finish);
     }
+    const tailOffset = this.#uncertainTailOffset(fetched);
+    this.#hasCheckedTail = true;
+    if (tailOffset !== null) {
+      this.#log.markUnverified(tailOffset);
+      return finish(ErrorCode.NONE, null);
+    }
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
@@ -230,6 +240,20 @@ export class Follower {
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
+  }
+
+  /**
+   * A leader that copied a compacted log starts each epoch at its first remaining batch, so it cannot detect a
+   * divergence in the gap before it. Returns the offset from which to compare the batches, or null. Only a
+   * replica that lacks committed records does so, since compaction also causes a difference and a truncation.
+   */
+  #uncertainTailOffset(leader: LeaderOffsets): number | null {
+    const log = this.#log;
+    if (this.#hasCheckedTail || !log.expectsGaps) return null;
+    if (log.latestEpoch >= this.leaderEpoch || log.logEndOffset >= leader.highWatermark) return null;
+    const epochStartOffset = log.endOffsetForEpoch(log.latestEpoch - 1)?.endOffset ?? 0;
+    const offset = Math.max(log.highWatermark, epochStartOffset, leader.logStartOffset);
+    return offset < this.fetchOffset ? offset : null;
   }
 
   /**

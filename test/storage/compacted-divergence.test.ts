@@ -1,0 +1,43 @@
+// A copy of a compacted log starts each epoch at its first remaining batch, which may be past a divergence.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readAll } from '../../src/log/testing/log-harness.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const SEGMENT_BYTES = 1 << 20;
+
+for (const [divergedRecords, end] of [
+  [1, 'inside'],
+  [6, 'beyond'],
+] as const)
+  test(`a follower drops diverged records that end ${end} a gap of a leader that copied a compacted log`, async () => {
+    const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
+    await cluster.createTopic('t', [[1, 2, 3]], {
+      'cleanup.policy': 'compact',
+      'segment.bytes': String(SEGMENT_BYTES),
+      'min.cleanable.dirty.ratio': '0.01',
+      'min.insync.replicas': '1',
+    });
+    const logOf = (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail();
+    const producer = cluster.producer({ acks: 1, idempotent: false });
+    const send = (key: string, sizeBytes = 1) =>
+      cluster.wait(producer.send({ topic: 't', key, value: Buffer.alloc(sizeBytes) }));
+    await send('shared');
+    await cluster.runFor(6000);
+    await cluster.stopNode(3);
+    cluster.internet.block('n1', 'n2');
+    for (let i = 0; i < divergedRecords; i++) await send('diverged');
+    cluster.node(1).kill();
+    cluster.internet.dropConnections('n1', 'n2');
+    cluster.internet.heal();
+    await cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
+    for (let i = 0; i < 4; i++) await send('k');
+    for (let i = 0; i < 2; i++) await send(`large ${i}`, 0.6 * SEGMENT_BYTES);
+    await cluster.waitUntil('the log is compacted', () => readAll(logOf(2)).length === 4, 60_000);
+    await cluster.startNode(3);
+    await cluster.waitUntil('broker 3 has caught up', () => cluster.partition('t').isr.includes(3));
+    await cluster.stopNode(2);
+    await cluster.startNode(1);
+    await cluster.waitUntil('broker 1 has caught up', () => cluster.partition('t').isr.includes(1));
+    assert.deepEqual(readAll(logOf(1)), readAll(logOf(3)));
+  });
