@@ -151,12 +151,6 @@ export class PartitionLog extends ReadableLog {
     return UnverifiedGaps.of(this.#core, this);
   }
 
-  /** Makes a follower compare the batches from `offset` on with its leader's; see `unverifiedGaps`. */
-  markUnverified(offset: number): void {
-    const { gaps } = this.#core;
-    gaps.unverifiedOffset = Math.min(gaps.unverifiedOffset ?? offset, offset);
-  }
-
   /** The first unverified or unconfirmed offset, or null. */
   get refetchOffset(): number | null {
     return this.unverifiedGaps?.offset ?? this.unconfirmedOffset;

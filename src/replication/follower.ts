@@ -15,6 +15,7 @@ import type {
   Restoration,
 } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+import { TailCheck } from './tail-check.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
@@ -46,8 +47,9 @@ export class Follower {
   #gapRefetches = 0;
   /** Whether the leader has accepted the end of the log in this epoch. */
   #hasMatched = false;
-  /** Whether a response has been checked with `#uncertainTailOffset`. */
-  #hasCheckedTail = false;
+  /** Cleared by the first response that shows later records. */
+  #needsTailCheck: boolean;
+  #tailCheck: TailCheck | null = null;
   /**
    * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
    * leader.
@@ -84,6 +86,7 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
+    this.#needsTailCheck = !leader.beganInSync;
   }
 
   /** Whether a new leader epoch has begun or the replica was removed. */
@@ -154,7 +157,10 @@ export class Follower {
     const refetchOffset = this.#refetchOffset;
     return {
       fetchOffset: refetchOffset ?? logEndOffset,
-      lastFetchedEpoch: refetchOffset === null ? latestEpoch : this.#log.epochOfOffset(refetchOffset - 1),
+      lastFetchedEpoch:
+        refetchOffset === null || this.#tailCheck !== null
+          ? latestEpoch
+          : this.#log.epochOfOffset(refetchOffset - 1),
       logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
   }
@@ -166,7 +172,7 @@ export class Follower {
   }
 
   get #refetchOffset(): number | null {
-    return this.#log.refetchOffset ?? this.#stalledOffset;
+    return this.#log.refetchOffset ?? this.#stalledOffset ?? this.#tailCheck?.offset ?? null;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -193,8 +199,7 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
-    if (this.#uncertainTailOffset({ highWatermark, logStartOffset }) !== null) return false;
-    this.#hasCheckedTail = true;
+    if (this.#needsTailCheck && highWatermark > log.logEndOffset) return false;
     this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
@@ -223,37 +228,19 @@ export class Follower {
       this.#deferredOffsets = { highWatermark, logStartOffset: fetched.logStartOffset };
       return this.#repair?.processResponse(fetched, finish);
     }
-    const tailOffset = this.#uncertainTailOffset(fetched);
-    this.#hasCheckedTail = true;
-    if (tailOffset !== null) {
-      this.#log.markUnverified(tailOffset);
-      return finish(ErrorCode.NONE, null);
-    }
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
       return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
+    if (this.#tailCheck !== null) return this.#checkTail(this.#tailCheck, fetched, finish);
     this.#hasMatched = true;
+    if (this.#startTailCheck(fetched)) return finish(ErrorCode.NONE, null);
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
-  }
-
-  /**
-   * A leader that copied a compacted log starts each epoch at its first remaining batch, so it cannot detect a
-   * divergence in the gap before it. Returns the offset from which to compare the batches, or null. Only a
-   * replica that lacks committed records does so, since compaction also causes a difference and a truncation.
-   */
-  #uncertainTailOffset(leader: LeaderOffsets): number | null {
-    const log = this.#log;
-    if (this.#hasCheckedTail || !log.expectsGaps) return null;
-    if (log.latestEpoch >= this.leaderEpoch || log.logEndOffset >= leader.highWatermark) return null;
-    const epochStartOffset = log.endOffsetForEpoch(log.latestEpoch - 1)?.endOffset ?? 0;
-    const offset = Math.max(log.highWatermark, epochStartOffset, leader.logStartOffset);
-    return offset < this.fetchOffset ? offset : null;
   }
 
   /**
@@ -285,9 +272,24 @@ export class Follower {
     else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
   }
 
+  #startTailCheck({ records, highWatermark, logStartOffset }: FetchedRecords): boolean {
+    const log = this.#log;
+    if (!this.#needsTailCheck || (records.length === 0 && highWatermark <= log.logEndOffset)) return false;
+    this.#needsTailCheck = false;
+    if (log.latestEpoch < this.leaderEpoch) this.#tailCheck = TailCheck.of(log, logStartOffset);
+    return this.#tailCheck !== null;
+  }
+
+  #checkTail(check: TailCheck, { records }: FetchedRecords, done: FollowerCallback): void {
+    if (!check.advance(records)) return done(ErrorCode.NONE, null);
+    this.#tailCheck = null;
+    if (check.offset === this.#log.logEndOffset) return done(ErrorCode.NONE, null);
+    return this.#log.truncateTo(check.offset, this.#afterTruncation(done), () => this.#ended);
+  }
+
   /** Whether the fetch position is that of a repair or a verification, rather than the log end. */
   get isRefetching(): boolean {
-    return this.isRepairing || this.#log.unverifiedGaps !== null;
+    return this.isRepairing || this.#log.unverifiedGaps !== null || this.#tailCheck !== null;
   }
 
   /** Lets a repair or a verification give up on records that the leader has lost. */
@@ -295,6 +297,7 @@ export class Follower {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     if (this.isRepairing) return this.#repair?.processCorruptLeader(this.#beginOperation(done));
     this.#log.unverifiedGaps?.accept();
+    this.#tailCheck = null;
     return done(ErrorCode.NONE, null);
   }
 
@@ -310,6 +313,10 @@ export class Follower {
   /** Handles a fetch position that is outside the leader's log. */
   handleOffsetOutOfRange(leader: LeaderRange, done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
+    if (this.#tailCheck !== null) {
+      this.#tailCheck = null;
+      return finish(ErrorCode.NONE, null);
+    }
     const { logEndOffset } = this.#log;
     const onTruncated = this.#afterTruncation(finish);
     const { fetchOffset } = this;
@@ -384,6 +391,7 @@ export class Follower {
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
   #afterTruncation(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
+      this.#tailCheck = null;
       this.#mustFlush ||= this.#stalledOffset !== null;
       this.#replica?.notifyWatchers();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);

@@ -1,7 +1,4 @@
-/**
- * Compares batches with the leader's copies: those that a crash left without a gap digest, and those that may
- * have diverged within one of the leader's gaps (ADR 50).
- */
+/** Compares the batches that a crash left without a gap digest with the leader's copies (ADR 50). */
 import { DiskError } from '../../io/disk.ts';
 import { BATCH_OVERHEAD_BYTES, BatchField, BatchView } from '../../records/batch.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';

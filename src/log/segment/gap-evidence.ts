@@ -116,7 +116,7 @@ export class GapEvidence {
     this.#hasLostEnd = hasLostEnd;
   }
 
-  /** From this offset on, the batches must be compared with the leader's; see `UnverifiedGaps`. */
+  /** From this offset on, recovery digested the batches as it found them; see `UnverifiedGaps`. */
   get unverifiedOffset(): number | null {
     return this.#unverifiedOffset;
   }
