@@ -95,6 +95,7 @@ export type LogEvent =
   | 'index.transaction_index_write_failed'
   | 'index.write_failed'
   | 'log.append_failed'
+  | 'log.batch_epoch_corrected'
   | 'log.batches_salvaged'
   | 'log.close_failed'
   | 'log.corrupt_after_clean_shutdown'

@@ -4,14 +4,12 @@ import fc from 'fast-check';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { LogHarness, readAll, readBatches } from '../log/testing/log-harness.ts';
-import type { PartitionLog } from '../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, computeBatchCrc } from '../records/batch.ts';
 import type { FetchedRecords } from './fetched-records.ts';
 import { Follower } from './follower.ts';
 import { Partition } from './partition.ts';
 import type { PartitionRead, PartitionReadOptions } from './partition-read.ts';
 import { ProgressLink } from './progress-watcher.ts';
-import { FakeReplicaHost } from './testing/fake-replica-host.ts';
 import { contentOf, FETCH_OPTIONS, LEADER_EPOCH, ReplicaPair } from './testing/replica-pair.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
