@@ -15,7 +15,7 @@ import type {
   Restoration,
 } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
-import { TailCheck } from './tail-check.ts';
+import { findEpochGap, GapEpochs } from './gap-epochs.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
@@ -47,9 +47,6 @@ export class Follower {
   #gapRefetches = 0;
   /** Whether the leader has accepted the end of the log in this epoch. */
   #hasMatched = false;
-  /** Cleared by the first response that shows later records. */
-  #needsTailCheck: boolean;
-  #tailCheck: TailCheck | null = null;
   /**
    * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
    * leader.
@@ -65,6 +62,8 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
+  /** Null until an epoch may start in a gap. */
+  #gapEpochs: GapEpochs | null = null;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -86,7 +85,6 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
-    this.#needsTailCheck = !leader.beganInSync;
   }
 
   /** Whether a new leader epoch has begun or the replica was removed. */
@@ -128,17 +126,18 @@ export class Follower {
   /**
    * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair
    * must know where the log diverges, which a fetch below that offset does not reveal, and then where the
-   * leader's epochs start.
+   * leader's epochs start. An append may need the latter too; see `GapEpochs`.
    */
   get epochToConfirm(): number | null {
-    if (this.#repair === null || this.#repair.isDone) return null;
+    if (this.#repair === null || this.#repair.isDone) return this.#gapEpochs?.nextLookup ?? null;
     if (this.#repair.divergingOffset === null) return this.#log.epochOfOffset(this.#commonOffset - 1);
     return this.#repair.epochHistory.nextLookup(this.fetchOffset);
   }
 
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
-    if (this.#ended || this.#repair === null) return;
+    if (this.#ended) return;
+    if (this.#repair === null || this.#repair.isDone) return this.#gapEpochs?.history.processEpochEnd(end);
     if (this.#repair.divergingOffset !== null) return this.#repair.epochHistory.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
@@ -157,10 +156,7 @@ export class Follower {
     const refetchOffset = this.#refetchOffset;
     return {
       fetchOffset: refetchOffset ?? logEndOffset,
-      lastFetchedEpoch:
-        refetchOffset === null || this.#tailCheck !== null
-          ? latestEpoch
-          : this.#log.epochOfOffset(refetchOffset - 1),
+      lastFetchedEpoch: refetchOffset === null ? latestEpoch : this.#log.epochOfOffset(refetchOffset - 1),
       logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
   }
@@ -172,7 +168,7 @@ export class Follower {
   }
 
   get #refetchOffset(): number | null {
-    return this.#log.refetchOffset ?? this.#stalledOffset ?? this.#tailCheck?.offset ?? null;
+    return this.#log.refetchOffset ?? this.#stalledOffset;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -199,7 +195,6 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
-    if (this.#needsTailCheck && highWatermark > log.logEndOffset) return false;
     this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
@@ -232,9 +227,7 @@ export class Follower {
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
       return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
-    if (this.#tailCheck !== null) return this.#checkTail(this.#tailCheck, fetched, finish);
     this.#hasMatched = true;
-    if (this.#startTailCheck(fetched)) return finish(ErrorCode.NONE, null);
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
@@ -272,24 +265,9 @@ export class Follower {
     else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
   }
 
-  #startTailCheck({ records, highWatermark, logStartOffset }: FetchedRecords): boolean {
-    const log = this.#log;
-    if (!this.#needsTailCheck || (records.length === 0 && highWatermark <= log.logEndOffset)) return false;
-    this.#needsTailCheck = false;
-    if (log.latestEpoch < this.leaderEpoch) this.#tailCheck = TailCheck.of(log, logStartOffset);
-    return this.#tailCheck !== null;
-  }
-
-  #checkTail(check: TailCheck, { records }: FetchedRecords, done: FollowerCallback): void {
-    if (!check.advance(records)) return done(ErrorCode.NONE, null);
-    this.#tailCheck = null;
-    if (check.offset === this.#log.logEndOffset) return done(ErrorCode.NONE, null);
-    return this.#log.truncateTo(check.offset, this.#afterTruncation(done), () => this.#ended);
-  }
-
   /** Whether the fetch position is that of a repair or a verification, rather than the log end. */
   get isRefetching(): boolean {
-    return this.isRepairing || this.#log.unverifiedGaps !== null || this.#tailCheck !== null;
+    return this.isRepairing || this.#log.unverifiedGaps !== null;
   }
 
   /** Lets a repair or a verification give up on records that the leader has lost. */
@@ -297,7 +275,6 @@ export class Follower {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     if (this.isRepairing) return this.#repair?.processCorruptLeader(this.#beginOperation(done));
     this.#log.unverifiedGaps?.accept();
-    this.#tailCheck = null;
     return done(ErrorCode.NONE, null);
   }
 
@@ -313,10 +290,6 @@ export class Follower {
   /** Handles a fetch position that is outside the leader's log. */
   handleOffsetOutOfRange(leader: LeaderRange, done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
-    if (this.#tailCheck !== null) {
-      this.#tailCheck = null;
-      return finish(ErrorCode.NONE, null);
-    }
     const { logEndOffset } = this.#log;
     const onTruncated = this.#afterTruncation(finish);
     const { fetchOffset } = this;
@@ -391,7 +364,6 @@ export class Follower {
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
   #afterTruncation(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
-      this.#tailCheck = null;
       this.#mustFlush ||= this.#stalledOffset !== null;
       this.#replica?.notifyWatchers();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
@@ -442,12 +414,15 @@ export class Follower {
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
     const log = this.#log;
     const records = confirmedBatches(fetched.records, log.expectsGaps);
+    // The records are fetched again after the lookups.
+    if (this.#needsEpochsFor(records)) return done(ErrorCode.NONE, null);
     log.append(
       {
         buffer: records,
         start: 0,
         end: records.length,
         leaderEpoch: this.leaderEpoch,
+        sourceEpochs: this.#gapEpochs?.epochs,
         origin: 'replica',
         produceVersion: 0,
         nowMs,
@@ -462,6 +437,14 @@ export class Follower {
         return this.#onAppended(fetched, result, done);
       },
     );
+  }
+
+  #needsEpochsFor(records: Buffer): boolean {
+    const offset = this.#log.latestEpoch < this.leaderEpoch ? findEpochGap(records, this.#log) : null;
+    if (offset === null) return false;
+    this.#gapEpochs ??= new GapEpochs(this.leaderEpoch);
+    this.#gapEpochs.offset = offset;
+    return this.#gapEpochs.nextLookup !== null;
   }
 
   /**

@@ -1,4 +1,4 @@
-// A copy of a compacted log starts each epoch at its first remaining batch, which may be past a divergence.
+// The first remaining batch of an epoch may be past a divergence, so a copy needs the epoch's true start.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readAll } from '../../src/log/testing/log-harness.ts';

@@ -7,7 +7,7 @@ import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
 import { LogHarness, readAll, type ReadRecord } from '../../log/testing/log-harness.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { BatchField } from '../../records/batch.ts';
+import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
 import type { FollowerCallback } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
 import { Partition } from '../../replication/partition.ts';
@@ -178,6 +178,21 @@ test('a move corrects a corrupt epoch before it copies the batch', () => {
   const to = replica.log.directory.path === '/a' ? '/b' : '/a';
   assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
   replica.harness.clock.runFor(1000);
+  assert.deepEqual([replica.log.directory.path, replica.log.epochOfOffset(1)], [to, 2]);
+});
+
+test('a move keeps the start of an epoch whose first batches were compacted', () => {
+  const replica = new FollowerFixture(1, 1 << 20, (harness) => {
+    const log = harness.log();
+    harness.produce(log, harness.batch(1), { leaderEpoch: 1 });
+    log.assignEpoch(2, 1);
+    const batch = harness.batch(1);
+    assignOffsetAndEpoch(batch, 0, 5, 2);
+    harness.produce(log, batch, { origin: 'replica', leaderEpoch: 2 });
+  });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
+  replica.harness.clock.runFor(3000);
   assert.deepEqual([replica.log.directory.path, replica.log.epochOfOffset(1)], [to, 2]);
 });
 

@@ -9,6 +9,7 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
+import { LeaderEpochCache } from '../../log/index/leader-epoch-cache.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
@@ -251,6 +252,7 @@ export class ReplicaMoves {
         start: 0,
         end: confirmedBatches(buffer, future.expectsGaps).length,
         leaderEpoch: -1,
+        sourceEpochs: new LeaderEpochCache(log.tier.epochs),
         origin: 'replica',
         produceVersion: 0,
         nowMs: this.#options.clock.wallMs(),

@@ -61,9 +61,8 @@ export interface AppendHost {
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
   /**
    * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
-   * @param hasReservation false for replicated batches, which have no producer state reservation
    */
-  publishBatch(segment: Segment, batch: BatchView, hasReservation: boolean): void;
+  publishBatch(segment: Segment, batch: BatchView, request: AppendRequest): void;
   /** Called after a group of appends has been published. */
   onPublished(): void;
   /** Called when the in-memory state of the log may be inconsistent. */
@@ -446,9 +445,8 @@ export class AppendPipeline implements GatedPipeline {
     const group = this.#inFlight;
     const view = new BatchView();
     for (const entry of group) {
-      const hasReservation = !hasAssignedOffsets(entry.request.origin);
       for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
-        this.#host.publishBatch(segment, view.moveTo(entry.buffer, position), hasReservation);
+        this.#host.publishBatch(segment, view.moveTo(entry.buffer, position), entry.request);
       }
       assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
     }

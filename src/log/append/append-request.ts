@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import type { RecordError } from '../../records/record-error.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { VerificationGuard } from '../producer/verification-guard.ts';
 
 /**
@@ -42,6 +43,8 @@ export interface AppendRequest {
   readonly transactionVersion?: number;
   /** Set by the metadata log, whose `replica` appends must not queue behind clients on the I/O threads. */
   readonly isPrioritized?: boolean;
+  /** For `replica`, the source log's epochs. Those that start in a gap before a batch are copied. */
+  readonly sourceEpochs?: LeaderEpochCache | undefined;
   /** Set for a transactional `client` batch, unless verification is disabled. */
   readonly guard?: VerificationGuard | undefined;
 }

@@ -6,6 +6,7 @@ import { readLegacyEntry } from '../../records/legacy.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
+import { type AppendRequest, hasAssignedOffsets } from './append-request.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
 import { recordGap } from '../segment/gap-digests.ts';
@@ -175,7 +176,7 @@ export class LogWriter implements AppendHost {
     });
   }
 
-  publishBatch(segment: Segment, batch: BatchView, hasReservation: boolean): void {
+  publishBatch(segment: Segment, batch: BatchView, request: AppendRequest): void {
     if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
@@ -194,12 +195,22 @@ export class LogWriter implements AppendHost {
     tail.push(baseOffset, endOffset, position);
     this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
     const epoch = batch.partitionLeaderEpoch;
-    if (epoch !== epochs.latestEpoch) epochs.assign(epoch, baseOffset);
+    if (epoch !== epochs.latestEpoch) this.#beginEpoch(epoch, baseOffset, request);
     if (epoch !== this.#core.headers.appendedEpoch || baseOffset > offsets.end)
       this.#recordHeader(segment, batch);
-    if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
+    // Replicated batches have no producer state reservation.
+    if (batch.hasProducerId) this.#publishProducer(segment, batch, !hasAssignedOffsets(request.origin));
     if (baseOffset > offsets.end) this.#recordLeaderGap(segment, baseOffset);
     offsets.end = endOffset;
+  }
+
+  #beginEpoch(epoch: number, baseOffset: number, { sourceEpochs }: AppendRequest): void {
+    const { epochs, headers, offsets } = this.#core;
+    if (sourceEpochs === undefined || baseOffset === offsets.end) return epochs.assign(epoch, baseOffset);
+    epochs.recover(epoch, baseOffset, offsets.end, sourceEpochs);
+    // Until the next checkpoint, recovery can find these only in the header evidence.
+    for (const { epoch: gapEpoch, startOffset } of epochs.entries)
+      if (startOffset >= offsets.end && startOffset < baseOffset) headers.onAppended(gapEpoch, startOffset);
   }
 
   #recordHeader(

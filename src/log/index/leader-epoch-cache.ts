@@ -64,21 +64,16 @@ export class LeaderEpochCache {
   }
 
   /**
-   * Records the epoch of a batch read during recovery. Compaction may have removed the offsets between
-   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `checkpointed`. That is
-   * skipped if the checkpoint disagrees with the batch, because it then predates a truncation.
+   * Records the epoch of a recovered or copied batch. Compaction may have removed the offsets between
+   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `source`. That is skipped
+   * if `source` disagrees with the batch, as a checkpoint does that predates a truncation.
    */
-  recover(
-    epoch: number,
-    baseOffset: number,
-    previousEndOffset: number,
-    checkpointed: LeaderEpochCache,
-  ): void {
+  recover(epoch: number, baseOffset: number, previousEndOffset: number, source: LeaderEpochCache): void {
     if (epoch === this.latestEpoch) return;
-    if (epoch > this.latestEpoch && checkpointed.epochOf(baseOffset) === epoch) {
-      const first = checkpointed.#floorOfOffset(previousEndOffset - 1) + 1;
-      const last = checkpointed.#floorOfOffset(baseOffset);
-      for (const entry of checkpointed.#entries.slice(first, last + 1))
+    if (epoch > this.latestEpoch && source.epochOf(baseOffset) === epoch) {
+      const first = source.#floorOfOffset(previousEndOffset - 1) + 1;
+      const last = source.#floorOfOffset(baseOffset);
+      for (const entry of source.#entries.slice(first, last + 1))
         if (entry.epoch > this.latestEpoch) this.assign(entry.epoch, entry.startOffset);
     }
     this.assign(epoch, baseOffset);

@@ -104,6 +104,8 @@ export class ReplicaPair {
     });
     for (let fetches = 1; ; fetches++) {
       assert.ok(fetches < 500, 'the follower did not catch up');
+      for (let epoch = follower.epochToConfirm; epoch !== null; epoch = follower.epochToConfirm)
+        follower.processEpochEnd(this.leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
       const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
       const result = {} as PartitionRead;
       const replicaState = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };

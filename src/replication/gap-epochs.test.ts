@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { PartitionLog } from '../log/partition-log.ts';
+import { assignOffsetAndEpoch } from '../records/batch.ts';
+import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
+
+const BATCH_BYTES = 300;
+/** Epoch 3 has no batch left, and epochs 2 and 5 have lost their first ones. */
+const EPOCHS = [1, 1, 2, 2, 2, 3, 3, 5, 5, 5];
+const REMAINING_OFFSETS = [0, 3, 8, 9];
+
+function copyCompactedLog(maxBytes: number): ReplicaPair {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  const { harness, leaderLog } = pair;
+  for (const [offset, epoch] of EPOCHS.entries()) {
+    leaderLog.assignEpoch(epoch, offset);
+    if (!REMAINING_OFFSETS.includes(offset)) continue;
+    const batch = harness.batchOf(BATCH_BYTES, { key: String(offset) });
+    assignOffsetAndEpoch(batch, 0, offset, epoch);
+    harness.produce(leaderLog, batch, { origin: 'replica', leaderEpoch: -1 });
+  }
+  pair.catchUp(pair.becomeLeader(), maxBytes);
+  return pair;
+}
+
+const epochsOf = (log: PartitionLog) => EPOCHS.map((_, offset) => log.epochOfOffset(offset));
+
+test('a copy of a compacted log starts each epoch where the leader does', () => {
+  for (const maxBytes of [BATCH_BYTES, 1 << 20])
+    assert.deepEqual(epochsOf(copyCompactedLog(maxBytes).followerLog), EPOCHS);
+});
+
+test('copied epoch starts survive a crash before the next checkpoint, and a restart', () => {
+  const { harness } = copyCompactedLog(1 << 20);
+  harness.crash('process');
+  assert.deepEqual(epochsOf(harness.open().log('follower')), EPOCHS);
+  harness.close();
+  assert.deepEqual(epochsOf(harness.open().log('follower')), EPOCHS);
+});
