@@ -25,8 +25,8 @@ export class EpochHistory {
   }
 
   processEpochEnd({ epoch, endOffset }: EpochEnd): void {
-    // The leader knows no epoch this high. Apache Kafka drops its latest epochs, if they have no records, when
-    // it moves a log to another directory.
+    // The leader knows no epoch this high. Apache Kafka drops its latest epochs, if they have no records,
+    // when it moves a log to another directory.
     if (endOffset < 0) {
       this.#epoch--;
       return;

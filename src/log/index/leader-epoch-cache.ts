@@ -65,8 +65,8 @@ export class LeaderEpochCache {
 
   /**
    * Records the epoch of a recovered or copied batch. Compaction may have removed the offsets between
-   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `source`. That is skipped
-   * if `source` disagrees with the batch, as a checkpoint does that predates a truncation.
+   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `source`. That is
+   * skipped if `source` disagrees with the batch, for example a checkpoint from before a truncation.
    */
   recover(epoch: number, baseOffset: number, previousEndOffset: number, source: LeaderEpochCache): void {
     if (epoch === this.latestEpoch) return;

@@ -16,8 +16,8 @@ export interface ReadOptions {
    */
   readonly skipEmptyLastBatch?: boolean;
   /**
-   * Whose headers to check. `untrusted` checks every batch outside the `TrustedBytes`, and `first` also checks
-   * the first one inside them. Both may shorten the range.
+   * Whose headers to check. `untrusted` checks every batch outside the `TrustedBytes`, and `first` also
+   * checks the first one inside them. Both may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
   /** Set if the reader copies the batches to another log; see `correctEpochs`. */

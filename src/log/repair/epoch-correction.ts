@@ -1,6 +1,7 @@
 /**
  * Corrects a batch's leader epoch in place before the log is copied, since this replica may be the only one.
- * The copy would put a corrupt epoch in its epoch cache, which decides where followers truncate once it leads.
+ * The copy would put a corrupt epoch in its epoch cache, which decides where followers truncate once it
+ * leads.
  */
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
