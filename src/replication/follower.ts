@@ -2,6 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import { confirmedBatches } from '../log/append/confirmed-batches.ts';
+import { findEpochGap } from '../log/append/epoch-gap.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
@@ -15,7 +16,7 @@ import type {
   Restoration,
 } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
-import { findEpochGap, GapEpochs } from './gap-epochs.ts';
+import { GapEpochs } from './gap-epochs.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;

@@ -5,9 +5,9 @@ import { assignOffsetAndEpoch } from '../records/batch.ts';
 import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
 
 const BATCH_BYTES = 300;
-/** Epoch 3 has no batch left, and epochs 2 and 5 have lost their first ones. */
-const EPOCHS = [1, 1, 2, 2, 2, 3, 3, 5, 5, 5];
-const REMAINING_OFFSETS = [0, 3, 8, 9];
+/** Epochs 2 and 11 have lost their first batches, and 3 to 9 all. */
+const EPOCHS = [1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 8, 9, 11, 11, 11];
+const REMAINING_OFFSETS = [0, 3, 13, 14];
 
 function copyCompactedLog(maxBytes: number): ReplicaPair {
   const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
@@ -30,10 +30,17 @@ test('a copy of a compacted log starts each epoch where the leader does', () => 
     assert.deepEqual(epochsOf(copyCompactedLog(maxBytes).followerLog), EPOCHS);
 });
 
-test('copied epoch starts survive a crash before the next checkpoint, and a restart', () => {
+test('copied epoch starts survive a crash before the next flush, and a restart', () => {
   const { harness } = copyCompactedLog(1 << 20);
   harness.crash('process');
   assert.deepEqual(epochsOf(harness.open().log('follower')), EPOCHS);
   harness.close();
   assert.deepEqual(epochsOf(harness.open().log('follower')), EPOCHS);
+});
+
+test('a follower looks up no epochs for records without a gap', () => {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  for (const epoch of EPOCHS) pair.write('leader', epoch, BATCH_BYTES);
+  // One fetch returns the records, and the other shows that there are no more.
+  assert.equal(pair.catchUp(pair.becomeLeader(), 1 << 20), 2);
 });

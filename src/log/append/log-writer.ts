@@ -205,12 +205,9 @@ export class LogWriter implements AppendHost {
   }
 
   #beginEpoch(epoch: number, baseOffset: number, { sourceEpochs }: AppendRequest): void {
-    const { epochs, headers, offsets } = this.#core;
-    if (sourceEpochs === undefined || baseOffset === offsets.end) return epochs.assign(epoch, baseOffset);
-    epochs.recover(epoch, baseOffset, offsets.end, sourceEpochs);
-    // Until the next checkpoint, recovery can find these only in the header evidence.
-    for (const { epoch: gapEpoch, startOffset } of epochs.entries)
-      if (startOffset >= offsets.end && startOffset < baseOffset) headers.onAppended(gapEpoch, startOffset);
+    const { epochs, offsets } = this.#core;
+    if (sourceEpochs === undefined) epochs.assign(epoch, baseOffset);
+    else epochs.recover(epoch, baseOffset, offsets.end, sourceEpochs);
   }
 
   #recordHeader(

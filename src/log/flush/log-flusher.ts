@@ -287,15 +287,15 @@ export class LogFlusher implements FlushHost, Sweepable {
   }
 
   /**
-   * Checkpoints the epochs of remote records before `steps` add them to an empty log, because recovery could
-   * not restore them. Loading drops them if the log is still empty.
+   * Checkpoints epochs that recovery could not restore, such as those of remote records, before `steps` add
+   * them to the log. Loading drops them if the log does not reach them.
    * @throws DiskError
    */
-  *withSavedEpochs(epochs: readonly EpochEntry[], steps: Steps<void>): Steps<void> {
+  *withSavedEpochs<T>(epochs: readonly EpochEntry[], steps: Steps<T>): Steps<T> {
     this.#upcomingEpochs = epochs;
     try {
       yield* this.checkpointEpochs();
-      yield* steps;
+      return yield* steps;
     } finally {
       this.#upcomingEpochs = null;
     }
