@@ -2,7 +2,6 @@ import { assert } from '../base/assert.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { type DiskCallback, DiskError } from '../io/disk.ts';
 import type { AppendCallback, AppendRequest } from './append/append-request.ts';
-import { appendAfterEpochGap, findEpochGap } from './append/epoch-gap.ts';
 import { CleaningPass, type CleaningContext } from './cleaner/cleaning-pass.ts';
 import { type CleaningRange, cleaningRange } from './cleaner/cleaning-range.ts';
 import type { LogConfig } from './log-config.ts';
@@ -126,14 +125,7 @@ export class PartitionLog extends ReadableLog {
    */
   append(request: AppendRequest, done: AppendCallback): void {
     this.#topicIdBarrier.beforeAppend();
-    const { sourceEpochs, buffer, start, end } = request;
-    if (
-      sourceEpochs !== undefined &&
-      !this.offline &&
-      findEpochGap(buffer.subarray(start, end), this) !== null
-    )
-      appendAfterEpochGap(this.#core, this.#lifecycle, request, sourceEpochs, done);
-    else this.#lifecycle.pipeline.append(request, done);
+    this.#lifecycle.pipeline.append(request, done);
   }
 
   /**

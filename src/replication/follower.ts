@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import { confirmedBatches } from '../log/append/confirmed-batches.ts';
-import { findEpochGap } from '../log/append/epoch-gap.ts';
+import { hasEpochGap } from '../log/append/epoch-gap.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
@@ -441,10 +441,10 @@ export class Follower {
   }
 
   #needsEpochsFor(records: Buffer): boolean {
-    const offset = this.#log.latestEpoch < this.leaderEpoch ? findEpochGap(records, this.#log) : null;
-    if (offset === null) return false;
+    if (this.#log.latestEpoch >= this.leaderEpoch || !hasEpochGap(records, this.#log)) return false;
     this.#gapEpochs ??= new GapEpochs(this.leaderEpoch);
-    this.#gapEpochs.offset = offset;
+    // The checkpoint that precedes the append must also have the epochs that start before the gap.
+    this.#gapEpochs.offset = this.#log.logEndOffset;
     return this.#gapEpochs.nextLookup !== null;
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
@@ -43,4 +44,17 @@ test('a follower looks up no epochs for records without a gap', () => {
   for (const epoch of EPOCHS) pair.write('leader', epoch, BATCH_BYTES);
   // One fetch returns the records, and the other shows that there are no more.
   assert.equal(pair.catchUp(pair.becomeLeader(), 1 << 20), 2);
+});
+
+test('a truncation waits for an append that is checkpointing its epochs', () => {
+  const { harness, followerLog: log } = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  const buffer = harness.batchOf(BATCH_BYTES, { key: 'k' });
+  assignOffsetAndEpoch(buffer, 0, 5, 2);
+  const sourceEpochs = new LeaderEpochCache([{ epoch: 2, startOffset: 1 }]);
+  harness.produce(log, harness.batchOf(BATCH_BYTES, { key: 'k' }), { leaderEpoch: 1 });
+  const request = { buffer, start: 0, end: buffer.length, leaderEpoch: 2, produceVersion: 0, nowMs: 0 };
+  log.append({ ...request, origin: 'replica', sourceEpochs }, ({ errorCode }) => assert.equal(errorCode, 0));
+  log.truncateTo(0, assert.ifError);
+  harness.clock.runFor(2000);
+  assert.deepEqual([log.logEndOffset, log.latestEpoch], [0, -1]);
 });

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
-import { DiskError } from '../../io/disk.ts';
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { ProduceRules, ProduceValidator } from '../../records/validate.ts';
@@ -59,9 +59,9 @@ export interface AppendHost {
    * written.
    */
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
-  /**
-   * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
-   */
+  /** Runs `write` once the epochs that start in the gaps of `entry` are durable, if the log is online. */
+  writeWithSourceEpochs(entry: PendingAppend, write: (done: DiskCallback) => void, done: DiskCallback): void;
+  /** Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset. */
   publishBatch(segment: Segment, batch: BatchView, request: AppendRequest): void;
   /** Called after a group of appends has been published. */
   onPublished(): void;
@@ -398,12 +398,14 @@ export class AppendPipeline implements GatedPipeline {
       segment.file.sizeBytes === segment.sizeBytes,
       'the segment file must contain only published batches',
     );
-    return segment.file.append(parts, (error) => {
+    const onWritten: DiskCallback = (error) => {
       if (error !== null) this.#failWrite(error);
       else if (this.#host.offline) this.#failInFlight();
       else this.#publishOrTakeOffline(segment);
       this.#run();
-    });
+    };
+    if (first.request.sourceEpochs === undefined) return segment.file.append(parts, onWritten);
+    return this.#host.writeWithSourceEpochs(first, (done) => segment.file.append(parts, done), onWritten);
   }
 
   /** Dequeues the appends for one write to `segment`. Returns at least one append. */

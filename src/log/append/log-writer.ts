@@ -1,5 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import { DiskError } from '../../io/disk.ts';
+import { runSteps } from '../../base/steps.ts';
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { highHalf, lowHalf } from '../../records/int64.ts';
 import { readLegacyEntry } from '../../records/legacy.ts';
@@ -7,6 +9,7 @@ import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import { type AppendRequest, hasAssignedOffsets } from './append-request.ts';
+import { hasEpochGap } from './epoch-gap.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
 import { recordGap } from '../segment/gap-digests.ts';
@@ -173,6 +176,24 @@ export class LogWriter implements AppendHost {
     this.#core.logger.warn('Failed to write producer state snapshot; the state can be rebuilt from the log', {
       event: 'log.producer_snapshot_write_failed',
       error,
+    });
+  }
+
+  /** Recovery could not tell from the batches where those epochs start, so they are checkpointed first. */
+  writeWithSourceEpochs(entry: PendingAppend, write: (done: DiskCallback) => void, done: DiskCallback): void {
+    if (!hasEpochGap(entry.bytesToWrite, this)) return write(done);
+    const { epochs, offsets, resources } = this.#core;
+    const known = epochs.entries.filter(({ startOffset }) => startOffset < offsets.end);
+    const latestEpoch = known.at(-1)?.epoch ?? -1;
+    const upcoming = (entry.request.sourceEpochs?.entries ?? []).filter(
+      ({ epoch, startOffset }) =>
+        epoch > latestEpoch && startOffset >= offsets.end && startOffset < entry.endOffset,
+    );
+    const writeIfOnline = completeDisk((onWritten) => (this.offline ? onWritten(null) : write(onWritten)));
+    const steps = this.#flusher.withSavedEpochs([...known, ...upcoming], writeIfOnline);
+    return runSteps(resources.environment.clock, steps, (error) => {
+      if (error !== null && !(error instanceof DiskError)) throw error;
+      done(error);
     });
   }
 

@@ -291,11 +291,11 @@ export class LogFlusher implements FlushHost, Sweepable {
    * them to the log. Loading drops them if the log does not reach them.
    * @throws DiskError
    */
-  *withSavedEpochs<T>(epochs: readonly EpochEntry[], steps: Steps<T>): Steps<T> {
+  *withSavedEpochs(epochs: readonly EpochEntry[], steps: Steps<void>): Steps<void> {
     this.#upcomingEpochs = epochs;
     try {
       yield* this.checkpointEpochs();
-      return yield* steps;
+      yield* steps;
     } finally {
       this.#upcomingEpochs = null;
     }
