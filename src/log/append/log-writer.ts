@@ -193,7 +193,8 @@ export class LogWriter implements AppendHost {
     const steps = this.#flusher.withSavedEpochs([...known, ...upcoming], writeIfOnline);
     return runSteps(resources.environment.clock, steps, (error) => {
       if (error !== null && !(error instanceof DiskError)) throw error;
-      done(error);
+      // Deleting the log renames its directory, which fails the checkpoint.
+      done(this.offline ? null : error);
     });
   }
 
