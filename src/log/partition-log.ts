@@ -458,6 +458,7 @@ export class PartitionLog extends ReadableLog {
       truncation: () => this.#getTruncation(),
       resetCheckpoints: (done) => this.#resetCheckpoints(done),
       checkpointEpochs: () => this.#lifecycle.flusher.checkpointEpochs(),
+      flush: (done) => this.flush(done),
       markedOffset: () => this.corruption.markedOffset,
     });
   }

@@ -48,6 +48,47 @@ for (const policy of ['delete', 'compact'] as const)
           }
     });
 
+test('a follower copies no corrupt epoch in large batches, with a bounded check per fetch', () => {
+  const MIB = 1 << 20;
+  for (const isCommitted of [true, false])
+    for (const [batchBytes, maxLength] of [
+      [16_000, 6 * 16_000],
+      [MIB, 4 * MIB],
+      [5 * MIB, 5 * MIB],
+    ] as const) {
+      const pair = new ReplicaPair(createHarness({ segmentBytes: 64 * MIB, maxMessageBytes: 8 * MIB }));
+      const { harness, leaderLog } = pair;
+      const epochs = batchBytes > MIB ? [1, 2, 2] : [1, 1, 1, 1, 2, 2];
+      for (const leaderEpoch of epochs) pair.write('leader', leaderEpoch, batchBytes);
+      const original = bytesOf(pair, leaderLog);
+      const leader = pair.becomeLeader(isCommitted ? 1 : 2);
+      const position = epochs.indexOf(2) * batchBytes + BatchField.partitionLeaderEpoch + 3;
+      leaderLog.segments[0]?.file.write(position, Buffer.of(1));
+      harness.disk.evict();
+      const result = {} as PartitionRead;
+      const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset: 0, logStartOffset: 0 };
+      leader.read(0, { ...FETCH_OPTIONS, maxBytes: 64 * MIB, lastFetchedEpoch: -1, follower }, result);
+      result.range?.release();
+      assert.equal(result.lengthBytes, maxLength);
+      pair.catchUp(leader, 64 * MIB);
+      assert.ok(bytesOf(pair, pair.followerLog).equals(original));
+    }
+});
+
+test('a leader corrects a run of future epochs one batch per read', () => {
+  const pair = withEpochs();
+  const original = bytesOf(pair, pair.leaderLog);
+  for (const batch of [4, 5]) corruptEpoch(pair, batch, 99);
+  const options = {
+    maxBytes: 1 << 20,
+    upperBoundOffset: EPOCHS.length,
+    minOneBatch: true,
+    correctsEpochs: true,
+  };
+  for (let i = 0; i < 2; i++) pair.leaderLog.read(0, options).range?.release();
+  assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
+});
+
 test('a replica that copied from a leader with a corrupt epoch later truncates a diverged follower', () => {
   const harness = createHarness();
   const first = new ReplicaPair(harness, 'leader', 'diverged');

@@ -1,4 +1,4 @@
-import type { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
+import { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 
 /**
@@ -6,17 +6,17 @@ import type { EpochEnd } from '../log/read/read-types.ts';
  * start offset of one epoch and the number of its predecessor. Epoch 0 has no predecessor to look up.
  */
 export class EpochHistory {
-  readonly #copy: LeaderEpochCache;
+  readonly copy: LeaderEpochCache;
   /** The newest epoch whose start offset is unknown, or -1 if the leader has no more. */
   #epoch: number;
 
-  constructor(leaderEpoch: number, copy: LeaderEpochCache) {
+  constructor(leaderEpoch: number, copy = new LeaderEpochCache()) {
     this.#epoch = leaderEpoch;
-    this.#copy = copy;
+    this.copy = copy;
   }
 
   get #startOffset(): number {
-    return this.#copy.entries[0]?.startOffset ?? Infinity;
+    return this.copy.entries[0]?.startOffset ?? Infinity;
   }
 
   /** The epoch whose end offset is needed next, or null if the copy reaches down to `offset`. */
@@ -33,8 +33,7 @@ export class EpochHistory {
     }
     // Below its first epoch, the leader repeats that epoch's start offset.
     const isEarlier = epoch < this.#epoch && endOffset < this.#startOffset;
-    if (isEarlier)
-      this.#copy.replace([{ epoch: this.#epoch, startOffset: endOffset }, ...this.#copy.entries]);
+    if (isEarlier) this.copy.replace([{ epoch: this.#epoch, startOffset: endOffset }, ...this.copy.entries]);
     this.#epoch = isEarlier ? epoch : -1;
   }
 }

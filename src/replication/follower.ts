@@ -8,6 +8,7 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
+import { EpochHistory } from './epoch-history.ts';
 import type {
   FetchedRecords,
   FollowerCallback,
@@ -16,7 +17,6 @@ import type {
   Restoration,
 } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
-import { GapEpochs } from './gap-epochs.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
@@ -63,8 +63,10 @@ export class Follower {
   #idleCallbacks: (() => void)[] | null = null;
   /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
-  /** Null until an epoch may start in a gap. */
-  #gapEpochs: GapEpochs | null = null;
+  /** Null unless the log's epochs were rebuilt, or an epoch may start in a gap, which no header shows. */
+  #epochHistory: EpochHistory | null = null;
+  /** Whether the log's rebuilt epochs have yet to be compared with the leader's in this epoch. */
+  #mustRaiseEpochs: boolean;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -86,6 +88,8 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
+    this.#mustRaiseEpochs = log.corruption.hasRebuiltEpochs;
+    if (this.#mustRaiseEpochs) this.#epochHistory = new EpochHistory(this.leaderEpoch);
   }
 
   /** Whether a new leader epoch has begun or the replica was removed. */
@@ -127,18 +131,24 @@ export class Follower {
   /**
    * The epoch whose end offset must be passed to `processEpochEnd` before the next fetch, or null. A repair
    * must know where the log diverges, which a fetch below that offset does not reveal, and then where the
-   * leader's epochs start. An append may need the latter too; see `GapEpochs`.
+   * leader's epochs start. Rebuilt epochs and an append after a gap need the latter too.
    */
   get epochToConfirm(): number | null {
-    if (this.#repair === null || this.#repair.isDone) return this.#gapEpochs?.nextLookup ?? null;
+    if (this.#repair === null || this.#repair.isDone) return this.#nextEpochLookup;
     if (this.#repair.divergingOffset === null) return this.#log.epochOfOffset(this.#commonOffset - 1);
     return this.#repair.epochHistory.nextLookup(this.fetchOffset);
+  }
+
+  get #nextEpochLookup(): number | null {
+    if (this.#epochHistory === null) return null;
+    const log = this.#log;
+    return this.#epochHistory.nextLookup(this.#mustRaiseEpochs ? log.logStartOffset : log.logEndOffset);
   }
 
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
     if (this.#ended) return;
-    if (this.#repair === null || this.#repair.isDone) return this.#gapEpochs?.history.processEpochEnd(end);
+    if (this.#repair === null || this.#repair.isDone) return this.#epochHistory?.processEpochEnd(end);
     if (this.#repair.divergingOffset !== null) return this.#repair.epochHistory.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
@@ -196,7 +206,7 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
-    this.#hasMatched = true;
+    this.#onMatched();
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
     return true;
@@ -228,13 +238,21 @@ export class Follower {
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
       return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
-    this.#hasMatched = true;
+    this.#onMatched();
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
+  }
+
+  /** The log is a prefix of the leader's, so the leader's epochs apply to it. */
+  #onMatched(): void {
+    this.#hasMatched = true;
+    if (!this.#mustRaiseEpochs || this.#ended || this.#nextEpochLookup !== null) return;
+    this.#mustRaiseEpochs = false;
+    this.#log.corruption.raiseRebuiltEpochs((this.#epochHistory as EpochHistory).copy);
   }
 
   /**
@@ -415,15 +433,19 @@ export class Follower {
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
     const log = this.#log;
     const records = confirmedBatches(fetched.records, log.expectsGaps);
+    const history =
+      log.latestEpoch < this.leaderEpoch && hasEpochGap(records, log)
+        ? (this.#epochHistory ??= new EpochHistory(this.leaderEpoch))
+        : null;
     // The records are fetched again after the lookups.
-    if (this.#needsEpochsFor(records)) return done(ErrorCode.NONE, null);
+    if (history !== null && this.#nextEpochLookup !== null) return done(ErrorCode.NONE, null);
     log.append(
       {
         buffer: records,
         start: 0,
         end: records.length,
         leaderEpoch: this.leaderEpoch,
-        sourceEpochs: this.#gapEpochs?.epochs,
+        sourceEpochs: history?.copy,
         origin: 'replica',
         produceVersion: 0,
         nowMs,
@@ -438,14 +460,6 @@ export class Follower {
         return this.#onAppended(fetched, result, done);
       },
     );
-  }
-
-  #needsEpochsFor(records: Buffer): boolean {
-    if (this.#log.latestEpoch >= this.leaderEpoch || !hasEpochGap(records, this.#log)) return false;
-    this.#gapEpochs ??= new GapEpochs(this.leaderEpoch);
-    // The checkpoint that precedes the append must also have the epochs that start before the gap.
-    this.#gapEpochs.offset = this.#log.logEndOffset;
-    return this.#gapEpochs.nextLookup !== null;
   }
 
   /**

@@ -6,11 +6,12 @@ import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const SEGMENT_BYTES = 1 << 20;
 
-for (const [divergedRecords, end] of [
-  [1, 'inside'],
-  [6, 'beyond'],
+for (const [divergedRecords, end, history] of [
+  [1, 'inside', 'copied'],
+  [6, 'beyond', 'copied'],
+  [1, 'inside', 'lost the epochs of'],
 ] as const)
-  test(`a follower drops diverged records that end ${end} a gap of a leader that copied a compacted log`, async () => {
+  test(`a follower drops diverged records that end ${end} a gap of a leader that ${history} a compacted log`, async () => {
     const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
     await cluster.createTopic('t', [[1, 2, 3]], {
       'cleanup.policy': 'compact',
@@ -36,6 +37,15 @@ for (const [divergedRecords, end] of [
     await cluster.waitUntil('the log is compacted', () => readAll(logOf(2)).length === 4, 60_000);
     await cluster.startNode(3);
     await cluster.waitUntil('broker 3 has caught up', () => cluster.partition('t').isr.includes(3));
+    if (history !== 'copied') {
+      const { path } = logOf(3);
+      const { disk } = cluster.node(3);
+      await cluster.stopNode(3);
+      for (const { name } of disk.list(path))
+        if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
+      await cluster.startNode(3);
+      await cluster.waitUntil('broker 3 has rejoined', () => cluster.partition('t').isr.includes(3));
+    }
     await cluster.stopNode(2);
     await cluster.startNode(1);
     await cluster.waitUntil('broker 1 has caught up', () => cluster.partition('t').isr.includes(1));

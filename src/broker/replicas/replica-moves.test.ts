@@ -196,6 +196,17 @@ test('a move keeps the start of an epoch whose first batches were compacted', ()
   assert.deepEqual([replica.log.directory.path, replica.log.epochOfOffset(1)], [to, 2]);
 });
 
+test('the copy of a log with rebuilt epochs must also compare them with the leader', () => {
+  const replica = new FollowerFixture(1, 1 << 20, (harness) => {
+    harness.produce(harness.log(), harness.batch(1), { leaderEpoch: 1 });
+    harness.log().corruption.markEpochsRebuilt();
+  });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
+  replica.harness.clock.runFor(3000);
+  assert.deepEqual([replica.log.directory.path, replica.log.corruption.hasRebuiltEpochs], [to, true]);
+});
+
 test('an exception while copying abandons the move and resumes appends', (t) => {
   expectErrors(/injected/);
   const replica = new FollowerFixture(1);

@@ -9,6 +9,7 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
+import { hasEpochGap } from '../../log/append/epoch-gap.ts';
 import { LeaderEpochCache } from '../../log/index/leader-epoch-cache.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -246,13 +247,15 @@ export class ReplicaMoves {
     if (buffer === null) return fail(UNREADABLE_SOURCE_ERROR);
     const previousEndOffset = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
+    if (log.corruption.hasRebuiltEpochs) future.corruption.markEpochsRebuilt();
+    const records = confirmedBatches(buffer, future.expectsGaps);
     return future.append(
       {
         buffer,
         start: 0,
-        end: confirmedBatches(buffer, future.expectsGaps).length,
+        end: records.length,
         leaderEpoch: -1,
-        sourceEpochs: new LeaderEpochCache(log.tier.epochs),
+        sourceEpochs: hasEpochGap(records, future) ? new LeaderEpochCache(log.tier.epochs) : undefined,
         origin: 'replica',
         produceVersion: 0,
         nowMs: this.#options.clock.wallMs(),

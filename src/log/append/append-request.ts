@@ -43,7 +43,7 @@ export interface AppendRequest {
   readonly transactionVersion?: number;
   /** Set by the metadata log, whose `replica` appends must not queue behind clients on the I/O threads. */
   readonly isPrioritized?: boolean;
-  /** For `replica`, the source log's epochs. Those that start in a gap before a batch are copied. */
+  /** The source log's epochs, for a `replica` append that `hasEpochGap`. Costs a checkpoint write. */
   readonly sourceEpochs?: LeaderEpochCache | undefined;
   /** Set for a transactional `client` batch, unless verification is disabled. */
   readonly guard?: VerificationGuard | undefined;

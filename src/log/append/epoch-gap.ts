@@ -1,6 +1,9 @@
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 
-/** Whether a new leader epoch follows an offset gap if `records` are appended to `log`. */
+/**
+ * Whether a new leader epoch follows an offset gap if `records` are appended to `log`. It may then start in
+ * the gap. A copy that started it later could not detect, once it leads, that a follower diverged there.
+ */
 export function hasEpochGap(
   records: Buffer,
   log: { readonly logEndOffset: number; readonly latestEpoch: number },

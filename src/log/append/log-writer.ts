@@ -9,7 +9,6 @@ import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import { type AppendRequest, hasAssignedOffsets } from './append-request.ts';
-import { hasEpochGap } from './epoch-gap.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
 import { recordGap } from '../segment/gap-digests.ts';
@@ -179,9 +178,8 @@ export class LogWriter implements AppendHost {
     });
   }
 
-  /** Recovery could not tell from the batches where those epochs start, so they are checkpointed first. */
+  /** Checkpoints the epochs before the write, because recovery cannot tell which ones start in a gap. */
   writeWithSourceEpochs(entry: PendingAppend, write: (done: DiskCallback) => void, done: DiskCallback): void {
-    if (!hasEpochGap(entry.bytesToWrite, this)) return write(done);
     const { epochs, offsets, resources } = this.#core;
     const known = epochs.entries.filter(({ startOffset }) => startOffset < offsets.end);
     const latestEpoch = known.at(-1)?.epoch ?? -1;

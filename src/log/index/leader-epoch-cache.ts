@@ -94,6 +94,17 @@ export class LeaderEpochCache {
     return true;
   }
 
+  /** Raises the epoch of each offset in `[start, end)` to that in `source`, up to `latestEpoch`. */
+  raise(source: LeaderEpochCache, start: number, end: number): void {
+    const candidates = source.#entries
+      .map(({ epoch, startOffset }) => ({ epoch, startOffset: Math.max(startOffset, start) }))
+      .filter(({ epoch, startOffset }) => startOffset < end && epoch <= this.#latestEpoch);
+    const merged = [...this.#entries, ...candidates].sort((a, b) => a.startOffset - b.startOffset);
+    this.clear();
+    for (const { epoch, startOffset } of merged)
+      if (epoch > this.#latestEpoch) this.assign(epoch, startOffset);
+  }
+
   /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     const previousCount = this.#entries.length;

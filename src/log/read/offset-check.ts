@@ -5,8 +5,12 @@
 import type { FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { correctEpochs, type EpochMismatch, hasExpectedEpoch } from '../repair/epoch-correction.ts';
-import { isEpochValid } from '../repair/valid-batches.ts';
+import {
+  correctEpochs,
+  type EpochMismatch,
+  hasExpectedEpoch,
+  isFutureEpoch,
+} from '../repair/epoch-correction.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type FetchedRange, headerReadBytes, segmentOf } from './batch-headers.ts';
 import { confirmBatch } from './checked-lookup.ts';
@@ -55,15 +59,15 @@ function checkedLength(
   options: ReadOptions,
 ): number {
   const { position } = range;
+  const { disk } = core.resources.environment;
+  const run = <T>(read: () => T): T => (options.nonBlocking === true ? disk.nonBlocking(read) : read());
+  const lengthBytes = run(() => cappedLength(core, segment, range));
   if (options.checkOffsets === undefined) {
     // The follower checks these offsets itself. It must catch up even if an earlier batch has moved.
-    scanRange(core, segment, range, options);
-    return range.lengthBytes;
+    scanRange(core, segment, { position, lengthBytes }, options);
+    return lengthBytes;
   }
-  const { disk } = core.resources.environment;
-  const confirm = (): boolean => confirmBatch(core, segment, position, fetchOffset);
-  if (!(options.nonBlocking === true ? disk.nonBlocking(confirm) : confirm())) return 0;
-  const lengthBytes = Math.min(range.lengthBytes, Math.max(MAX_CHECKED_BYTES, core.scanner.sizeBytes));
+  if (!run(() => confirmBatch(core, segment, position, fetchOffset))) return 0;
   if (
     hasMovedBatch(core, segment, {
       fetchOffset,
@@ -88,6 +92,13 @@ function checkedLength(
   // The records are intact, so they are served unless another replica takes over.
   if (futureEpochOffset >= 0) core.reportCorruption(futureEpochOffset, 'a leader epoch is corrupt');
   return end - position;
+}
+
+/** Applies `MAX_CHECKED_BYTES`, but keeps the first batch whole. */
+function cappedLength({ scanner }: LogCore, segment: Segment, { position, lengthBytes }: FileRange): number {
+  if (lengthBytes <= MAX_CHECKED_BYTES) return lengthBytes;
+  const hasBatch = scanner.over(segment.file, position, segment.sizeBytes, BATCH_HEADER_BYTES).next();
+  return Math.min(lengthBytes, Math.max(MAX_CHECKED_BYTES, hasBatch ? scanner.sizeBytes : 0));
 }
 
 /** Implements `ReadOptions.correctsEpochs`, and returns what it finds after the corrections. */
@@ -146,8 +157,7 @@ function scanOrderedBatches(
     const isEpochExpected = hasExpectedEpoch(core, scanner);
     if (!isEpochExpected && wasEpochExpected)
       found.epochMismatches.push({ position: scanner.position, baseOffset, lastOffset, leaderEpoch });
-    const isFutureEpoch = leaderEpoch > core.epochs.latestEpoch;
-    if (isFutureEpoch && found.futureEpochOffset < 0 && !isEpochValid(core, lastOffset, leaderEpoch))
+    if (found.futureEpochOffset < 0 && isFutureEpoch(core, lastOffset, leaderEpoch))
       found.futureEpochOffset = baseOffset;
     wasEpochExpected = isEpochExpected;
     lastPosition = found.end;

@@ -11,6 +11,7 @@ import {
   LEADER_EPOCH_FILE,
   LOG_START_FILE,
   LOG_SUFFIX,
+  METADATA_TOPIC,
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA_FILE,
@@ -250,6 +251,8 @@ function* createLoadContext(
     removeSegmentFiles(disk, path, baseOffsets.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
+  if (epochs === null && mayLackEpochs(request, epochText !== null || isCheckpointCorrupt))
+    irregularities.add('rebuilt-epochs');
   return {
     resources,
     request,
@@ -282,6 +285,11 @@ function* createLoadContext(
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
+}
+
+/** A log that was never flushed may not have had a checkpoint to lose, and the metadata log has no gaps. */
+function mayLackEpochs({ topic, checkpointed }: LoadRequest, hadCheckpoint: boolean): boolean {
+  return topic !== METADATA_TOPIC && (hadCheckpoint || checkpointed.recoveryPoint > 0);
 }
 
 function offsetsOf(files: LoadContext['files'], suffix: string): number[] {

@@ -26,9 +26,15 @@ export function hasExpectedEpoch(core: LogCore, { lastOffset, leaderEpoch }: Bat
   return isEpochValid(core, lastOffset, leaderEpoch);
 }
 
+/** Whether the batch's epoch has not begun yet, so that followers reject it. */
+export function isFutureEpoch(core: LogCore, lastOffset: number, leaderEpoch: number): boolean {
+  return leaderEpoch > core.epochs.latestEpoch && !isEpochValid(core, lastOffset, leaderEpoch);
+}
+
 /**
  * Corrects the batches whose neighbors have the expected epochs, and returns whether there were any. A longer
- * run of mismatches means that the cache is wrong, or that the batches were imported.
+ * run of mismatches means that the cache is wrong, or that the batches were imported, unless they have a
+ * future epoch and the header evidence confirms the cache.
  * @throws DiskError, ColdRead
  */
 export function correctEpochs(
@@ -53,8 +59,13 @@ export function correctEpochs(
 }
 
 function isCorrectable(core: LogCore, segment: Segment, batch: EpochMismatch): boolean {
-  const { segments, scanner, epochs, compute } = core;
-  const { position, baseOffset, leaderEpoch } = batch;
+  const { segments, scanner, epochs, headers, compute } = core;
+  const { position, baseOffset, lastOffset, leaderEpoch } = batch;
+  if (
+    isFutureEpoch(core, lastOffset, leaderEpoch) &&
+    headers.epochOf(lastOffset) === epochs.epochOf(lastOffset)
+  )
+    return seek(scanner, segment, position) && scanner.isValid(compute);
   const index = segments.floor(segment.baseOffset);
   const previous = position > 0 ? segment : segments.at(index - 1);
   let minOffset = segment.baseOffset;

@@ -7,7 +7,7 @@ import { ChunkReader } from '../cleaner/chunk-reader.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../read/range-lookup.ts';
-import { isEpochValid } from './valid-batches.ts';
+import { correctEpochs, isFutureEpoch } from './epoch-correction.ts';
 import type { Segment } from '../segment/segment.ts';
 
 /** Bytes verified between yields. */
@@ -67,11 +67,11 @@ function* verify(verification: Verification): Steps<boolean> {
         const isInOrder = verifiedBytes === 0 || view.baseOffset >= verification.offset;
         if (!isInOrder || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
         if (view.endOffset > core.offsets.end) return false;
-        const { baseOffset, lastOffset, partitionLeaderEpoch: epoch } = view;
+        const { baseOffset, lastOffset, partitionLeaderEpoch: leaderEpoch } = view;
         if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
-        // Followers reject an epoch that has not begun yet.
-        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, lastOffset, epoch)) {
-          correctEpochIfKnown(core, segment, range.position + verifiedBytes, lastOffset);
+        if (isFutureEpoch(core, lastOffset, leaderEpoch)) {
+          const position = range.position + verifiedBytes;
+          correctEpochs(core, segment, [{ position, baseOffset, lastOffset, leaderEpoch }], false);
           return false;
         }
         verification.offset = view.endOffset;
@@ -81,20 +81,6 @@ function* verify(verification: Verification): Steps<boolean> {
     yield;
   }
   return true;
-}
-
-/**
- * This replica may have the only copy of the batch, so correct its epoch if both records of it agree.
- * @throws DiskError
- */
-function correctEpochIfKnown(
-  { headers, epochs }: LogCore,
-  segment: Segment,
-  position: number,
-  offset: number,
-): void {
-  const epoch = headers.epochOf(offset);
-  if (epoch >= 0 && epoch === epochs.epochOf(offset)) segment.writeEpoch(position, epoch);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { CORRUPTION_MARKER_FILE } from '../directory/file-names.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogCore } from '../log-core.ts';
 import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segment-scrub.ts';
 import { verifyBatches } from './fetch-verification.ts';
@@ -70,6 +71,31 @@ export class LogCorruption {
 
   get #recreatedPath(): string {
     return `${this.#core.location.path}/${RECREATED_MARKER_FILE}`;
+  }
+
+  /** Whether the epochs were rebuilt from batch headers and not compared with a leader's since. */
+  get hasRebuiltEpochs(): boolean {
+    return this.#core.irregularities.has('rebuilt-epochs');
+  }
+
+  /** Sets `hasRebuiltEpochs` on a copy of such a log. */
+  markEpochsRebuilt(): void {
+    this.#core.irregularities.add('rebuilt-epochs');
+  }
+
+  /**
+   * Adds the epoch starts that compaction or a corrupt header hid from the rebuild. Lowers no epoch, because
+   * the leader's may start late too. The log must be a prefix of the leader's.
+   */
+  raiseRebuiltEpochs(leaderEpochs: LeaderEpochCache): void {
+    const core = this.#core;
+    if (core.offline) return;
+    core.epochs.raise(leaderEpochs, core.offsets.start, core.offsets.end);
+    core.resetHeaderEvidence();
+    this.#context.flush((error) => {
+      // After a failure, the next leader epoch repeats the comparison.
+      if (error === null && !core.offline) core.irregularities.delete('rebuilt-epochs');
+    });
   }
 
   /** Returns, once, the first offset that loading found to be lost or corrupt. */

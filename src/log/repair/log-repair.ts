@@ -45,6 +45,7 @@ export interface RepairContext {
   /** Lowers the checkpoints that are ahead of the log's offsets. */
   readonly resetCheckpoints: (done: DiskCallback) => void;
   readonly checkpointEpochs: () => Steps<void>;
+  readonly flush: (done: DiskCallback) => void;
   /** See `LogCorruption.markedOffset`. */
   readonly markedOffset: () => number | null;
 }

@@ -111,7 +111,7 @@ export class LogHarness {
     this.disk.crash(kind);
   }
 
-  /** Removes the files of `t-0` that Apache Kafka and earlier releases remove when they load it. */
+  /** Removes the files of a log that Apache Kafka and earlier releases remove when they load it. */
   removeEvidence(path = '/data/t-0'): void {
     for (const { name } of this.disk.list(path))
       if (name.includes('-evidence')) this.disk.remove(`${path}/${name}`);
