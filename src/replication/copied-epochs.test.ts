@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import { LeaderEpochCache } from '../log/index/leader-epoch-cache.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
@@ -79,6 +80,7 @@ test('a batch after a gap is written only when its epochs are durable', () => {
 });
 
 test('an append fails without a write if its epochs cannot be checkpointed', () => {
+  expectErrors(/log.append_failed/);
   const { harness, log, results } = appendAfterGap(({ disk }) => {
     disk.isFull = (path) => path.startsWith(CHECKPOINT);
   });
