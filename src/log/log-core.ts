@@ -138,6 +138,8 @@ export class LogCore implements SegmentOwner {
   pendingRemoval: { readonly endOffset: number; readonly markerHorizonMs: number } | null = null;
   /** See `LogCorruption.isRecreated`. */
   isRecreated = false;
+  /** See `LogCorruption.hasRebuiltEpochs`. */
+  hasRebuiltEpochs = false;
   /** See `LogCorruption.takeMissingOffset`. */
   missingOffset: number | null;
   /** Whether any records were found to be lost or corrupt since the log was loaded. */

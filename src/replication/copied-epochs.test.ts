@@ -108,9 +108,9 @@ test('a follower that rebuilt its epochs takes the missing starts from the leade
     pair.catchUp(pair.becomeLeader());
     assert.deepEqual(epochsOf(pair.followerLog), EPOCHS);
     harness.clock.runFor(1000);
+    assert.equal(harness.disk.exists('/data/follower-0/epochs-rebuilt'), false);
     harness.crash('power');
-    const log = harness.open().log('follower');
-    assert.deepEqual([epochsOf(log), log.corruption.hasRebuiltEpochs], [EPOCHS, false]);
+    assert.deepEqual(epochsOf(harness.open().log('follower')), EPOCHS);
   }
 });
 
@@ -134,6 +134,17 @@ test("a follower that rebuilt its epochs drops diverged records before it takes 
   const restarted = loseEpochs(pair);
   restarted.catchUp(restarted.becomeLeader());
   assert.deepEqual(contentOf(restarted.followerLog), contentOf(restarted.leaderLog));
+});
+
+test('a checkpoint that is lost before the first flush is detected too', () => {
+  const { harness, leaderLog } = copyCompactedLog(1 << 20);
+  leaderLog.flush(assert.ifError);
+  harness.clock.runFor(100);
+  harness.crash('process');
+  harness.disk.remove(CHECKPOINT);
+  const pair = new ReplicaPair(harness.open());
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual(epochsOf(pair.followerLog), EPOCHS);
 });
 
 test('a crash before the first flush needs no comparison of epochs', () => {

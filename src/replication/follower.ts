@@ -148,11 +148,27 @@ export class Follower {
   /** Processes the leader's end offset for `epochToConfirm`. */
   processEpochEnd(end: EpochEnd): void {
     if (this.#ended) return;
-    if (this.#repair === null || this.#repair.isDone) return this.#epochHistory?.processEpochEnd(end);
+    if (this.#repair === null || this.#repair.isDone) {
+      this.#epochHistory?.processEpochEnd(end);
+      return this.#maybeRaiseEpochs();
+    }
     if (this.#repair.divergingOffset !== null) return this.#repair.epochHistory.processEpochEnd(end);
     const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
     else this.#repair.divergingOffset = this.#commonOffset;
+  }
+
+  /** Waits for no Fetch response, since a session sends none for an idle partition. */
+  #maybeRaiseEpochs(): void {
+    if (!this.#mustRaiseEpochs || this.#ended || this.isRepairing || this.#nextEpochLookup !== null) return;
+    const log = this.#log;
+    const { copy } = this.#epochHistory as EpochHistory;
+    const lastOffset = log.logEndOffset - 1;
+    // The same epoch at the same offset implies the same prefix. No lookup returns epoch 0.
+    const isPrefix = Math.max(copy.epochOf(lastOffset), 0) === Math.max(log.epochOfOffset(lastOffset), 0);
+    if (!isPrefix || log.refetchOffset !== null) return;
+    this.#mustRaiseEpochs = false;
+    log.corruption.raiseRebuiltEpochs(copy);
   }
 
   get #commonOffset(): number {
@@ -206,7 +222,7 @@ export class Follower {
     const log = this.#log;
     if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
-    this.#onMatched();
+    this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
     this.#replica?.notifyWatchers();
     return true;
@@ -238,21 +254,13 @@ export class Follower {
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
       return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
-    this.#onMatched();
+    this.#hasMatched = true;
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
-  }
-
-  /** The log is a prefix of the leader's, so the leader's epochs apply to it. */
-  #onMatched(): void {
-    this.#hasMatched = true;
-    if (!this.#mustRaiseEpochs || this.#ended || this.#nextEpochLookup !== null) return;
-    this.#mustRaiseEpochs = false;
-    this.#log.corruption.raiseRebuiltEpochs((this.#epochHistory as EpochHistory).copy);
   }
 
   /**
@@ -400,6 +408,7 @@ export class Follower {
         return this.#applyLeaderOffsets(offsets, () => finish(errorCode, errorMessage));
       }
       this.#busy = false;
+      this.#maybeRaiseEpochs();
       done(errorCode, errorMessage);
       // `done` may have started another operation.
       if (this.#busy || this.#idleCallbacks === null) return;

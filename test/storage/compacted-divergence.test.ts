@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readAll } from '../../src/log/testing/log-harness.ts';
+import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const SEGMENT_BYTES = 1 << 20;
@@ -10,6 +11,7 @@ for (const [divergedRecords, end, history] of [
   [1, 'inside', 'copied'],
   [6, 'beyond', 'copied'],
   [1, 'inside', 'lost the epochs of'],
+  [1, 'inside', 'lost the epochs of and repaired'],
 ] as const)
   test(`a follower drops diverged records that end ${end} a gap of a leader that ${history} a compacted log`, async () => {
     const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
@@ -40,9 +42,16 @@ for (const [divergedRecords, end, history] of [
     if (history !== 'copied') {
       const { path } = logOf(3);
       const { disk } = cluster.node(3);
-      await cluster.stopNode(3);
+      await cluster.runFor(70_000);
+      cluster.node(3).kill();
+      await cluster.waitUntil('broker 3 has left', () => !cluster.partition('t').isr.includes(3));
       for (const { name } of disk.list(path))
         if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
+      if (history.endsWith('repaired')) {
+        const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'open-or-create');
+        file.write(BATCH_HEADER_BYTES + 4, Buffer.of(0xee));
+        file.close();
+      }
       await cluster.startNode(3);
       await cluster.waitUntil('broker 3 has rejoined', () => cluster.partition('t').isr.includes(3));
     }

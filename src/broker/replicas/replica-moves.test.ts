@@ -199,7 +199,7 @@ test('a move keeps the start of an epoch whose first batches were compacted', ()
 test('the copy of a log with rebuilt epochs must also compare them with the leader', () => {
   const replica = new FollowerFixture(1, 1 << 20, (harness) => {
     harness.produce(harness.log(), harness.batch(1), { leaderEpoch: 1 });
-    harness.log().corruption.markEpochsRebuilt();
+    harness.log().corruption.setRebuiltEpochs(true);
   });
   const to = replica.log.directory.path === '/a' ? '/b' : '/a';
   assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);

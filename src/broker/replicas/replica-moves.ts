@@ -247,7 +247,7 @@ export class ReplicaMoves {
     if (buffer === null) return fail(UNREADABLE_SOURCE_ERROR);
     const previousEndOffset = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
-    if (log.corruption.hasRebuiltEpochs) future.corruption.markEpochsRebuilt();
+    if (log.corruption.hasRebuiltEpochs) future.corruption.setRebuiltEpochs(true);
     const records = confirmedBatches(buffer, future.expectsGaps);
     return future.append(
       {

@@ -27,6 +27,8 @@ export const CLEANER_FILE = 'cleaner-offset-checkpoint';
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
 /** Per partition: the offset from which the log may be corrupt. */
 export const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
+/** See `LogCorruption.hasRebuiltEpochs`. */
+export const REBUILT_EPOCHS_MARKER_FILE = 'epochs-rebuilt';
 /** Per partition: the topic ID. */
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 

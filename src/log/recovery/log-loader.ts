@@ -15,6 +15,7 @@ import {
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA_FILE,
+  REBUILT_EPOCHS_MARKER_FILE,
   SNAPSHOT_COPY_SUFFIX,
   SNAPSHOT_SUFFIX,
 } from '../directory/file-names.ts';
@@ -71,7 +72,11 @@ export function* loadLog(
   const context = yield* createLoadContext(resources, scanner, effective, entries);
   try {
     yield* reconcileGapEvidence(context, entries);
-    return yield* load(context);
+    const log = yield* load(context);
+    // The metadata log has no gaps, and no leader to ask.
+    if (request.topic !== METADATA_TOPIC)
+      log.corruption.setRebuiltEpochs(context.hasLostEpochs || context.files.has(REBUILT_EPOCHS_MARKER_FILE));
+    return log;
   } catch (error) {
     for (const resource of context.opened) resource.close();
     throw error;
@@ -234,6 +239,8 @@ function* createLoadContext(
   const checkpointedEpochs = readEpochs(epochText, partitionLogger);
   const headers = HeaderEvidence.load(disk, path, files.keys());
   const isCheckpointCorrupt = headers.contradictsCheckpoint(epochText ?? '', request.trusted, compute);
+  const hadCheckpoint =
+    epochText !== null || headers.expectsCheckpoint || request.checkpointed.recoveryPoint > 0;
   if (!isCheckpointCorrupt) headers.expectCheckpoint(epochText ?? '', compute);
   const listed = { resources, request, baseOffsets, files };
   const epochs = isCheckpointCorrupt ? null : usableEpochs(checkpointedEpochs, listed);
@@ -250,9 +257,6 @@ function* createLoadContext(
     });
     removeSegmentFiles(disk, path, baseOffsets.shift() as number);
   }
-  const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
-  if (epochs === null && mayLackEpochs(request, epochText !== null || isCheckpointCorrupt))
-    irregularities.add('rebuilt-epochs');
   return {
     resources,
     request,
@@ -279,17 +283,13 @@ function* createLoadContext(
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
     epochText: isCheckpointCorrupt ? '' : (epochText ?? formatEpochCheckpoint([])),
     needsEpochRebuild: epochs === null,
-    irregularities,
+    hasLostEpochs: isCheckpointCorrupt || (checkpointedEpochs === null && hadCheckpoint),
+    irregularities: new Irregularities(textOf(IRREGULARITIES_FILE) ?? ''),
     headers,
     gaps: evidence?.gaps ?? new GapEvidence(),
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
-}
-
-/** A log that was never flushed may not have had a checkpoint to lose, and the metadata log has no gaps. */
-function mayLackEpochs({ topic, checkpointed }: LoadRequest, hadCheckpoint: boolean): boolean {
-  return topic !== METADATA_TOPIC && (hadCheckpoint || checkpointed.recoveryPoint > 0);
 }
 
 function offsetsOf(files: LoadContext['files'], suffix: string): number[] {

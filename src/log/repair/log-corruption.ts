@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
-import { CORRUPTION_MARKER_FILE } from '../directory/file-names.ts';
+import { CORRUPTION_MARKER_FILE, REBUILT_EPOCHS_MARKER_FILE } from '../directory/file-names.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogCore } from '../log-core.ts';
 import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segment-scrub.ts';
@@ -57,15 +57,19 @@ export class LogCorruption {
 
   /** Set it before `partition.metadata` is written, whose directory fsync makes the marker durable. */
   setRecreated(isRecreated: boolean): void {
-    const { disk } = this.#core.resources.environment;
     this.#core.isRecreated = isRecreated;
+    this.#setMarker(this.#recreatedPath, isRecreated);
+  }
+
+  #setMarker(path: string, exists: boolean): void {
+    const { disk } = this.#core.resources.environment;
     try {
-      if (isRecreated) disk.open(this.#recreatedPath, 'open-or-create').close();
-      else disk.remove(this.#recreatedPath);
+      if (exists) disk.open(path, 'open-or-create').close();
+      else disk.remove(path);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // A leftover marker only makes an election wait for more replicas.
-      if (isRecreated) this.#core.reportFailure(error);
+      // A leftover marker only makes an election wait for more replicas, or repeats a comparison.
+      if (exists) this.#core.reportFailure(error);
     }
   }
 
@@ -75,12 +79,14 @@ export class LogCorruption {
 
   /** Whether the epochs were rebuilt from batch headers and not compared with a leader's since. */
   get hasRebuiltEpochs(): boolean {
-    return this.#core.irregularities.has('rebuilt-epochs');
+    return this.#core.hasRebuiltEpochs;
   }
 
-  /** Sets `hasRebuiltEpochs` on a copy of such a log. */
-  markEpochsRebuilt(): void {
-    this.#core.irregularities.add('rebuilt-epochs');
+  /** Set it before the epochs are checkpointed, whose directory fsync makes the marker durable. */
+  setRebuiltEpochs(value: boolean): void {
+    if (value === this.#core.hasRebuiltEpochs) return;
+    this.#core.hasRebuiltEpochs = value;
+    this.#setMarker(`${this.#core.location.path}/${REBUILT_EPOCHS_MARKER_FILE}`, value);
   }
 
   /**
@@ -94,7 +100,7 @@ export class LogCorruption {
     core.resetHeaderEvidence();
     this.#context.flush((error) => {
       // After a failure, the next leader epoch repeats the comparison.
-      if (error === null && !core.offline) core.irregularities.delete('rebuilt-epochs');
+      if (error === null && !core.offline) this.setRebuiltEpochs(false);
     });
   }
 

@@ -179,6 +179,11 @@ export class HeaderEvidence {
     this.isDirty = true;
   }
 
+  /** Whether a leader epoch checkpoint was written, or was about to be. */
+  get expectsCheckpoint(): boolean {
+    return this.#checkpointCrc !== NO_CHECKPOINT;
+  }
+
   /** A crash may have prevented the last replacement of the checkpoint. */
   contradictsCheckpoint(text: string, wasCleanShutdown: boolean, compute: Compute): boolean {
     if (!this.exists) return false;

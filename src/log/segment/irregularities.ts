@@ -5,15 +5,10 @@ export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
  * A known deviation from contiguous offsets or increasing epochs:
  * - `epoch-decrease`: imported batches have a higher leader epoch than later batches.
  * - `offset-gap`: the log has offset gaps although its topic is not compacted.
- * - `rebuilt-epochs`: the leader epochs come from batch headers, so some may be missing or start late.
  * - `gap-after N`, `lost-after N`: the gap after segment N is legal, or is a loss. Only earlier releases
  *   write these, and they are read when the log's gaps are adopted.
  */
-export type Irregularity =
-  | 'epoch-decrease'
-  | 'offset-gap'
-  | 'rebuilt-epochs'
-  | `${'gap' | 'lost'}-after ${number}`;
+export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
 const NO_LINES: ReadonlySet<string> = new Set();
 
@@ -50,12 +45,6 @@ export class Irregularities {
   add(irregularity: Irregularity): void {
     if (this.has(irregularity)) return;
     this.#lines = new Set(this.#lines).add(irregularity);
-    this.store?.saveIrregularities();
-  }
-
-  delete(irregularity: Irregularity): void {
-    if (!this.has(irregularity)) return;
-    this.#lines = new Set([...this.#lines].filter((line) => line !== irregularity));
     this.store?.saveIrregularities();
   }
 }
