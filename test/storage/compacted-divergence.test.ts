@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const SEGMENT_BYTES = 1 << 20;
 
@@ -48,6 +49,7 @@ for (const [divergedRecords, end, history] of [
       for (const { name } of disk.list(path))
         if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
       if (history.endsWith('repaired')) {
+        expectErrors(/replica.corrupt/);
         const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'open-or-create');
         file.write(BATCH_HEADER_BYTES + 4, Buffer.of(0xee));
         file.close();

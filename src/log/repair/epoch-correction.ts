@@ -33,8 +33,7 @@ export function isFutureEpoch(core: LogCore, lastOffset: number, leaderEpoch: nu
 
 /**
  * Corrects the batches whose neighbors have the expected epochs, and returns whether there were any. A longer
- * run of mismatches means that the cache is wrong, or that the batches were imported, unless they have a
- * future epoch and the header evidence confirms the cache.
+ * run of mismatches means that the cache is wrong, or that the batches were imported.
  * @throws DiskError, ColdRead
  */
 export function correctEpochs(
@@ -45,27 +44,34 @@ export function correctEpochs(
 ): boolean {
   const select = (): EpochMismatch[] => mismatches.filter((batch) => isCorrectable(core, segment, batch));
   const batches = nonBlocking ? core.resources.environment.disk.nonBlocking(select) : select();
-  for (const { position, baseOffset, lastOffset, leaderEpoch } of batches) {
-    const epoch = core.epochs.epochOf(lastOffset);
-    segment.writeEpoch(position, epoch);
-    core.logger.warn('Corrected a batch header that contradicted the leader epoch cache; check the disk', {
-      event: 'log.batch_epoch_corrected',
-      offset: baseOffset,
-      storedEpoch: leaderEpoch,
-      epoch,
-    });
-  }
+  for (const batch of batches) correctEpoch(core, segment, batch);
   return batches.length > 0;
 }
 
+/**
+ * Corrects a valid batch that followers have rejected, whatever its neighbors are, if the header evidence
+ * confirms the cache.
+ * @throws DiskError
+ */
+export function correctFutureEpoch(core: LogCore, segment: Segment, batch: EpochMismatch): void {
+  const epoch = core.headers.epochOf(batch.lastOffset);
+  if (epoch >= 0 && epoch === core.epochs.epochOf(batch.lastOffset)) correctEpoch(core, segment, batch);
+}
+
+function correctEpoch(core: LogCore, segment: Segment, batch: EpochMismatch): void {
+  const epoch = core.epochs.epochOf(batch.lastOffset);
+  segment.writeEpoch(batch.position, epoch);
+  core.logger.warn('Corrected a batch header that contradicted the leader epoch cache; check the disk', {
+    event: 'log.batch_epoch_corrected',
+    offset: batch.baseOffset,
+    storedEpoch: batch.leaderEpoch,
+    epoch,
+  });
+}
+
 function isCorrectable(core: LogCore, segment: Segment, batch: EpochMismatch): boolean {
-  const { segments, scanner, epochs, headers, compute } = core;
-  const { position, baseOffset, lastOffset, leaderEpoch } = batch;
-  if (
-    isFutureEpoch(core, lastOffset, leaderEpoch) &&
-    headers.epochOf(lastOffset) === epochs.epochOf(lastOffset)
-  )
-    return seek(scanner, segment, position) && scanner.isValid(compute);
+  const { segments, scanner, epochs, compute } = core;
+  const { position, baseOffset, leaderEpoch } = batch;
   const index = segments.floor(segment.baseOffset);
   const previous = position > 0 ? segment : segments.at(index - 1);
   let minOffset = segment.baseOffset;

@@ -7,7 +7,7 @@ import { ChunkReader } from '../cleaner/chunk-reader.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../read/range-lookup.ts';
-import { correctEpochs, isFutureEpoch } from './epoch-correction.ts';
+import { correctFutureEpoch, isFutureEpoch } from './epoch-correction.ts';
 import type { Segment } from '../segment/segment.ts';
 
 /** Bytes verified between yields. */
@@ -71,7 +71,7 @@ function* verify(verification: Verification): Steps<boolean> {
         if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
         if (isFutureEpoch(core, lastOffset, leaderEpoch)) {
           const position = range.position + verifiedBytes;
-          correctEpochs(core, segment, [{ position, baseOffset, lastOffset, leaderEpoch }], false);
+          correctFutureEpoch(core, segment, { position, baseOffset, lastOffset, leaderEpoch });
           return false;
         }
         verification.offset = view.endOffset;
