@@ -79,6 +79,14 @@ test("the host's memory counts toward the total, up to a limit", NEEDS_PROC, asy
   await run(MIB, () => assert.rejects(run(ballast.length, never), WorkerOverloadError));
 });
 
+test('a large worker counts toward the total while it has an ordinary size', NEEDS_PROC, async (t) => {
+  const lane = { ...ALONE, memory: { maxHeapBytes: 192 * MIB, maxWorkerBytes: 280 * MIB } };
+  const runOverloaded = startPool(t, { maxTotalBytes: MIB, maxHostBytes: 0 });
+  await assert.rejects(runOverloaded('return', { lane, onCall: never }), WorkerOverloadError);
+  const run = startPool(t, { maxTotalBytes: 160 * MIB, maxHostBytes: 0 });
+  await assert.rejects(run('fill-buffers', { lane }), { code: 'MEMORY_LIMIT_EXCEEDED', message: /280 MiB/ });
+});
+
 test('a host without free descriptors still measures its workers', NEEDS_PROC, () => {
   const program = `
     import { writeSync } from 'node:fs';

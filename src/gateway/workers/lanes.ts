@@ -9,7 +9,10 @@ export interface Lane {
   readonly maxCpuMs: number;
   /** Lowers the worker's scheduling priority once the lane has kept it busy for a while. */
   readonly isBackground?: boolean;
-  /** Replaces the pool's limits. Such a worker is not reused, and does not count toward their total. */
+  /**
+   * Replaces the pool's limits. Such a worker is not reused. It counts toward their total only until it
+   * outgrows an ordinary worker, because overload also sends it tasks that need no extra memory.
+   */
   readonly memory?: { readonly maxHeapBytes: number; readonly maxWorkerBytes: number };
 }
 

@@ -157,7 +157,9 @@ export class WorkerPool<Tasks extends TaskTable> {
   #enforceTotalMemory(): void {
     const { maxTotalBytes, maxHostBytes, ordinaryWorkerBytes } = this.#options;
     const workers = this.#live
-      .filter(({ lane }) => lane.memory === undefined)
+      .filter(
+        ({ lane, peakMemoryBytes }) => lane.memory === undefined || peakMemoryBytes <= ordinaryWorkerBytes,
+      )
       .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
     const hostBytes = Math.min(residentBytes() ?? maxHostBytes, maxHostBytes);
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, hostBytes);

@@ -49,6 +49,7 @@ export class Worker {
   lane: Lane;
   lastUsedMs = 0;
   memoryBytes = 0;
+  peakMemoryBytes = 0;
   hasLowPriority = false;
   isAlive = true;
   readonly #options: WorkerOptions;
@@ -112,6 +113,7 @@ export class Worker {
     this.#usage = this.#process.usage() ?? this.#usage;
     const { cpuMs, memoryBytes } = this.#usage ?? { cpuMs: nowMs, memoryBytes: this.#reportedBytes };
     this.memoryBytes = memoryBytes;
+    this.peakMemoryBytes = Math.max(this.peakMemoryBytes, memoryBytes);
     if (this.isIdle) return;
     if (memoryBytes > maxWorkerBytes) this.exceedMemory(maxWorkerBytes);
     else if (nowMs - this.#heartbeatMs > MAX_SILENCE_MS)
