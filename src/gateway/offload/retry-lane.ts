@@ -26,7 +26,7 @@ export function retryLane(read: FailedRead, failed: Lane, error: WorkerError): L
   const needsMemory = error instanceof WorkerMemoryError && read.readsRecords;
   if (failed === oversized || (read.kind !== 'json' && !needsMemory)) return null;
   if (error.code === 'WORKER_FAILED' && failed !== isolated) return isolated;
-  // Large workers are outside the memory budget, so overload must not spill over into them.
+  // Large workers can exceed the memory budget, so overload must not spill over into them.
   if (error instanceof WorkerOverloadError) return null;
   return needsMemory && read.mayHaveLargeRecords ? oversized : null;
 }

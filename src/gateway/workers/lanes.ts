@@ -11,7 +11,7 @@ export interface Lane {
   readonly isBackground?: boolean;
   /**
    * Replaces the pool's limits. Such a worker is not reused. It counts toward their total only until it
-   * outgrows an ordinary worker, because overload also sends it tasks that need no extra memory.
+   * outgrows an ordinary worker, because a task may have been moved there for memory that earlier ones left.
    */
   readonly memory?: { readonly maxHeapBytes: number; readonly maxWorkerBytes: number };
 }
