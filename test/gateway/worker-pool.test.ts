@@ -11,14 +11,13 @@ import { POOL_LIMITS, type PoolLimits, WorkerPool } from '../../src/gateway/work
 import { NodeClock } from '../../src/io/node/clock.ts';
 import { isRunning, NEEDS_PROC } from '../harness/gateway/processes.ts';
 import type { Behavior, TEST_TASKS } from '../harness/gateway/test-tasks.ts';
-import { eventually, sleep } from '../harness/wait.ts';
+import { eventually } from '../harness/wait.ts';
 import { runWithFewDescriptors } from '../../src/io/testing/descriptor-limit.ts';
 
 const SCRIPT = join(import.meta.dirname, '../harness/gateway/test-tasks.ts');
 const MIB = 1 << 20;
 const ALONE: Lane = { concurrency: 1, maxCpuMs: 600_000 };
 const SHARED: Lane = { ...ALONE, concurrency: 8 };
-const LARGE: Lane = { ...ALONE, memory: { maxHeapBytes: 192 * MIB, maxWorkerBytes: 512 * MIB } };
 
 type Run = (behavior: Behavior, options?: Partial<RunOptions>) => Promise<number>;
 
@@ -35,8 +34,6 @@ function startPool(t: TestContext, limits: Partial<PoolLimits> = {}): Run {
 }
 
 const never = (): Promise<void> => new Promise(() => undefined);
-/** The pool's next check is due earlier, so it runs first. */
-const awaitCheck = (): Promise<void> => sleep(100);
 
 test(
   'a task that exceeds a budget fails, and neither a queued nor a concurrent one does',
@@ -82,18 +79,13 @@ test("the host's memory counts toward the total, up to a limit", NEEDS_PROC, asy
   await run(MIB, () => assert.rejects(run(ballast.length, never), WorkerOverloadError));
 });
 
-test('a large worker counts toward the total while it has an ordinary size', NEEDS_PROC, async (t) => {
-  const run = startPool(t, { maxTotalBytes: MIB, maxHostBytes: 0 });
-  await assert.rejects(run('return', { lane: LARGE, onCall: awaitCheck }), WorkerOverloadError);
-});
-
-test('a large worker stays outside the total after it has shrunk', NEEDS_PROC, async (t) => {
-  const run = startPool(t, { maxTotalBytes: 140 * MIB, maxHostBytes: 0 });
-  const onCall = (state: unknown): Promise<void> =>
-    state === 'shrunk'
-      ? assert.rejects(run('fill-buffers'), { code: 'MEMORY_LIMIT_EXCEEDED', message: /140 MiB/ })
-      : awaitCheck();
-  await run('spike', { lane: LARGE, onCall });
+test('a task learns that a worker out of memory was reused, and can get a new one', NEEDS_PROC, async (t) => {
+  const run = startPool(t, { maxWorkerBytes: 160 * MIB, maxTotalBytes: 1024 * MIB });
+  await run('return');
+  await assert.rejects(run('fill-buffers'), { wasWorkerReused: true });
+  const replacedPid = await run('return');
+  await assert.rejects(run('fill-buffers', { needsNewWorker: true }), { wasWorkerReused: false });
+  await eventually('the idle worker has exited', () => !isRunning(replacedPid), { timeoutMs: 60_000 });
 });
 
 test('a host without free descriptors still measures its workers', NEEDS_PROC, () => {

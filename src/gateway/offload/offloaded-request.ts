@@ -47,6 +47,7 @@ export class OffloadedRequest {
   #hasReadLargeBatch = false;
   #checkpoint: unknown;
   #hasEnded = false;
+  #needsNewWorker = false;
   #sent: StreamPosition = { sizeBytes: 0, crc: 0 };
 
   constructor(lane: Lane, offload: Offload) {
@@ -104,6 +105,7 @@ export class OffloadedRequest {
       try {
         const { json, turn } = await this.#run(lane);
         if (turn === undefined) return json;
+        this.#needsNewWorker = false;
         this.#checkpoint = turn.checkpoint;
         await this.#write(turn.bytes, turn.bytes.length, true);
         if (turn.state === 'ended') return undefined;
@@ -117,6 +119,7 @@ export class OffloadedRequest {
         if (!(error instanceof WorkerError)) throw error;
         const nextLane = this.#retryLane(lane, error);
         if (nextLane === null) throw this.#explain(error);
+        this.#needsNewWorker = nextLane === lane;
         lane = nextLane;
         await this.#acknowledged;
       }
@@ -161,6 +164,7 @@ export class OffloadedRequest {
     const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
     const result = await workers.run('runRoute', request, {
       lane,
+      needsNewWorker: this.#needsNewWorker,
       weight: 'open' in route ? 1 : Math.min(1 + body.length / BODY_BYTES_PER_WEIGHT, MAX_WEIGHT),
       user: exchange.user,
       signal: context.signal,

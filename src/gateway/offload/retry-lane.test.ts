@@ -26,6 +26,12 @@ test('a read of large records moves to a large worker', () => {
   assert.deepEqual(retries(SHARED_LIMIT, { kind: 'stream' }), ['isolatedStream', 'oversizedStream']);
 });
 
+test('a read is not moved to a large worker for the garbage of earlier tasks', () => {
+  const read: FailedRead = { kind: 'json', readsRecords: true, mayHaveLargeRecords: true };
+  const error = Object.assign(new WorkerMemoryError('WORKER_FAILED', ''), { wasWorkerReused: true });
+  assert.equal(retryLane(read, LANES.isolated, error), LANES.isolated);
+});
+
 test('neither overload nor an expensive expression starts a large worker', () => {
   assert.deepEqual(retries(new WorkerOverloadError('WORKER_FAILED', '')), ['isolated']);
   assert.deepEqual(retries(OWN_LIMIT, { mayHaveLargeRecords: false }), []);

@@ -18,7 +18,8 @@ export function isolatedLane(kind: ResponseKind): Lane {
 
 /**
  * A read that may have failed because of another request is repeated in a worker of its own, and one whose
- * records do not fit there in a larger one. Returns null if the failure is final.
+ * records do not fit there in a larger one. Returns `failed` if the read needs a new worker in the same lane,
+ * and null if the failure is final.
  */
 export function retryLane(read: FailedRead, failed: Lane, error: WorkerError): Lane | null {
   const isolated = isolatedLane(read.kind);
@@ -26,7 +27,8 @@ export function retryLane(read: FailedRead, failed: Lane, error: WorkerError): L
   const needsMemory = error instanceof WorkerMemoryError && read.readsRecords;
   if (failed === oversized || (read.kind !== 'json' && !needsMemory)) return null;
   if (error.code === 'WORKER_FAILED' && failed !== isolated) return isolated;
-  // Large workers can exceed the memory budget, so overload must not spill over into them.
+  // Large workers are outside the memory budget, so overload must not spill over into them.
   if (error instanceof WorkerOverloadError) return null;
-  return needsMemory && read.mayHaveLargeRecords ? oversized : null;
+  if (!needsMemory || !read.mayHaveLargeRecords) return null;
+  return failed === isolated && error.wasWorkerReused ? isolated : oversized;
 }

@@ -9,10 +9,7 @@ export interface Lane {
   readonly maxCpuMs: number;
   /** Lowers the worker's scheduling priority once the lane has kept it busy for a while. */
   readonly isBackground?: boolean;
-  /**
-   * Replaces the pool's limits. Such a worker is not reused. It counts toward their total only until it
-   * outgrows an ordinary worker, because a task may have been moved there for memory that earlier ones left.
-   */
+  /** Replaces the pool's limits. Such a worker is not reused, and does not count toward their total. */
   readonly memory?: { readonly maxHeapBytes: number; readonly maxWorkerBytes: number };
 }
 

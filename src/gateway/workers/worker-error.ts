@@ -19,7 +19,10 @@ export class WorkerError extends Error {
 }
 
 /** The worker was killed for its use of memory, which other tasks may have caused. */
-export class WorkerMemoryError extends WorkerError {}
+export class WorkerMemoryError extends WorkerError {
+  /** Whether the worker had run other tasks, whose garbage may have counted against this one. */
+  wasWorkerReused = false;
+}
 
 /** The worker was of an ordinary size, and was killed only because too many were busy. */
 export class WorkerOverloadError extends WorkerMemoryError {}

@@ -102,7 +102,7 @@ export class WorkerPool<Tasks extends TaskTable> {
         const job = queue.take();
         if (job === undefined) break;
         try {
-          worker ??= this.#idleWorker(lane) ?? this.#spawn(job);
+          worker ??= this.#workerFor(job);
           worker.start(job);
         } catch (error) {
           job.result.reject(error);
@@ -116,6 +116,13 @@ export class WorkerPool<Tasks extends TaskTable> {
     const { clock, ordinaryWorkerBytes, maxIdleMs } = this.#options;
     if (lane.memory !== undefined) return isIdle;
     return isIdle && (memoryBytes > ordinaryWorkerBytes || clock.monotonicMs() >= lastUsedMs + maxIdleMs);
+  }
+
+  #workerFor(job: Job): Worker {
+    const idle = this.#idleWorker(job.lane);
+    if (idle !== undefined && job.needsNewWorker !== true) return idle;
+    idle?.stop();
+    return this.#spawn(job);
   }
 
   /** Prefers the worker that has the lane's code and caches. */
@@ -157,9 +164,7 @@ export class WorkerPool<Tasks extends TaskTable> {
   #enforceTotalMemory(): void {
     const { maxTotalBytes, maxHostBytes, ordinaryWorkerBytes } = this.#options;
     const workers = this.#live
-      .filter(
-        ({ lane, peakMemoryBytes }) => lane.memory === undefined || peakMemoryBytes <= ordinaryWorkerBytes,
-      )
+      .filter(({ lane }) => lane.memory === undefined)
       .sort((a, b) => Number(b.isIdle) - Number(a.isIdle) || b.memoryBytes - a.memoryBytes);
     const hostBytes = Math.min(residentBytes() ?? maxHostBytes, maxHostBytes);
     let totalBytes = workers.reduce((sum, { memoryBytes }) => sum + memoryBytes, hostBytes);

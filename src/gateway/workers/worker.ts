@@ -17,6 +17,8 @@ export interface RunOptions {
   readonly lane: Lane;
   /** How many tasks this one counts as in the lane's concurrency. Defaults to 1. */
   readonly weight?: number;
+  /** For a lane with a concurrency of 1: replaces an idle worker instead of reusing it. */
+  readonly needsNewWorker?: boolean;
   /** Users take turns in a lane's queue. */
   readonly user?: string | null;
   /** Aborts the task's own signal. A task that keeps computing is killed, unless it shares its worker. */
@@ -49,7 +51,6 @@ export class Worker {
   lane: Lane;
   lastUsedMs = 0;
   memoryBytes = 0;
-  peakMemoryBytes = 0;
   hasLowPriority = false;
   isAlive = true;
   readonly #options: WorkerOptions;
@@ -57,6 +58,7 @@ export class Worker {
   readonly #onChange: () => void;
   #usage: SubprocessUsage | null = null;
   #reportedBytes = 0;
+  #startedTasks = 0;
   #heartbeatMs = 0;
   /** Whether the worker has loaded the code of its tasks. The CPU budget applies from then on. */
   #isReady = false;
@@ -99,6 +101,7 @@ export class Worker {
     if (job.lane !== this.lane) this.#laneCpuMs = null;
     this.lane = job.lane;
     this.jobs.set(job.id, job);
+    this.#startedTasks++;
   }
 
   cancel({ id }: Job): void {
@@ -113,7 +116,6 @@ export class Worker {
     this.#usage = this.#process.usage() ?? this.#usage;
     const { cpuMs, memoryBytes } = this.#usage ?? { cpuMs: nowMs, memoryBytes: this.#reportedBytes };
     this.memoryBytes = memoryBytes;
-    this.peakMemoryBytes = Math.max(this.peakMemoryBytes, memoryBytes);
     if (this.isIdle) return;
     if (memoryBytes > maxWorkerBytes) this.exceedMemory(maxWorkerBytes);
     else if (nowMs - this.#heartbeatMs > MAX_SILENCE_MS)
@@ -128,6 +130,7 @@ export class Worker {
   /** Like `stop`, but logs the reason. */
   fail(error: WorkerError, detail?: string): void {
     if (!this.isAlive) return;
+    if (error instanceof WorkerMemoryError) error.wasWorkerReused = this.#startedTasks > 1;
     this.#options.logger.warn('A gateway worker exceeded a budget or crashed', {
       event: 'gateway.worker_failed',
       reason: error.message,

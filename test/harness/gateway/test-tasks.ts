@@ -2,9 +2,7 @@
 import type { TaskContext } from '../../../src/gateway/workers/messages.ts';
 import { serveTasks } from '../../../src/gateway/workers/serve-tasks.ts';
 
-export type Behavior = 'return' | 'throw' | 'exit' | 'spin' | 'fill-heap' | 'fill-buffers' | 'spike';
-
-const SPIKE_BYTES = 140 << 20;
+export type Behavior = 'return' | 'throw' | 'exit' | 'spin' | 'fill-heap' | 'fill-buffers';
 
 /** Calls the pool's `onCall` first, and returns the process ID. */
 async function behave(behavior: Behavior, { call }: TaskContext): Promise<number> {
@@ -12,14 +10,6 @@ async function behave(behavior: Behavior, { call }: TaskContext): Promise<number
   if (behavior === 'return') return process.pid;
   if (behavior === 'throw') throw new RangeError('thrown by the task');
   if (behavior === 'exit') process.exit(3);
-  if (behavior === 'spike') {
-    const buffer = new ArrayBuffer(SPIKE_BYTES, { maxByteLength: SPIKE_BYTES });
-    new Uint8Array(buffer).fill(1);
-    await call('grown');
-    buffer.resize(0);
-    await call('shrunk');
-    return process.pid;
-  }
   const retained: unknown[] = [];
   for (;;) {
     if (behavior === 'fill-heap') retained.push(Array.from({ length: 100_000 }).fill(0.5));
