@@ -148,7 +148,8 @@ export class Load {
       () =>
         unfinished()
           .map(({ name, inFlight }) => `${name} has ${inFlight} unacknowledged records`)
-          .join(', '),
+          .concat(this.#thirdParty.map(({ output }) => output).filter(Boolean))
+          .join('\n'),
     );
     await this.#expectEventually(
       'all written records can be consumed',

@@ -138,6 +138,11 @@ export class ThirdPartyProducer {
     return this.#current?.nextNumber ?? 0;
   }
 
+  /** The last lines that the current process printed, which show why it is stuck. */
+  get output(): string {
+    return this.#current?.output.slice(-MAX_OUTPUT_LENGTH) ?? '';
+  }
+
   /** Stops sending new records and lets in-flight records complete. */
   drain(): void {
     this.#isDraining = true;

@@ -63,6 +63,11 @@ export class LineProducer {
     return this.#nextNumber;
   }
 
+  /** The end of what the process has printed. */
+  get output(): string {
+    return this.#output;
+  }
+
   /** Whether the process has exited or failed to deliver a record. */
   get hasFailed(): boolean {
     return this.#hasDeliveryFailure || this.#child.exitCode !== null || this.#child.signalCode !== null;
