@@ -19,7 +19,7 @@ import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
 import { UnverifiedGaps } from './recovery/unverified-gaps.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
 import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
-import { BatchView } from '../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import type { Segment } from './segment/segment.ts';
 import { type CheckpointReset, TopicIdBarrier } from './append/topic-id-barrier.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
@@ -117,6 +117,12 @@ export class PartitionLog extends ReadableLog {
    */
   onAppendRejected(records: Buffer): void {
     this.#core.producers.onAppendRejected(new BatchView().moveTo(records, 0));
+  }
+
+  /** Records an unvalidated client batch that was rejected with NOT_ENOUGH_REPLICAS; see `FailedWrites`. */
+  onUnderMinIsr(buffer: Buffer, start: number, end: number): void {
+    if (end - start >= BATCH_HEADER_BYTES)
+      this.#core.producers.onUnderMinIsr(new BatchView().moveTo(buffer, start));
   }
 
   /**

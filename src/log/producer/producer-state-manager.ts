@@ -5,30 +5,26 @@ import type { TransactionMarker } from '../../records/transaction-marker.ts';
 import { FailedWrites } from './failed-writes.ts';
 import { PendingBatches } from './pending-batches.ts';
 import {
+  ACCEPTED,
+  checkGuard,
+  checkNextSequence,
+  type EffectiveState,
+  outOfOrder,
+  type ProducerCheckResult,
+  rejected,
+} from './producer-checks.ts';
+import {
   type EntryFilter,
   firstSequenceOf,
   isLaterSequence,
-  isNextSequence,
   type ProducerBatch,
   ProducerEntry,
 } from './producer-entry.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
-import {
-  type GuardedProducer,
-  isMissingMarker,
-  isVerified,
-  type VerificationGuard,
-} from './verification-guard.ts';
+import type { VerificationGuard } from './verification-guard.ts';
 import { ProducerAccount, type ProducerMemory } from './producer-memory.ts';
-
-/** The state that a producer's next batch is validated against. */
-interface EffectiveState extends GuardedProducer {
-  /** -1 if no sequence is known for this epoch. */
-  readonly lastSequence: number;
-  readonly coordinatorEpoch: number;
-}
 
 /**
  * A batch or marker that is reserved (accepted for writing) but not yet published (written and visible to
@@ -40,17 +36,8 @@ interface PendingBatch<Ticket> extends EffectiveState {
   readonly ticket: Ticket;
 }
 
-export type ProducerCheckResult<Ticket> =
-  | { readonly kind: 'accepted' }
-  /** The batch is already in the log. */
-  | { readonly kind: 'duplicate'; readonly batch: ProducerBatch }
-  /** The batch is a retry of a pending append, and must share its result. */
-  | { readonly kind: 'pending'; readonly ticket: Ticket }
-  | { readonly kind: 'rejected'; readonly errorCode: ErrorCode; readonly message: string };
-
 /** Shared placeholder for an empty map. Never modified. */
 const NO_ENTRIES = new Map<number, never>();
-const ACCEPTED = { kind: 'accepted' } as const;
 /** Both Java and librdkafka retry this error, and know that the batch was not written. */
 const MEMORY_FULL = rejected(ErrorCode.NOT_ENOUGH_REPLICAS, "The broker's memory for producer state is full");
 const UNKNOWN_PRODUCER: EffectiveState = {
@@ -167,18 +154,18 @@ export class ProducerStateManager<Ticket> {
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
     const result = this.#validate(batch, checkSequence, guard);
-    // A gap caused by a failed write gets a retriable error instead; see `FailedWrites`.
-    const isOutOfOrder =
-      result.kind === 'rejected' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
-    if (
-      !isOutOfOrder ||
-      this.#failedWrites?.explainsOutOfOrder(batch.producerId, batch.producerEpoch) !== true
-    )
+    const failures = this.#failedWrites;
+    if (failures === null) return result;
+    if (result.kind === 'duplicate' || result.kind === 'pending') {
+      failures.onDuplicate(batch.producerId);
       return result;
-    return rejected(
-      ErrorCode.KAFKA_STORAGE_ERROR,
-      `An earlier batch of producer ${batch.producerId} could not be written`,
+    }
+    const errorCode = failures.errorFor(
+      batch,
+      result.kind === 'rejected' ? result.errorCode : ErrorCode.NONE,
     );
+    if (errorCode === null) return result;
+    return rejected(errorCode, `An earlier batch of producer ${batch.producerId} failed and must be resent`);
   }
 
   #validate(
@@ -346,6 +333,14 @@ export class ProducerStateManager<Ticket> {
   onAppendFailed(batch: BatchView): void {
     this.onAppendRejected(batch);
     (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
+  }
+
+  /** Called for a client batch that was rejected with NOT_ENOUGH_REPLICAS before validation. */
+  onUnderMinIsr(batch: BatchView): void {
+    // The producer's last batch survives the four that can be pipelined after its retry.
+    const isLast = this.#effectiveState(batch.producerId).lastSequence === batch.lastSequence;
+    if (!isLast && this.#findDuplicate(batch) !== null)
+      (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch, true);
   }
 
   /**
@@ -546,54 +541,4 @@ function hasSequenceRange(
   lastSequence: number,
 ): boolean {
   return batch.firstSequence === firstSequence && batch.lastSequence === lastSequence;
-}
-
-function rejected(errorCode: ErrorCode, message: string): ProducerCheckResult<never> {
-  return { kind: 'rejected', errorCode, message };
-}
-
-function checkGuard(
-  batch: BatchView,
-  state: EffectiveState,
-  guard: VerificationGuard,
-): ProducerCheckResult<never> {
-  if (!isVerified(guard, state, batch.producerEpoch))
-    return rejected(
-      ErrorCode.INVALID_TXN_STATE,
-      `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
-    );
-  if (isMissingMarker(state, batch.producerEpoch))
-    return rejected(
-      ErrorCode.INVALID_TXN_STATE,
-      `Producer ${batch.producerId} has a hanging transaction from epoch ${state.epoch} and must abort`,
-    );
-  // With transaction version 2, every transaction has a new epoch and so starts at sequence 0.
-  if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
-    return outOfOrder(batch, 'a new producer must start at 0');
-  return ACCEPTED;
-}
-
-function checkNextSequence(
-  batch: BatchView,
-  knownEpoch: number,
-  lastSequence: number,
-): ProducerCheckResult<never> {
-  const { producerId, producerEpoch, baseSequence } = batch;
-  if (producerEpoch !== knownEpoch) {
-    if (baseSequence === 0) return ACCEPTED;
-    return rejected(
-      ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-      `Invalid sequence number for new epoch ${producerEpoch} of producer ${producerId}: ` +
-        `${baseSequence} instead of 0`,
-    );
-  }
-  if (isNextSequence(lastSequence, baseSequence)) return ACCEPTED;
-  return outOfOrder(batch, `the last sequence is ${lastSequence}`);
-}
-
-function outOfOrder(batch: BatchView, reason: string): ProducerCheckResult<never> {
-  return rejected(
-    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-    `Out of order sequence number for producer ${batch.producerId}: got ${batch.baseSequence}, but ${reason}`,
-  );
 }
