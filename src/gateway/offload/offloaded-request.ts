@@ -6,7 +6,7 @@ import type { GatewayConfig } from '../config.ts';
 import { ApiError } from '../http/api-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { MAX_BODY_BYTES, type Route, type RouteContext, type StreamBody } from '../http/route.ts';
-import type { Lane } from '../workers/lanes.ts';
+import { type Lane, LANES } from '../workers/lanes.ts';
 import type { Workers } from '../workers/tasks.ts';
 import { WorkerError, WorkerMemoryError } from '../workers/worker-error.ts';
 import {
@@ -164,7 +164,8 @@ export class OffloadedRequest {
     const onCall = (call: RouteCall): Promise<unknown> => this.#serve(call);
     const result = await workers.run('runRoute', request, {
       lane,
-      needsNewWorker: this.#needsNewWorker,
+      // A stream gets one at once, because it could wait for hours if it had to queue again.
+      needsNewWorker: this.#needsNewWorker || lane === LANES.isolatedStream,
       weight: 'open' in route ? 1 : Math.min(1 + body.length / BODY_BYTES_PER_WEIGHT, MAX_WEIGHT),
       user: exchange.user,
       signal: context.signal,
