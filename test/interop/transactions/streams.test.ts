@@ -15,6 +15,8 @@ import { eventually, sleep } from '../../harness/wait.ts';
 const PROGRAM = 'org.apache.kafka.streams.tests.StreamsEosTest';
 /** The topics that StreamsEosTest requires. */
 const TOPICS = ['data', 'echo', 'max', 'min', 'sum', 'repartition', 'cnt'];
+/** Of `data` and `repartition`. */
+const INPUT_PARTITIONS = 10;
 const JAVA_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
 const SETTINGS = {
@@ -27,6 +29,20 @@ const SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '3000',
 };
+
+/** The verifier crashes on an input partition that has records but no committed offset. */
+async function waitForCommits(cli: Cli): Promise<void> {
+  const isCommitted = async (): Promise<boolean> => {
+    const [{ offsets }] = (await cli.json(['groups', 'describe', 'EosTest'])) as [
+      { offsets: { committedOffset: unknown }[] },
+    ];
+    return offsets.filter(({ committedOffset }) => committedOffset !== null).length === INPUT_PARTITIONS;
+  };
+  await eventually('every input partition has an offset', isCommitted, {
+    timeoutMs: 90_000,
+    intervalMs: 500,
+  });
+}
 
 test('Kafka Streams processes every record exactly once while brokers and Streams instances are killed', async (t) => {
   const tools = await KafkaTools.orSkip(t, 'streams.xml');
@@ -82,6 +98,7 @@ test('Kafka Streams processes every record exactly once while brokers and Stream
     );
   }
   await generator.terminate('SIGTERM');
+  await waitForCommits(cli);
   await Promise.all([instance.terminate('SIGTERM'), other.terminate('SIGTERM')]);
   const { stdout, stderr } = await tools.run(
     'org.apache.kafka.streams.tests.StreamsEosTest',
