@@ -119,10 +119,11 @@ export class PartitionLog extends ReadableLog {
     this.#core.producers.onAppendRejected(new BatchView().moveTo(records, 0));
   }
 
-  /** Records an unvalidated client batch that was rejected with NOT_ENOUGH_REPLICAS; see `FailedWrites`. */
-  onUnderMinIsr(buffer: Buffer, start: number, end: number): void {
-    if (end - start >= BATCH_HEADER_BYTES)
-      this.#core.producers.onUnderMinIsr(new BatchView().moveTo(buffer, start));
+  /** Whether an idempotent producer has sent these unvalidated records before. */
+  isRetry(records: Buffer): boolean {
+    if (records.length < BATCH_HEADER_BYTES) return false;
+    const batch = new BatchView().moveTo(records, 0);
+    return batch.hasProducerId && this.#core.producers.isRetry(batch);
   }
 
   /**

@@ -117,16 +117,12 @@ export class PartitionLeader implements IsrCheck, LogListener {
       new BatchView().moveTo(append.buffer, append.start).partitionLeaderEpoch !== state.leaderEpoch
     )
       return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    const log = this.#partition.log as PartitionLog;
-    if (append.acks === -1 && !state.hasMinIsr) {
-      if (append.origin === 'client') log.onUnderMinIsr(append.buffer, append.start, append.end);
-      return ErrorCode.NOT_ENOUGH_REPLICAS;
-    }
+    if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     if (this.#pausedWrites !== null) {
       this.#pausedWrites.push(this.#retryOf(append, done));
       return ErrorCode.NONE;
     }
-    log.append(
+    (this.#partition.log as PartitionLog).append(
       {
         buffer: append.buffer,
         start: append.start,

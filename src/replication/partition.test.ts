@@ -28,8 +28,6 @@ class FakeLog {
   readonly appends: { request: AppendRequest; done: AppendCallback }[] = [];
   #listener: LogListener | null = null;
 
-  onUnderMinIsr(): void {}
-
   append(request: AppendRequest, done: AppendCallback): void {
     this.appends.push({ request, done });
   }

@@ -99,13 +99,17 @@ export class RequestContext<Response extends object = object> {
   trafficSerial = 0;
   /** Called if the connection closes while the request is pending, so that the handler can stop waiting. */
   onCancelled: (() => void) | null = null;
-  /** `outcome`, `parts`, `overlaps` and `next` are managed by the connection layer, not by handlers. */
+  /** Called once when `isOldest` becomes true. */
+  onOldest: (() => void) | null = null;
+  /** `outcome`, `parts`, `overlaps`, `isOldest` and `next` are managed by the connection layer. */
   outcome: Outcome = 'pending';
   parts: SendPart[] | null = null;
   overlaps = false;
+  /** Whether all earlier requests on the connection have their responses. */
+  isOldest = true;
   /**
    * While true, later requests on the connection must wait, even if they overlap. Set when starting the
-   * request takes several event loop iterations.
+   * request takes several event loop iterations, and for a producer's retry.
    */
   blocksLaterRequests = false;
   /** Set if the connection closes before the response is sent. */

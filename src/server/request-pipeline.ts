@@ -223,6 +223,7 @@ export class RequestPipeline implements ResponseSink {
     this.#sender.flush(connection);
     if (connection.isAdvancing) return;
     connection.isAdvancing = true;
+    connection.resumeOldest();
     while (connection.queuedFrames !== null) {
       const buffer = connection.queuedFrames[0] as Buffer;
       const frame = this.#ownedFrame.set(buffer);

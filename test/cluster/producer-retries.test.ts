@@ -1,37 +1,85 @@
+/** Sends requests as the Java producer does: five in flight, and a new one for every response. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
 import { Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
+import type { TestClient } from '../broker/helpers/test-client.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
-test('a batch is still a duplicate after new batches follow its rejected retry', async () => {
-  const cluster = await new VirtualBrokers({ brokers: [1, 2], controllers: [3] }).startAll();
-  await cluster.createTopic('t', [[1, 2]], { 'min.insync.replicas': '2' });
-  const client = await cluster.connect(1);
-  const send = async (baseSequence: number, timeoutMs = 30_000): Promise<string> => {
-    const records = batchOf(['v'], { producerId: 7, producerEpoch: 0, baseSequence });
-    const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }];
-    const { responses } = await client.call(Produce, 12, { acks: -1, timeoutMs, topicData });
-    const { errorCode, baseOffset } = responses[0]?.partitionResponses[0] ?? assert.fail();
-    return errorCode === 0 ? `offset ${baseOffset}` : errorName(errorCode);
-  };
-  assert.equal(await cluster.wait(send(0)), 'offset 0');
+/** Sends one record to each partition, and returns the offset or the error of the first. */
+async function send(client: TestClient, sequences: number[], timeoutMs = 30_000): Promise<number | string> {
+  const partitionData = sequences.map((baseSequence, index) => ({
+    index,
+    records: batchOf(['v'], { producerId: 7, producerEpoch: 0, baseSequence }),
+  }));
+  const topicData = [{ name: 't', partitionData }];
+  const response = await client.call(Produce, 12, { acks: -1, timeoutMs, topicData }).catch(() => null);
+  if (response === null) return 'disconnected';
+  const { errorCode, baseOffset } = response.responses[0]?.partitionResponses[0] ?? assert.fail();
+  return errorCode === 0 ? baseOffset : errorName(errorCode);
+}
 
+function sendEach(client: TestClient, sequences: number[]): Promise<(number | string)[]> {
+  return Promise.all(sequences.map((sequence) => send(client, [sequence])));
+}
+
+/** Broker 2 is frozen. Sequence 1 has timed out, and its four successors wait for replication. */
+async function stall(secondTimeoutMs = 30_000) {
+  const cluster = await new VirtualBrokers({ brokers: [1, 2, 3], controllers: [4] }).startAll();
+  const replicas = [2, 3].map((follower) => [1, follower]);
+  await cluster.createTopic('t', replicas, { 'min.insync.replicas': '2' });
+  const client = await cluster.connect(1);
+  assert.equal(await cluster.wait(send(client, [0, 0])), 0);
   cluster.node(2).freeze();
-  const first = send(1, 1_000);
-  const successors = Promise.all([2, 3, 4, 5].map((sequence) => send(sequence)));
+  const first = send(client, [1], 1_000);
+  const timeoutsMs = [secondTimeoutMs, 30_000, 30_000, 30_000];
+  const successors = Promise.all(timeoutsMs.map((timeoutMs, i) => send(client, [2 + i], timeoutMs)));
   assert.equal(await cluster.wait(first), 'REQUEST_TIMED_OUT');
+  return { cluster, client, successors };
+}
+
+test('a retry is not rejected for a small ISR while its successors can still succeed', async () => {
+  const { cluster, client, successors } = await stall();
   await cluster.waitUntil('the ISR shrinks', () => cluster.partition('t').isr.length === 1);
   await cluster.runFor(1_000);
-  const retry = send(1);
+  const retry = send(client, [1]);
   await cluster.runFor(1_000);
   cluster.node(2).thaw();
-  assert.deepEqual(await cluster.wait(successors), ['offset 2', 'offset 3', 'offset 4', 'offset 5']);
-  // The Java producer sends these before it reads the response to the retry.
-  const results = await cluster.wait(Promise.all([retry, ...[6, 7, 8, 9].map((sequence) => send(sequence))]));
-  assert.equal(await cluster.wait(send(1)), 'offset 1');
-  assert.deepEqual(results, Array<string>(5).fill('NOT_ENOUGH_REPLICAS'));
-  assert.equal(await cluster.wait(send(6)), 'offset 6');
+  assert.deepEqual(await cluster.wait(successors), [2, 3, 4, 5]);
+  assert.deepEqual(await cluster.wait(sendEach(client, [6, 7, 8, 9])), [6, 7, 8, 9]);
+  assert.equal(await retry, 1);
+  await cluster.stop();
+});
+
+test('a retry whose response waits for another partition stays a duplicate', async () => {
+  const { cluster, client, successors } = await stall();
+  cluster.node(3).freeze();
+  const retry = send(client, [1, 1]);
+  await cluster.runFor(200);
+  cluster.node(2).thaw();
+  await cluster.wait(successors);
+  void sendEach(client, [6, 7, 8, 9]);
+  await cluster.runFor(2_000);
+  client.close();
+  assert.equal(await cluster.wait(retry), 'disconnected');
+  assert.deepEqual(await cluster.wait(sendEach(await cluster.connect(1), [1, 6])), [1, 6]);
+  cluster.node(3).thaw();
+  await cluster.stop();
+});
+
+test('a waiting retry releases its memory when the client disconnects', async () => {
+  const { cluster, client } = await stall(2_000);
+  const usedBytes = async (): Promise<string | undefined> =>
+    /^odradek_memory_used_bytes\{component="requests"\} (\d+)$/m.exec(await cluster.metrics(1))?.[1];
+  void send(client, [1]);
+  await cluster.runFor(200);
+  assert.ok(Number(await usedBytes()) > 0);
+  client.close();
+  // The broker notices when it sends the next response.
+  await cluster.runFor(2_000);
+  assert.equal(await usedBytes(), '0');
+  assert.deepEqual(cluster.errors, []);
+  cluster.node(2).thaw();
   await cluster.stop();
 });

@@ -1,37 +1,23 @@
-import { ErrorCode } from '../../base/errors.ts';
-import type { BatchView } from '../../records/batch.ts';
-
 /**
- * Maximum batches rejected for one failure. This leaves a margin over the five batches that an idempotent
- * client keeps in flight.
+ * Maximum out-of-order batches attributed to one failed write. This leaves a margin over the five batches
+ * that an idempotent client keeps in flight.
  */
 const MAX_SUCCESSORS = 8;
 const MAX_PRODUCERS = 10_000;
 
-interface Failure {
-  readonly epoch: number;
-  /** Whether the batch is already in the log. */
-  readonly isRetry: boolean;
-  successors: number;
-}
-
 /**
- * Tracks producers that must resend a batch. The batches pipelined after it get a retriable error too:
- *
- * - After a failed write, they arrive out of order. On OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka bumps its
- *   epoch and resends unacknowledged batches, which duplicates those already written.
- * - After a rejected retry, they are in order. But the rejection queues behind earlier responses, and the
- *   Java producer sends a new batch for each of those. They would evict the retried batch from the
- *   producer's state, and all further retries would be out of order.
+ * Tracks producers whose last batch could not be written. Batches pipelined after it arrive out of order, and
+ * must get the same retriable error: on OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka bumps its epoch and resends
+ * unacknowledged batches, which duplicates those already written.
  */
 export class FailedWrites {
-  readonly #byProducer = new Map<number, Failure>();
+  readonly #byProducer = new Map<number, { readonly epoch: number; successors: number }>();
 
-  /** Called when a batch fails with KAFKA_STORAGE_ERROR, or a retry with NOT_ENOUGH_REPLICAS. */
-  add(producerId: number, epoch: number, isRetry = false): void {
-    // Bound the memory by forgetting all producers. They then get the regular results.
+  /** Called when a batch of the producer fails with KAFKA_STORAGE_ERROR. */
+  add(producerId: number, epoch: number): void {
+    // Bound the memory by forgetting all producers. They then get the regular out-of-order error.
     if (this.#byProducer.size >= MAX_PRODUCERS) this.#byProducer.clear();
-    this.#byProducer.set(producerId, { epoch, isRetry, successors: 0 });
+    this.#byProducer.set(producerId, { epoch, successors: 0 });
   }
 
   /** Called when a batch of the producer passes validation and is reserved. */
@@ -39,22 +25,12 @@ export class FailedWrites {
     this.#byProducer.delete(producerId);
   }
 
-  onDuplicate(producerId: number): void {
-    if (this.#byProducer.get(producerId)?.isRetry === true) this.delete(producerId);
-  }
-
   /**
-   * Counts a batch that is not a duplicate, and returns its error if it follows a failure. The count is
-   * limited so that a producer that gave up on the failed batch eventually gets the regular result.
-   * @param errorCode the regular result
+   * Counts an out-of-order batch and returns whether a failed write explains it. The count is limited so that
+   * a producer that gave up on the failed batch eventually learns that it needs a new epoch.
    */
-  errorFor({ producerId, producerEpoch }: BatchView, errorCode: ErrorCode): ErrorCode | null {
+  explainsOutOfOrder(producerId: number, epoch: number): boolean {
     const failure = this.#byProducer.get(producerId);
-    if (failure?.epoch !== producerEpoch) return null;
-    const isSuccessor =
-      errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ||
-      (failure.isRetry && errorCode === ErrorCode.NONE);
-    if (!isSuccessor || ++failure.successors > MAX_SUCCESSORS) return null;
-    return failure.isRetry ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.KAFKA_STORAGE_ERROR;
+    return failure?.epoch === epoch && ++failure.successors <= MAX_SUCCESSORS;
   }
 }

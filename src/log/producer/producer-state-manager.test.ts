@@ -143,16 +143,6 @@ test("after a new producer's write fails, its later batches are rejected until t
   assert.equal(checkResult(state, batch(2, 2)), 'accepted');
 });
 
-test('a rejected retry holds back new batches for a limited time, unless it is of the last batch', () => {
-  const state = stateWith(batch(0), batch(1, 1, { baseOffset: 1 }));
-  for (const sequence of [1, 2]) state.onUnderMinIsr(batch(sequence));
-  assert.equal(checkResult(state, batch(2)), 'accepted');
-  state.onUnderMinIsr(batch(0));
-  assert.equal(checkResult(state, batch(0, 1, { producerEpoch: 1 })), 'accepted');
-  const results = Array.from({ length: 9 }, () => checkResult(state, batch(2)));
-  assert.deepEqual(results, [...Array<string>(8).fill('NOT_ENOUGH_REPLICAS'), 'accepted']);
-});
-
 test('a reserved batch of a newer epoch fences the older one', () => {
   const state = stateWith(batch(0));
   state.reserve(batch(0, 1, { producerEpoch: 1, baseOffset: 1 }), null, 'newer');

@@ -154,18 +154,24 @@ export class ProducerStateManager<Ticket> {
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
     const result = this.#validate(batch, checkSequence, guard);
-    const failures = this.#failedWrites;
-    if (failures === null) return result;
-    if (result.kind === 'duplicate' || result.kind === 'pending') {
-      failures.onDuplicate(batch.producerId);
+    // A gap caused by a failed write gets a retriable error instead; see `FailedWrites`.
+    const isOutOfOrder =
+      result.kind === 'rejected' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (
+      !isOutOfOrder ||
+      this.#failedWrites?.explainsOutOfOrder(batch.producerId, batch.producerEpoch) !== true
+    )
       return result;
-    }
-    const errorCode = failures.errorFor(
-      batch,
-      result.kind === 'rejected' ? result.errorCode : ErrorCode.NONE,
+    return rejected(
+      ErrorCode.KAFKA_STORAGE_ERROR,
+      `An earlier batch of producer ${batch.producerId} could not be written`,
     );
-    if (errorCode === null) return result;
-    return rejected(errorCode, `An earlier batch of producer ${batch.producerId} failed and must be resent`);
+  }
+
+  /** Whether the batch starts at a sequence that its producer has already used. */
+  isRetry(batch: BatchView): boolean {
+    const { epoch, lastSequence } = this.#effectiveState(batch.producerId);
+    return epoch === batch.producerEpoch && !isLaterSequence(batch.baseSequence, lastSequence);
   }
 
   #validate(
@@ -333,14 +339,6 @@ export class ProducerStateManager<Ticket> {
   onAppendFailed(batch: BatchView): void {
     this.onAppendRejected(batch);
     (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
-  }
-
-  /** Called for a client batch that was rejected with NOT_ENOUGH_REPLICAS before validation. */
-  onUnderMinIsr(batch: BatchView): void {
-    // The producer's last batch survives the four that can be pipelined after its retry.
-    const isLast = this.#effectiveState(batch.producerId).lastSequence === batch.lastSequence;
-    if (!isLast && this.#findDuplicate(batch) !== null)
-      (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch, true);
   }
 
   /**

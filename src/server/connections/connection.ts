@@ -117,7 +117,17 @@ export class Connection implements ConnectionInfo {
     return this.#hasSerialRequest || this.#tail?.blocksLaterRequests === true;
   }
 
+  /** Resumes the oldest request if it has been waiting for the earlier ones. */
+  resumeOldest(): void {
+    const oldest = this.#head;
+    if (oldest === null || oldest.onOldest === null) return;
+    const { onOldest } = oldest;
+    oldest.onOldest = null;
+    oldest.guard(onOldest);
+  }
+
   pushRequest(context: RequestContext): void {
+    context.isOldest = this.#tail === null;
     if (this.#tail === null) this.#head = context;
     else this.#tail.next = context;
     this.#tail = context;
@@ -134,6 +144,7 @@ export class Connection implements ConnectionInfo {
     if (context === null || context.outcome === 'pending') return null;
     this.#head = context.next;
     if (this.#head === null) this.#tail = null;
+    else this.#head.isOldest = true;
     context.next = null;
     this.#pendingCount--;
     if (!context.overlaps) this.#hasSerialRequest = false;

@@ -8,6 +8,10 @@
  *
  * The first batch of a transaction in a partition waits for verification by the coordinator, which also
  * blocks later requests on the connection.
+ *
+ * A retry of a batch that is already in the log overlaps no other request. The Java producer sends a new
+ * batch for every response, so otherwise more than four could follow a retry that then fails. The log would
+ * no longer recognize the batch as a duplicate, and would reject all further retries as out of order.
  */
 import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
@@ -133,6 +137,7 @@ class ProduceCall extends Timer {
   #pendingAcks = 0;
   #failed = false;
   #appendsComplete = false;
+  #hasRetry = false;
   #verification: VerificationResult | null = null;
   /** Whether `start` has been called. */
   hasStarted = false;
@@ -168,15 +173,21 @@ class ProduceCall extends Timer {
     }
     context.blocksLaterRequests = true;
     runner.run(this.#submitRemaining(submission), (error) => {
-      context.unblockLaterRequests();
+      if (!this.#hasRetry) context.unblockLaterRequests();
       if (error === null) context.guard(() => this.onAppendComplete());
       else context.fail(error);
     });
   }
 
   *#submitRemaining(submission: Submission): Steps<void> {
-    do yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
-    while (!this.#submitStep(submission));
+    const { context } = this;
+    do {
+      if (this.#hasRetry && !context.isOldest) {
+        if (!context.cancelled) yield this.#waitForEarlierRequests();
+        if (context.cancelled) return;
+      }
+      yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
+    } while (!this.#submitStep(submission));
   }
 
   /** Submits the next batches, within the limits of a step. Returns true once all are submitted. */
@@ -188,11 +199,13 @@ class ProduceCall extends Timer {
       while (results.length < topicData.partitionData.length) {
         if (count++ === PARTITIONS_PER_STEP || this.#pendingAppends > MAX_IN_FLIGHT_APPENDS) return false;
         const { index, records } = topicData.partitionData[results.length] as PartitionData;
+        const partition = errorCode === ErrorCode.NONE ? this.services.partitions.find(name, index) : null;
+        if (this.#isFirstRetry(partition, records)) return false;
         const result: Result = { index, errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 };
         results.push(result);
         this.services.traffic?.recordTopic(this.context, name, records?.length ?? 0, 0);
         if (errorCode !== ErrorCode.NONE) this.#failed = true;
-        else this.#startPartition(name, result, records);
+        else this.#startPartition(name, partition, result, records);
       }
       submission.topic = null;
     }
@@ -234,6 +247,23 @@ class ProduceCall extends Timer {
     return { name, errorCode: this.isRejected ? this.#requestError : errorCode, results };
   }
 
+  #isFirstRetry(partition: Partition | null, records: Buffer | null): boolean {
+    if (this.#hasRetry || records === null) return false;
+    this.#hasRetry = partition?.log?.isRetry(records) === true;
+    return this.#hasRetry;
+  }
+
+  #waitForEarlierRequests(): Wait {
+    const { context } = this;
+    return (resume) => {
+      const finish = (): void => {
+        context.onOldest = context.onCancelled = null;
+        resume();
+      };
+      context.onOldest = context.onCancelled = finish;
+    };
+  }
+
   #waitForAppend(): Wait {
     return (resume) => {
       this.#resumeSteps = resume;
@@ -272,8 +302,7 @@ class ProduceCall extends Timer {
     );
   }
 
-  #startPartition(topic: string, result: Result, records: Buffer | null): void {
-    const partition = this.services.partitions.find(topic, result.index);
+  #startPartition(topic: string, partition: Partition | null, result: Result, records: Buffer | null): void {
     if (partition === null) {
       this.#reject(topic, result, this.services.partitions.missingPartitionError(topic, result.index));
       return;
