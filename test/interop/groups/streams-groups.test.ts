@@ -113,7 +113,11 @@ test('a streams group handles every request in every state as on Apache Kafka, e
   const unexplained: string[] = [];
   let identicalCount = 0;
   for (const [name, entry] of expected) {
-    let [kafka, odradek] = [entry, actual.get(name) ?? ''];
+    // Kafka's response races with the creation that it starts, whose error is usually in the next response.
+    const settled = name.endsWith('missing changelog')
+      ? entry.replace(/; Creation failed: [^"]*/, '')
+      : entry;
+    let [kafka, odradek] = [settled, actual.get(name) ?? ''];
     if (kafka === odradek) identicalCount++;
     for (const deviation of DEVIATIONS.filter(({ cases }) => cases.test(name))) {
       const { mask } = deviation;
