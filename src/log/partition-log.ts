@@ -15,6 +15,7 @@ import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
 import { ReadableLog } from './read/readable-log.ts';
+import type { ProducerBatch } from './producer/producer-entry.ts';
 import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
 import { UnverifiedGaps } from './recovery/unverified-gaps.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
@@ -119,11 +120,12 @@ export class PartitionLog extends ReadableLog {
     this.#core.producers.onAppendRejected(new BatchView().moveTo(records, 0));
   }
 
-  /** Whether an idempotent producer has sent these unvalidated records before. */
-  isRetry(records: Buffer): boolean {
-    if (records.length < BATCH_HEADER_BYTES) return false;
+  /** Returns the published batch that the header of these unvalidated records duplicates, or null. */
+  findOriginal(records: Buffer): ProducerBatch | null {
+    if (records.length < BATCH_HEADER_BYTES) return null;
     const batch = new BatchView().moveTo(records, 0);
-    return batch.hasProducerId && this.#core.producers.isRetry(batch);
+    const entry = batch.hasProducerId ? this.#core.producers.get(batch.producerId) : null;
+    return entry?.find(batch.producerEpoch, batch.baseSequence, batch.lastSequence) ?? null;
   }
 
   /**

@@ -3,7 +3,7 @@
  * the network may deliver (credits).
  *
  * As in Kafka, a connection processes one request at a time, except that Produce requests may overlap in
- * their waiting phase. Invariants for each connection:
+ * their waiting phase, unless one sets `blocksLaterRequests`. Invariants for each connection:
  * - Requests start in arrival order, and responses are sent in that order (`Connection` holds the queue).
  * - A frame stays in `queuedFrames` while a non-overlapping request is pending, or while any request is
  *   pending and the frame does not overlap.

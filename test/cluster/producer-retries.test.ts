@@ -25,7 +25,7 @@ function sendEach(client: TestClient, sequences: number[]): Promise<(number | st
 }
 
 /** Broker 2 is frozen. Sequence 1 has timed out, and its four successors wait for replication. */
-async function stall(secondTimeoutMs = 30_000) {
+async function stall() {
   const cluster = await new VirtualBrokers({ brokers: [1, 2, 3], controllers: [4] }).startAll();
   const replicas = [2, 3].map((follower) => [1, follower]);
   await cluster.createTopic('t', replicas, { 'min.insync.replicas': '2' });
@@ -33,8 +33,7 @@ async function stall(secondTimeoutMs = 30_000) {
   assert.equal(await cluster.wait(send(client, [0, 0])), 0);
   cluster.node(2).freeze();
   const first = send(client, [1], 1_000);
-  const timeoutsMs = [secondTimeoutMs, 30_000, 30_000, 30_000];
-  const successors = Promise.all(timeoutsMs.map((timeoutMs, i) => send(client, [2 + i], timeoutMs)));
+  const successors = sendEach(client, [2, 3, 4, 5]);
   assert.equal(await cluster.wait(first), 'REQUEST_TIMED_OUT');
   return { cluster, client, successors };
 }
@@ -68,18 +67,16 @@ test('a retry whose response waits for another partition stays a duplicate', asy
   await cluster.stop();
 });
 
-test('a waiting retry releases its memory when the client disconnects', async () => {
-  const { cluster, client } = await stall(2_000);
-  const usedBytes = async (): Promise<string | undefined> =>
-    /^odradek_memory_used_bytes\{component="requests"\} (\d+)$/m.exec(await cluster.metrics(1))?.[1];
-  void send(client, [1]);
+test('a retry stays rejected if its batch is not committed, and holds no memory while it waits', async () => {
+  const { cluster, client, successors } = await stall();
+  await cluster.waitUntil('the ISR shrinks', () => cluster.partition('t').isr.length === 1);
+  await cluster.runFor(1_000);
+  const retry = send(client, [1]);
   await cluster.runFor(200);
-  assert.ok(Number(await usedBytes()) > 0);
-  client.close();
-  // The broker notices when it sends the next response.
-  await cluster.runFor(2_000);
-  assert.equal(await usedBytes(), '0');
-  assert.deepEqual(cluster.errors, []);
+  assert.match(await cluster.metrics(1), /^odradek_memory_used_bytes\{component="requests"\} 0$/m);
+  assert.deepEqual(await cluster.wait(successors), Array<string>(4).fill('REQUEST_TIMED_OUT'));
+  assert.equal(await cluster.wait(retry), 'NOT_ENOUGH_REPLICAS');
+  assert.equal(await cluster.wait(send(client, [6])), 'NOT_ENOUGH_REPLICAS');
   cluster.node(2).thaw();
   await cluster.stop();
 });

@@ -168,12 +168,6 @@ export class ProducerStateManager<Ticket> {
     );
   }
 
-  /** Whether the batch starts at a sequence that its producer has already used. */
-  isRetry(batch: BatchView): boolean {
-    const { epoch, lastSequence } = this.#effectiveState(batch.producerId);
-    return epoch === batch.producerEpoch && !isLaterSequence(batch.baseSequence, lastSequence);
-  }
-
   #validate(
     batch: BatchView,
     checkSequence: boolean,

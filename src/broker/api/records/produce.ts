@@ -7,11 +7,7 @@
  * request frame is released as soon as the appends complete.
  *
  * The first batch of a transaction in a partition waits for verification by the coordinator, which also
- * blocks later requests on the connection.
- *
- * A retry of a batch that is already in the log overlaps no other request. The Java producer sends a new
- * batch for every response, so otherwise more than four could follow a retry that then fails. The log would
- * no longer recognize the batch as a duplicate, and would reject all further retries as out of order.
+ * blocks later requests on the connection. So does a `ProduceRetry`.
  */
 import { appendItem } from '../../../base/append-item.ts';
 import { assert } from '../../../base/assert.ts';
@@ -32,6 +28,7 @@ import { isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
 import { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
+import { ProduceRetry } from './produce-retry.ts';
 import {
   hasMultipleProducers,
   isTransactional,
@@ -128,6 +125,7 @@ class ProduceCall extends Timer {
   readonly #timeoutMs: number;
   #responses: Response['responses'][number][] = [];
   #ackWaiters: PartitionAppend[] = [];
+  #retries: ProduceRetry[] | null = null;
   readonly #hints: LeaderHints | null;
   readonly #requestError: ErrorCode;
   /** Starts at 1 so that the request cannot complete while `start` is still submitting batches. */
@@ -137,7 +135,6 @@ class ProduceCall extends Timer {
   #pendingAcks = 0;
   #failed = false;
   #appendsComplete = false;
-  #hasRetry = false;
   #verification: VerificationResult | null = null;
   /** Whether `start` has been called. */
   hasStarted = false;
@@ -173,21 +170,15 @@ class ProduceCall extends Timer {
     }
     context.blocksLaterRequests = true;
     runner.run(this.#submitRemaining(submission), (error) => {
-      if (!this.#hasRetry) context.unblockLaterRequests();
+      if (this.#retries === null) context.unblockLaterRequests();
       if (error === null) context.guard(() => this.onAppendComplete());
       else context.fail(error);
     });
   }
 
   *#submitRemaining(submission: Submission): Steps<void> {
-    const { context } = this;
-    do {
-      if (this.#hasRetry && !context.isOldest) {
-        if (!context.cancelled) yield this.#waitForEarlierRequests();
-        if (context.cancelled) return;
-      }
-      yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
-    } while (!this.#submitStep(submission));
+    do yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
+    while (!this.#submitStep(submission));
   }
 
   /** Submits the next batches, within the limits of a step. Returns true once all are submitted. */
@@ -199,13 +190,11 @@ class ProduceCall extends Timer {
       while (results.length < topicData.partitionData.length) {
         if (count++ === PARTITIONS_PER_STEP || this.#pendingAppends > MAX_IN_FLIGHT_APPENDS) return false;
         const { index, records } = topicData.partitionData[results.length] as PartitionData;
-        const partition = errorCode === ErrorCode.NONE ? this.services.partitions.find(name, index) : null;
-        if (this.#isFirstRetry(partition, records)) return false;
         const result: Result = { index, errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 };
         results.push(result);
         this.services.traffic?.recordTopic(this.context, name, records?.length ?? 0, 0);
         if (errorCode !== ErrorCode.NONE) this.#failed = true;
-        else this.#startPartition(name, partition, result, records);
+        else this.#startPartition(name, result, records);
       }
       submission.topic = null;
     }
@@ -247,23 +236,6 @@ class ProduceCall extends Timer {
     return { name, errorCode: this.isRejected ? this.#requestError : errorCode, results };
   }
 
-  #isFirstRetry(partition: Partition | null, records: Buffer | null): boolean {
-    if (this.#hasRetry || records === null) return false;
-    this.#hasRetry = partition?.log?.isRetry(records) === true;
-    return this.#hasRetry;
-  }
-
-  #waitForEarlierRequests(): Wait {
-    const { context } = this;
-    return (resume) => {
-      const finish = (): void => {
-        context.onOldest = context.onCancelled = null;
-        resume();
-      };
-      context.onOldest = context.onCancelled = finish;
-    };
-  }
-
   #waitForAppend(): Wait {
     return (resume) => {
       this.#resumeSteps = resume;
@@ -302,7 +274,8 @@ class ProduceCall extends Timer {
     );
   }
 
-  #startPartition(topic: string, partition: Partition | null, result: Result, records: Buffer | null): void {
+  #startPartition(topic: string, result: Result, records: Buffer | null): void {
+    const partition = this.services.partitions.find(topic, result.index);
     if (partition === null) {
       this.#reject(topic, result, this.services.partitions.missingPartitionError(topic, result.index));
       return;
@@ -317,6 +290,11 @@ class ProduceCall extends Timer {
       partition.topicTraffic.recordProduceError(READ_ONLY_ERROR);
       this.#reject(topic, result, READ_ONLY_ERROR);
       return;
+    }
+    const original = partition.log?.findOriginal(records) ?? null;
+    if (original !== null) {
+      (this.#retries ??= []).push(new ProduceRetry(partition, original, result));
+      this.context.blocksLaterRequests = true;
     }
     const verification = this.#verification !== null && isTransactional(records) ? this.#verification : null;
     const rejection = verification?.errorFor(partition) ?? ErrorCode.NONE;
@@ -445,6 +423,14 @@ class ProduceCall extends Timer {
   #respond(): void {
     const { context, services } = this;
     if (context.cancelled) {
+      context.releaseFrame();
+      return;
+    }
+    if (!context.isOldest && this.#retries?.some(({ isRejected }) => isRejected) === true) {
+      context.onOldest = () => {
+        for (const retry of this.#retries ?? []) retry.reconsider();
+        this.#respond();
+      };
       context.releaseFrame();
       return;
     }
