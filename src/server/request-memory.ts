@@ -65,7 +65,9 @@ export class RequestMemory {
 
   /** Whether more large frames may be received. If not, the connection is starved until `onAvailable`. */
   admitLargeFrames(connection: Connection): boolean {
-    if (this.#queuedBytes <= this.#options.maxRetainedBytes) return this.admitLargeRequest(connection);
+    // Frames may be queued behind requests that wait for this follower.
+    if (connection.isReplica || this.#queuedBytes <= this.#options.maxRetainedBytes)
+      return this.admitLargeRequest(connection);
     this.#starved.add(connection);
     return false;
   }
@@ -120,7 +122,8 @@ export class RequestMemory {
     if (this.#starved.size === 0 || this.#isCongested()) return;
     // The scheduler runs the last one first, and that should be the one that has waited longest.
     for (const connection of [...this.#starved].reverse()) {
-      if (connection.queuedFrames === null && this.#queuedBytes > this.#options.maxRetainedBytes) continue;
+      const isQueueFull = !connection.isReplica && this.#queuedBytes > this.#options.maxRetainedBytes;
+      if (connection.queuedFrames === null && isQueueFull) continue;
       this.#starved.delete(connection);
       this.#options.onAvailable(connection);
     }
