@@ -20,7 +20,7 @@ import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
 import { UnverifiedGaps } from './recovery/unverified-gaps.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
 import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
-import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
+import { BatchView } from '../records/batch.ts';
 import type { Segment } from './segment/segment.ts';
 import { type CheckpointReset, TopicIdBarrier } from './append/topic-id-barrier.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
@@ -120,10 +120,8 @@ export class PartitionLog extends ReadableLog {
     this.#core.producers.onAppendRejected(new BatchView().moveTo(records, 0));
   }
 
-  /** Returns the published batch that the header of these unvalidated records duplicates, or null. */
-  findOriginal(records: Buffer): ProducerBatch | null {
-    if (records.length < BATCH_HEADER_BYTES) return null;
-    const batch = new BatchView().moveTo(records, 0);
+  /** Returns the published batch that `batch` duplicates, or null. Reads only the header. */
+  findOriginal(batch: BatchView): ProducerBatch | null {
     const entry = batch.hasProducerId ? this.#core.producers.get(batch.producerId) : null;
     return entry?.find(batch.producerEpoch, batch.baseSequence, batch.lastSequence) ?? null;
   }

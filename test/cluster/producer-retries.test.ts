@@ -38,18 +38,22 @@ async function stall() {
   return { cluster, client, successors };
 }
 
-test('a retry is not rejected for a small ISR while its successors can still succeed', async () => {
-  const { cluster, client, successors } = await stall();
-  await cluster.waitUntil('the ISR shrinks', () => cluster.partition('t').isr.length === 1);
-  await cluster.runFor(1_000);
-  const retry = send(client, [1]);
-  await cluster.runFor(1_000);
-  cluster.node(2).thaw();
-  assert.deepEqual(await cluster.wait(successors), [2, 3, 4, 5]);
-  assert.deepEqual(await cluster.wait(sendEach(client, [6, 7, 8, 9])), [6, 7, 8, 9]);
-  assert.equal(await retry, 1);
-  await cluster.stop();
-});
+for (const sequences of [[1], [1, 1]])
+  test(`a retry to ${sequences.length} partitions is not rejected after its successors succeed`, async () => {
+    const { cluster, client, successors } = await stall();
+    await cluster.waitUntil('the ISR shrinks', () => cluster.partition('t').isr.length === 1);
+    await cluster.runFor(1_000);
+    cluster.node(3).freeze();
+    const retry = send(client, sequences);
+    await cluster.runFor(1_000);
+    cluster.node(2).thaw();
+    assert.deepEqual(await cluster.wait(successors), [2, 3, 4, 5]);
+    const next = sendEach(client, [6, 7, 8, 9]);
+    await cluster.runFor(200);
+    cluster.node(3).thaw();
+    assert.deepEqual(await cluster.wait(Promise.all([retry, next])), [1, [6, 7, 8, 9]]);
+    await cluster.stop();
+  });
 
 test('a retry whose response waits for another partition stays a duplicate', async () => {
   const { cluster, client, successors } = await stall();

@@ -3,10 +3,10 @@
  * the Java producer sends a new batch for every response. If a retry fails after a successor has succeeded,
  * more than four can therefore follow it, and all further retries are out of order. Kafka avoids this by
  * processing one request at a time. Here, a request with a retry blocks later ones until its response is
- * sent, and a rejection is reconsidered once the earlier ones have theirs.
+ * sent, and a rejection is reconsidered just before that.
  */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { ProducerBatch } from '../../../log/producer/producer-entry.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
 import type { Partition } from '../../../replication/partition.ts';
 
 interface Result {
@@ -18,14 +18,22 @@ interface Result {
 
 export class ProduceRetry {
   readonly #partition: Partition;
-  readonly #leaderEpoch: number;
-  readonly #original: ProducerBatch;
+  /** A copy, because the request frame is released before the response is sent. */
+  readonly #header: Buffer;
   readonly #result: Result;
 
-  constructor(partition: Partition, original: ProducerBatch, result: Result) {
+  /** Returns null unless the unvalidated `records` are a single batch that the log already has. */
+  static of(partition: Partition, records: Buffer, result: Result): ProduceRetry | null {
+    if (records.length < BATCH_HEADER_BYTES) return null;
+    const batch = new BatchView().moveTo(records, 0);
+    if (batch.sizeBytes !== records.length || (partition.log?.findOriginal(batch) ?? null) === null)
+      return null;
+    return new ProduceRetry(partition, Buffer.from(records.subarray(0, BATCH_HEADER_BYTES)), result);
+  }
+
+  private constructor(partition: Partition, header: Buffer, result: Result) {
     this.#partition = partition;
-    this.#leaderEpoch = partition.leaderEpoch;
-    this.#original = original;
+    this.#header = header;
     this.#result = result;
   }
 
@@ -37,12 +45,13 @@ export class ProduceRetry {
     );
   }
 
-  /** Turns a rejection into a success if the original is committed. */
+  /** Turns a rejection into a success if the original is committed, even if the ISR is still too small. */
   reconsider(): void {
-    const { log, isLeader, leaderEpoch } = this.#partition;
-    const { lastOffset, offsetDelta, timestampMs } = this.#original;
-    if (!this.isRejected || log === null || !isLeader || leaderEpoch !== this.#leaderEpoch) return;
-    if (log.highWatermark <= lastOffset) return;
+    const { log, isLeader } = this.#partition;
+    if (!this.isRejected || log === null || !isLeader) return;
+    const original = log.findOriginal(new BatchView().moveTo(this.#header, 0));
+    if (original === null || log.highWatermark <= original.lastOffset) return;
+    const { lastOffset, offsetDelta, timestampMs } = original;
     this.#result.errorCode = ErrorCode.NONE;
     this.#result.baseOffset = lastOffset - offsetDelta;
     this.#result.logAppendTimeMs = Number.isSafeInteger(timestampMs) ? timestampMs : -1;

@@ -291,9 +291,9 @@ class ProduceCall extends Timer {
       this.#reject(topic, result, READ_ONLY_ERROR);
       return;
     }
-    const original = partition.log?.findOriginal(records) ?? null;
-    if (original !== null) {
-      (this.#retries ??= []).push(new ProduceRetry(partition, original, result));
+    const retry = ProduceRetry.of(partition, records, result);
+    if (retry !== null) {
+      this.#retries = appendItem(this.#retries, retry);
       this.context.blocksLaterRequests = true;
     }
     const verification = this.#verification !== null && isTransactional(records) ? this.#verification : null;
@@ -426,13 +426,16 @@ class ProduceCall extends Timer {
       context.releaseFrame();
       return;
     }
-    if (!context.isOldest && this.#retries?.some(({ isRejected }) => isRejected) === true) {
-      context.onOldest = () => {
-        for (const retry of this.#retries ?? []) retry.reconsider();
-        this.#respond();
-      };
-      context.releaseFrame();
-      return;
+    if (this.#retries?.some(({ isRejected }) => isRejected) === true) {
+      if (!context.isOldest) {
+        context.onOldest = () => this.#respond();
+        context.releaseFrame();
+        return;
+      }
+      for (const retry of this.#retries) retry.reconsider();
+      this.#failed = this.#responses.some(({ partitionResponses }) =>
+        partitionResponses.some(({ errorCode }) => errorCode !== ErrorCode.NONE),
+      );
     }
     if (this.#failed) services.counters.api(context.apiKey).errors++;
     context.throttleMs = services.quotas.produceThrottleMs(context);
