@@ -35,7 +35,9 @@ export async function produceNumbers(
   await producer.connect();
   const messages = [];
   for (let i = from; i < to; i++) messages.push({ partition: i % PARTITIONS, value: String(i) });
-  await producer.send({ topic, messages });
+  // When one partition of a request fails, kafkajs resends all of them, which duplicates records.
+  for (const batch of Map.groupBy(messages, ({ partition }) => partition).values())
+    await producer.send({ topic, messages: batch });
   await producer.disconnect();
 }
 
