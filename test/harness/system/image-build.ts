@@ -67,6 +67,9 @@ export async function buildImage(dockerfile: string, context: string, workDirect
   for (const { keyword, operands } of parseInstructions(readFileSync(dockerfile, 'utf8'))) {
     if (keyword === 'FROM') {
       stage = newStage(join(workDirectory, `stage-${stages.length}`), operands);
+      // A whiteout hides the host's npm cache: other tests write to it, and a lower layer must not change.
+      mkdirSync(join(stage.upper, 'root'), { mode: 0o700 });
+      await run('mknod', [join(stage.upper, 'root/.npm'), 'c', '0', '0'], { timeoutMs: BUILD_TIMEOUT_MS });
       await runInNamespace(
         `${mountScript(stage)} id -u node >/dev/null 2>&1 || chroot . useradd --create-home node`,
       );
