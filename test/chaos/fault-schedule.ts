@@ -7,6 +7,7 @@ import { allowedOutageMs, availabilityViolations } from './checks/availability.t
 import { fencedSince } from './checks/fenced-brokers.ts';
 import type { NodeLogs } from './checks/node-logs.ts';
 import type { WriteProbes } from './checks/write-probes.ts';
+import { ElectionOperator } from './election-operator.ts';
 import type { Fault } from './faults/fault.ts';
 import type { History } from './history.ts';
 import { outageBoundMs, type Timeouts } from './timeouts.ts';
@@ -47,6 +48,7 @@ export class FaultSchedule {
   readonly #context: ScheduleContext;
   readonly #faults: readonly Fault[];
   readonly #random: Random;
+  readonly #operator: ElectionOperator;
   readonly #startedMs = performance.now();
   /** The faults of this round by node ID. */
   readonly #injected = new Map<number, Fault[]>();
@@ -62,6 +64,7 @@ export class FaultSchedule {
     this.#context = context;
     this.#faults = faults;
     this.#random = random;
+    this.#operator = new ElectionOperator(context.testbed, (line) => this.#print(line));
   }
 
   /** Runs rounds until the duration has elapsed or a violation is found. All nodes are running afterwards. */
@@ -168,7 +171,9 @@ export class FaultSchedule {
       await sleep(random.below(MAX_STORM_PAUSE_MS));
     }
     await Promise.all(running.values());
-    await this.#recover();
+    // A checked round must recover without an operator.
+    const operator = setInterval(() => this.#operator.poll(), POLL_MS);
+    await this.#recover().finally(() => clearInterval(operator));
   }
 
   /**
