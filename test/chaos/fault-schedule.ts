@@ -1,13 +1,15 @@
 import type { Random } from '../../src/base/random.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
+import { ClientError } from '../../src/client/client-error.ts';
 import { describeQuorum } from '../../src/client/admin/quorum-admin.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 import type { Testbed } from './testbed.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { allowedOutageMs, availabilityViolations } from './checks/availability.ts';
 import { fencedSince } from './checks/fenced-brokers.ts';
 import type { NodeLogs } from './checks/node-logs.ts';
 import type { WriteProbes } from './checks/write-probes.ts';
-import { ElectionOperator } from './election-operator.ts';
+import { runRequestedElections } from './election-operator.ts';
 import type { Fault } from './faults/fault.ts';
 import type { History } from './history.ts';
 import { outageBoundMs, type Timeouts } from './timeouts.ts';
@@ -48,7 +50,6 @@ export class FaultSchedule {
   readonly #context: ScheduleContext;
   readonly #faults: readonly Fault[];
   readonly #random: Random;
-  readonly #operator: ElectionOperator;
   readonly #startedMs = performance.now();
   /** The faults of this round by node ID. */
   readonly #injected = new Map<number, Fault[]>();
@@ -64,7 +65,6 @@ export class FaultSchedule {
     this.#context = context;
     this.#faults = faults;
     this.#random = random;
-    this.#operator = new ElectionOperator(context.testbed, (line) => this.#print(line));
   }
 
   /** Runs rounds until the duration has elapsed or a violation is found. All nodes are running afterwards. */
@@ -171,9 +171,23 @@ export class FaultSchedule {
       await sleep(random.below(MAX_STORM_PAUSE_MS));
     }
     await Promise.all(running.values());
-    // A checked round must recover without an operator.
-    const operator = setInterval(() => this.#operator.poll(), POLL_MS);
-    await this.#recover().finally(() => clearInterval(operator));
+    // Only a storm gets an operator. Other rounds must recover without one.
+    const recovery = this.#recover().then(() => true);
+    while (!(await Promise.race([recovery, sleep(POLL_MS)]))) await this.#runRequestedElections();
+  }
+
+  async #runRequestedElections(): Promise<void> {
+    const { testbed } = this.#context;
+    const requests = testbed.cluster.nodes
+      .flatMap(({ process }) => process.lines.filter(isEvent('controller.election_ambiguous')))
+      .map((line) => JSON.parse(line));
+    try {
+      for (const partition of await testbed.withAdmin((admin) => runRequestedElections(admin, requests)))
+        this.#print(`the operator elected a leader for ${partition}`);
+    } catch (error) {
+      // Nodes may still be starting. The next call tries again.
+      if (!(error instanceof ClientError)) throw error;
+    }
   }
 
   /**

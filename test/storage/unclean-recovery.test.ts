@@ -6,6 +6,7 @@ import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
 import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
 import { BatchField } from '../../src/records/batch.ts';
+import { runRequestedElections } from '../chaos/election-operator.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -189,6 +190,26 @@ for (const [name, features] of Object.entries(FEATURES))
     await cluster.startNode(1);
     await assertSurvives(cluster, acknowledged);
   });
+
+test('the chaos operator elects a leader only for a current request, once all replicas are up', async () => {
+  const { cluster } = await startWithStaleTail(3, [3]);
+  await assertAmbiguous(cluster, 3);
+  const operate = (epochsAgo = 0) => {
+    const line = cluster.node(9).log.findLast(({ event }) => event === 'controller.election_ambiguous');
+    const request = {
+      partition: String(line?.partition),
+      leaderEpoch: Number(line?.leaderEpoch) - epochsAgo,
+    };
+    return cluster.wait(runRequestedElections(cluster.admin, [request]));
+  };
+  assert.deepEqual(await operate(1), []);
+  await cluster.stopNode(2);
+  assert.deepEqual(await operate(), []);
+  await cluster.startNode(2);
+  await assertAmbiguous(cluster, 3);
+  assert.deepEqual(await operate(), ['t-0']);
+  await assertRecovers(cluster, RECORDS + 3);
+});
 
 for (const epochMask of [1, 64]) {
   test(`an epoch's only batch with flipped bit ${epochMask} outranks an equally long stale tail`, async () => {
