@@ -9,8 +9,18 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
 import type { Partition } from '../../../replication/partition.ts';
 
+/** Rejections that depend on the state of the partition, not on the batch. */
+const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+]);
+
 interface Result {
   errorCode: number;
+  errorMessage?: unknown;
+  currentLeader?: unknown;
   baseOffset?: number;
   logAppendTimeMs?: number | undefined;
   logStartOffset?: number | undefined;
@@ -37,15 +47,11 @@ export class ProduceRetry {
     this.#result = result;
   }
 
-  /** Whether the retry failed because the ISR was too small. */
   get isRejected(): boolean {
-    const { errorCode } = this.#result;
-    return (
-      errorCode === ErrorCode.NOT_ENOUGH_REPLICAS || errorCode === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
-    );
+    return TRANSIENT_ERRORS.has(this.#result.errorCode);
   }
 
-  /** Turns a rejection into a success if the original is committed, even if the ISR is still too small. */
+  /** Turns a rejection into a success if the original is committed, even if its cause persists. */
   reconsider(): void {
     const { log, isLeader } = this.#partition;
     if (!this.isRejected || log === null || !isLeader) return;
@@ -53,6 +59,8 @@ export class ProduceRetry {
     if (original === null || log.highWatermark <= original.lastOffset) return;
     const { lastOffset, offsetDelta, timestampMs } = original;
     this.#result.errorCode = ErrorCode.NONE;
+    this.#result.errorMessage = null;
+    this.#result.currentLeader = undefined;
     this.#result.baseOffset = lastOffset - offsetDelta;
     this.#result.logAppendTimeMs = Number.isSafeInteger(timestampMs) ? timestampMs : -1;
     this.#result.logStartOffset = log.logStartOffset;
