@@ -59,6 +59,7 @@ export class FaultSchedule {
   readonly counts = new Map<string, number>();
   /** Number of rounds in which availability was verified. */
   checkedRounds = 0;
+  operatorElections = 0;
 
   /** @param faults must not be empty */
   constructor(context: ScheduleContext, faults: readonly Fault[], random: Random) {
@@ -182,8 +183,10 @@ export class FaultSchedule {
       .flatMap(({ process }) => process.lines.filter(isEvent('controller.election_ambiguous')))
       .map((line) => JSON.parse(line));
     try {
-      for (const partition of await testbed.withAdmin((admin) => runRequestedElections(admin, requests)))
+      for (const partition of await testbed.withAdmin((admin) => runRequestedElections(admin, requests))) {
         this.#print(`the operator elected a leader for ${partition}`);
+        this.operatorElections++;
+      }
     } catch (error) {
       // Nodes may still be starting. The next call tries again.
       if (!(error instanceof ClientError)) throw error;

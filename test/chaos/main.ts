@@ -122,6 +122,7 @@ async function injectFaults(
   }
   const counts = [...schedule.counts].map(([kind, count]) => `${count} × ${kind}`);
   console.log(`faults: ${counts.join(', ')}; availability checked in ${schedule.checkedRounds} rounds`);
+  console.log(`elections that needed an operator: ${schedule.operatorElections}`);
 }
 
 function injectableFaults(faults: readonly Fault[], testbed: Testbed): Fault[] {
