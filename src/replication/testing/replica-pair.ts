@@ -118,6 +118,7 @@ export class ReplicaPair {
       const done = (errorCode: ErrorCode): void => {
         outcome = errorCode;
       };
+      if (result.errorCode !== ErrorCode.NONE && follower.skipTailCheck()) continue;
       if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
         follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
@@ -126,7 +127,9 @@ export class ReplicaPair {
         const records = Buffer.alloc(result.lengthBytes);
         result.range?.read(records, 0, 0, records.length);
         result.range?.release();
-        const isCaughtUp = records.length === 0 && result.divergingEpoch === null;
+        const isEmpty = records.length === 0 && result.divergingEpoch === null;
+        const isCaughtUp = isEmpty && !follower.skipTailCheck();
+        if (isEmpty && !isCaughtUp) continue;
         follower.processResponse({ ...result, records }, 0, done);
         if (isCaughtUp) return fetches;
       }

@@ -418,6 +418,12 @@ export class LeaderFetcher {
     // The data was fetched for another offset, so request it again from the current position.
     if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
+    if (
+      errorCode !== ErrorCode.NONE &&
+      !TRANSIENT_ERRORS.has(errorCode) &&
+      fetchState.follower.skipTailCheck()
+    )
+      return this.#include(fetchState);
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
       return this.#lookups.handleOutOfRange(fetchState.follower, this.#beginWrite(fetchState, round));
     if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE)

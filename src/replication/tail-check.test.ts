@@ -1,0 +1,126 @@
+// A leader whose epochs start late accepts a diverged log, so a returning follower compares its records.
+import assert from 'node:assert/strict';
+import { mock, test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
+import { DEFAULT_CLEANER_SETTINGS } from '../log/cleaner/log-cleaner.ts';
+import { LogHarness, readAll } from '../log/testing/log-harness.ts';
+import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
+import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
+
+const FETCH_SIZES = [1, 700, 1 << 20];
+
+/** Appends a batch as a replica would. Each record is written as `key=value`. */
+function append(
+  { harness, leaderLog, followerLog }: ReplicaPair,
+  to: 'both' | 'leader' | 'follower',
+  [offset, epoch]: [number, number],
+  records: string[],
+  overrides = {},
+): void {
+  const inputs = records.map((record) => {
+    const [key = '', value = ''] = record.split('=');
+    return { key: Buffer.from(key), value: value === '' ? null : Buffer.from(value), timestampMs: 1 };
+  });
+  const batch = harness.batch(inputs, overrides);
+  assignOffsetAndEpoch(batch, 0, offset, epoch);
+  const options = { origin: 'replica', leaderEpoch: -1 } as const;
+  if (to !== 'follower') harness.produce(leaderLog, Buffer.from(batch), options);
+  if (to !== 'leader') harness.produce(followerLog, Buffer.from(batch), options);
+}
+
+const producer = (producerId: number) => ({ producerId, producerEpoch: 0, baseSequence: 0 });
+
+for (const [difference, ours, theirs, overrides] of [
+  ['another value', ['a=1', 'b=1'], ['a=1', 'b=2'], {}],
+  ['another key', ['a=1', 'b=1'], ['a=1', 'c=1'], {}],
+  ['a tombstone', ['a=1', 'b=1'], ['a=1', 'b='], {}],
+  ['a longer batch', ['a=1'], ['a=1', 'b=1'], {}],
+  ['a shorter batch', ['a=1', 'b=1'], ['a=1'], {}],
+  ['another producer', ['a=1'], ['a=1'], producer(7)],
+] as const)
+  test(`a follower truncates where a leader with a late epoch has ${difference}`, () => {
+    for (const maxBytes of FETCH_SIZES)
+      for (const isLast of [true, false]) {
+        const pair = new ReplicaPair();
+        for (let offset = 0; offset < 20; offset++) append(pair, 'both', [offset, 1], [`k=${offset}`]);
+        pair.followerLog.highWatermark = 3;
+        append(pair, 'follower', [20, 1], [...ours]);
+        // Written in epoch 2, but copied with a corrupt header.
+        append(pair, 'leader', [20, 1], [...theirs], overrides);
+        if (!isLast) append(pair, 'leader', [20 + theirs.length, 2], ['z=1']);
+        pair.catchUp(pair.becomeLeader(), maxBytes);
+        assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+        assert.equal(pair.followerLog.highWatermark, pair.leaderLog.logEndOffset);
+      }
+  });
+
+test('a follower compares large batches across segments, from a cold disk', () => {
+  for (const batchBytes of [16_000, 1 << 20]) {
+    const pair = new ReplicaPair(createHarness({ segmentBytes: 3 << 20, maxMessageBytes: 2 << 20 }));
+    for (let sizeBytes = 0; sizeBytes < 4 << 20; sizeBytes += batchBytes) pair.write('both', 1, batchBytes);
+    for (const to of ['leader', 'follower', 'both'] as const) pair.write(to, 1, batchBytes);
+    pair.followerLog.flush(assert.ifError);
+    pair.harness.clock.runFor(1000);
+    pair.harness.disk.evict();
+    pair.catchUp(pair.becomeLeader(), 1 << 20);
+    assert.ok(bytesOf(pair, 'followerLog').equals(bytesOf(pair, 'leaderLog')));
+  }
+});
+
+test('a follower keeps the records that its leader has compacted, and finds a divergence after them', () => {
+  for (const maxBytes of FETCH_SIZES)
+    for (const hasDiverged of [false, true]) {
+      const harness = new LogHarness({ config: { cleanupPolicy: ['compact'], segmentBytes: 1024 } });
+      harness.managerOptions = { cleaner: DEFAULT_CLEANER_SETTINGS };
+      const pair = new ReplicaPair(harness.open());
+      const { leaderLog, followerLog } = pair;
+      append(pair, 'both', [0, 1], ['a=1']);
+      append(pair, 'both', [1, 1], ['a=2', 'b=1']);
+      append(pair, 'both', [3, 1], ['c=']);
+      append(pair, 'both', [4, 1], ['a=3'], producer(7));
+      append(pair, 'follower', [5, 1], ['a=4', hasDiverged ? 'd=diverged' : 'd=1']);
+      append(pair, 'leader', [5, 1], ['a=4', 'd=1']);
+      const shared = readAll(followerLog).slice(0, 5);
+      append(pair, 'leader', [7, 2], ['a=5']);
+      pair.write('leader', 2, 1000);
+      const leader = pair.becomeLeader();
+      harness.clock.runFor(60_000);
+      const compacted = readAll(leaderLog);
+      assert.deepEqual(compacted.map(({ offset }) => offset).slice(0, 4), [2, 3, 6, 7]);
+      const tail = hasDiverged ? [] : readAll(followerLog, 5, 7).slice(0, 1);
+      pair.catchUp(leader, maxBytes);
+      assert.deepEqual(readAll(followerLog), [...shared, ...tail, ...compacted.slice(2)]);
+    }
+});
+
+for (const policy of ['delete', 'compact'] as const)
+  for (const side of ['leaderLog', 'followerLog'] as const)
+    test(`a corrupt byte in the ${side} truncates no tail of a follower: ${policy}`, () => {
+      if (side === 'leaderLog') expectErrors(/log.records_missing_in_segment/);
+      const { baseOffset, crc, lastOffsetDelta, batchLength, magic, producerId } = BatchField;
+      const corruptions = [crc, lastOffsetDelta + 3, batchLength + 3, magic, producerId, 66].map(
+        (field): [number, number] => [field, 5],
+      );
+      if (side === 'leaderLog')
+        for (let offset = 0; offset < 8; offset++) corruptions.push([baseOffset + 7, offset]);
+      for (const maxBytes of [1, 150, 1 << 20])
+        for (const isCommitted of [true, false])
+          for (let batch = 0; batch < 5; batch++)
+            for (const [field, value] of corruptions) {
+              const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
+              for (let offset = 0; offset < 5; offset++) append(pair, 'both', [offset, 1], [`k=${offset}`]);
+              pair.followerLog.highWatermark = 1;
+              const leader = pair.becomeLeader(isCommitted ? 1 : 2);
+              const { file, sizeBytes } = pair[side].segments[0] ?? assert.fail();
+              file.write((batch * sizeBytes) / 5 + field, Buffer.of(value));
+              pair.harness.disk.evict();
+              const truncateTo = mock.method(pair.followerLog, 'truncateTo');
+              pair.catchUp(leader, maxBytes);
+              const label = `batch ${batch}, byte ${field} = ${value}, ${maxBytes} bytes, committed: ${isCommitted}`;
+              assert.equal(truncateTo.mock.callCount(), 0, label);
+            }
+    });
+
+function bytesOf(pair: ReplicaPair, side: 'leaderLog' | 'followerLog'): Buffer {
+  return Buffer.concat(pair[side].segments.map(({ file }) => pair.harness.disk.readFile(file.path)));
+}
