@@ -223,7 +223,7 @@ test('a leader corrects a raised epoch in an imported log, and keeps the importe
   assert.deepEqual(bytesOf(pair, pair.leaderLog), original);
 });
 
-test("a repair from a leader whose epoch cache is too high keeps the follower's records", (t) => {
+test("a repair from a leader whose epoch cache is too high keeps the follower's records", () => {
   const pair = new ReplicaPair();
   for (const [i, leaderEpoch] of EPOCHS.entries()) {
     const batch = pair.harness.batchOf(BATCH_BYTES);
@@ -236,9 +236,7 @@ test("a repair from a leader whose epoch cache is too high keeps the follower's 
   const fetched = { records, highWatermark: EPOCHS.length, logStartOffset: 0, divergingEpoch: null };
   follower.processResponse(fetched, 0, (errorCode) => assert.equal(errorCode, 0));
   assert.ok(pair.harness.clock.runUntilTrue(() => !follower.isRepairing));
-  const truncateTo = t.mock.method(pair.followerLog, 'truncateTo');
-  pair.catchUp(pair.becomeLeader());
-  assert.equal(truncateTo.mock.callCount(), 0);
+  assert.equal(pair.catchUp(pair.becomeLeader()), 1);
   assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
   assert.deepEqual(
     readAll(pair.followerLog).map(({ value }) => value),

@@ -127,14 +127,18 @@ test("a follower forgets a diverging idempotent batch that ends at the leader's 
   assert.deepEqual([...followerLog.producers()], []);
 });
 
-test('a follower does not truncate matching records above its high watermark', (t) => {
+test('a follower does not truncate matching records above its high watermark', () => {
   const pair = new ReplicaPair();
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);
   assert.equal(pair.followerLog.highWatermark, 0);
-  const truncateTo = t.mock.method(pair.followerLog, 'truncateTo');
-  // One fetch for the comparison, and one at the log end.
-  assert.equal(pair.catchUp(pair.becomeLeader(), 1 << 20), 2);
-  assert.equal(truncateTo.mock.callCount(), 0);
+  let minLogEndOffset = 20;
+  pair.followerLog.setListener({
+    onAppended: () => {
+      minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset);
+    },
+  });
+  assert.equal(pair.catchUp(pair.becomeLeader()), 1);
+  assert.equal(minLogEndOffset, 20);
   assert.equal(pair.followerLog.highWatermark, 20);
 });
 

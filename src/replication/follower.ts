@@ -6,7 +6,7 @@ import { hasEpochGap } from '../log/append/epoch-gap.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
-import type { TailCheck } from '../log/repair/tail-check.ts';
+import type { FetchBatches } from '../log/repair/tail-check.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import { EpochHistory } from './epoch-history.ts';
@@ -27,7 +27,7 @@ type LeaderOffsets = Pick<FetchedRecords, 'highWatermark' | 'logStartOffset'>;
 /**
  * The follower role of a partition for one leader epoch. Appends the leader's records and truncates a
  * divergent suffix. Truncation is based on the leader's epochs (KIP-101, KIP-279, KIP-320) or its records
- * (`TailCheck`), never on the high watermark.
+ * (`checkTail`), never on the high watermark.
  *
  * Responses are processed one at a time. When the epoch ends, the current operation completes or is
  * canceled, and no new one starts.
@@ -72,8 +72,10 @@ export class Follower {
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
   #deferredOffsets: LeaderOffsets | null = null;
-  /** Null unless the replica has returned to a later leader epoch, and has yet to append in it. */
-  #tailCheck: TailCheck | null = null;
+  /** The high watermark when the epoch began. A repair may raise it before the tail is checked. */
+  readonly #committedOffset: number;
+  /** The log end offset at the last tail check. */
+  #checkedEndOffset = -1;
 
   /** @param replica notified when the range of readable offsets may have changed */
   constructor(
@@ -85,6 +87,7 @@ export class Follower {
     this.#replica = replica;
     this.#mustFlush = this.#needsFlush(log.logEndOffset > 0);
     this.#durableLogStartOffset = log.logStartOffset;
+    this.#committedOffset = log.highWatermark;
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.partition = log.partition;
@@ -93,7 +96,6 @@ export class Follower {
     this.beganInSync = leader.beganInSync;
     this.#mustRaiseEpochs = log.corruption.hasRebuiltEpochs;
     if (this.#mustRaiseEpochs) this.#epochHistory = new EpochHistory(this.leaderEpoch);
-    if (!this.beganInSync && log.latestEpoch < this.leaderEpoch) this.#tailCheck = log.corruption.checkTail();
   }
 
   /** Whether a new leader epoch has begun or the replica was removed. */
@@ -175,6 +177,41 @@ export class Follower {
     log.corruption.raiseRebuiltEpochs(copy);
   }
 
+  /**
+   * Whether `checkTail` must precede the next fetch. The end of the preceding epoch needs no check, because
+   * the leader assigned it itself.
+   */
+  get needsTailCheck(): boolean {
+    if (this.#hasMatched || this.beganInSync || this.isRepairing || this.#refetchOffset !== null)
+      return false;
+    const { latestEpoch, logEndOffset } = this.#log;
+    if (latestEpoch + 1 >= this.leaderEpoch || logEndOffset === this.#checkedEndOffset) return false;
+    return this.#tailOffset < logEndOffset;
+  }
+
+  get #tailOffset(): number {
+    return Math.max(this.#committedOffset, this.#log.localStartOffset);
+  }
+
+  /**
+   * Truncates uncommitted records that the leader's epochs accept but its records contradict. The fetches
+   * stay below the start of the leader's epoch, so they cannot admit this replica to the ISR.
+   * @param end the leader's end offset for the log's latest epoch
+   */
+  checkTail(end: EpochEnd, fetchBatches: FetchBatches, done: FollowerCallback): void {
+    const log = this.#log;
+    const finish = (offset: number | null): void => {
+      if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+      if (offset !== null)
+        return log.truncateTo(offset, this.#afterTruncation(this.#beginOperation(done)), () => this.#ended);
+      this.#checkedEndOffset = log.logEndOffset;
+      return done(ErrorCode.NONE, null);
+    };
+    const tail = { startOffset: this.#tailOffset, endOffset: this.#truncationOffset(end), fetchBatches };
+    if (tail.startOffset < tail.endOffset && !this.#ended) log.corruption.findDivergence(tail, finish);
+    else finish(null);
+  }
+
   get #commonOffset(): number {
     return Math.min(this.#maxCommonOffset, this.#log.unconfirmedOffset ?? this.#log.logEndOffset);
   }
@@ -186,8 +223,7 @@ export class Follower {
     const { logEndOffset, latestEpoch, logStartOffset } = this.#log;
     const refetchOffset = this.#refetchOffset;
     return {
-      fetchOffset: refetchOffset ?? this.#tailOffset ?? logEndOffset,
-      // A tail check reports the latest epoch, so the leader demands no more truncation than at the log end.
+      fetchOffset: refetchOffset ?? logEndOffset,
       lastFetchedEpoch: refetchOffset === null ? latestEpoch : this.#log.epochOfOffset(refetchOffset - 1),
       logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
@@ -196,24 +232,11 @@ export class Follower {
   /** Equals `position.fetchOffset`. */
   get fetchOffset(): number {
     if (this.#repair !== null) return this.position.fetchOffset;
-    return this.#refetchOffset ?? this.#tailOffset ?? this.#log.logEndOffset;
+    return this.#refetchOffset ?? this.#log.logEndOffset;
   }
 
   get #refetchOffset(): number | null {
     return this.#log.refetchOffset ?? this.#stalledOffset;
-  }
-
-  /** The fetch offset of the tail check, which waits for any other refetch, or null. */
-  get #tailOffset(): number | null {
-    if (this.#tailCheck === null || this.isRepairing || this.#refetchOffset !== null) return null;
-    return this.#tailCheck.offset;
-  }
-
-  /** Called if the leader cannot supply the records. Returns false unless a tail check has requested them. */
-  skipTailCheck(): boolean {
-    if (this.#tailOffset === null) return false;
-    this.#tailCheck = null;
-    return true;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -238,7 +261,7 @@ export class Follower {
    */
   tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
     const log = this.#log;
-    if (this.isRefetching || this.#ended || log.offline || this.#refetchOffset !== null) return false;
+    if (this.isRepairing || this.#ended || log.offline || this.#refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#hasMatched = true;
     this.#adoptHighWatermark(highWatermark);
@@ -270,8 +293,6 @@ export class Follower {
     }
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
-    if (this.#tailOffset !== null) return this.#checkTail(fetched, finish);
-    this.#tailCheck = null;
     if (this.#mayHaveDivergedBelow(fetched.logStartOffset))
       return this.#restartAt(fetched.logStartOffset, this.#afterTruncation(finish));
     this.#hasMatched = true;
@@ -312,21 +333,9 @@ export class Follower {
     else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
   }
 
-  #checkTail(fetched: FetchedRecords, done: FollowerCallback): void {
-    if (this.#startsWithSuspectGap(fetched)) this.#tailCheck = null;
-    if (this.#tailCheck === null || fetched.records.length === 0) return done(ErrorCode.NONE, null);
-    return this.#tailCheck.compare(fetched.records, ({ divergingOffset, commonOffset }) => {
-      if (divergingOffset !== null)
-        return this.#log.truncateTo(divergingOffset, this.#afterTruncation(done), () => this.#ended);
-      if (commonOffset === null) return done(ErrorCode.NONE, null);
-      const highWatermark = Math.min(fetched.highWatermark, commonOffset);
-      return this.#applyLeaderOffsets({ ...fetched, highWatermark }, () => done(ErrorCode.NONE, null));
-    });
-  }
-
-  /** Whether the fetch position is that of a repair, a verification or a tail check, not the log end. */
+  /** Whether the fetch position is that of a repair or a verification, rather than the log end. */
   get isRefetching(): boolean {
-    return this.isRepairing || this.#log.unverifiedGaps !== null || this.#tailOffset !== null;
+    return this.isRepairing || this.#log.unverifiedGaps !== null;
   }
 
   /** Lets a repair or a verification give up on records that the leader has lost. */
@@ -342,7 +351,7 @@ export class Follower {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     const finish = this.#beginOperation(done);
     if (this.isRepairing) return this.#repair?.processLeaderEndOffset(endOffset, finish);
-    if (endOffset > this.fetchOffset || this.skipTailCheck()) return finish(ErrorCode.NONE, null);
+    if (endOffset > this.fetchOffset) return finish(ErrorCode.NONE, null);
     return this.#log.truncateTo(this.fetchOffset, this.#afterTruncation(finish));
   }
 
@@ -463,7 +472,7 @@ export class Follower {
    * sends recent batches without reading their headers, so the base offset may be corrupt.
    */
   #startsWithSuspectGap({ records, highWatermark }: FetchedRecords): boolean {
-    if (records.length < BATCH_HEADER_BYTES || firstOffset(records) <= this.fetchOffset) return false;
+    if (records.length < BATCH_HEADER_BYTES || firstOffset(records) <= this.#log.logEndOffset) return false;
     const { magic, baseOffset, endOffset, sizeBytes } = new BatchView().moveTo(records, 0);
     if (magic !== CURRENT_MAGIC || sizeBytes < BATCH_HEADER_BYTES) return false;
     if (sizeBytes + BATCH_HEADER_BYTES <= records.length) return readInt64(records, sizeBytes) < endOffset;
@@ -578,9 +587,7 @@ export class Follower {
 
   #adoptHighWatermark(highWatermark: number): void {
     const log = this.#log;
-    // A tail check applies its own limit.
-    const limit = this.#tailOffset === null ? this.fetchOffset : log.logEndOffset;
-    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, limit));
+    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, this.fetchOffset));
   }
 }
 

@@ -9,7 +9,7 @@ import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
 
 const FETCH_SIZES = [1, 700, 1 << 20];
 
-/** Appends a batch as a replica would. Each record is written as `key=value`. */
+/** Appends a batch as a replica would. Each record is written as `key=value@timestamp#header`. */
 function append(
   { harness, leaderLog, followerLog }: ReplicaPair,
   to: 'both' | 'leader' | 'follower',
@@ -18,8 +18,13 @@ function append(
   overrides = {},
 ): void {
   const inputs = records.map((record) => {
-    const [key = '', value = ''] = record.split('=');
-    return { key: Buffer.from(key), value: value === '' ? null : Buffer.from(value), timestampMs: 1 };
+    const [key = '', value = '', timestamp = 1, header] = record.split(/[=@#]/);
+    return {
+      key: Buffer.from(key),
+      value: value === '' ? null : Buffer.from(value),
+      timestampMs: Number(timestamp),
+      headers: header === undefined ? [] : [{ key: header, value: null }],
+    };
   });
   const batch = harness.batch(inputs, overrides);
   assignOffsetAndEpoch(batch, 0, offset, epoch);
@@ -34,20 +39,27 @@ for (const [difference, ours, theirs, overrides] of [
   ['another value', ['a=1', 'b=1'], ['a=1', 'b=2'], {}],
   ['another key', ['a=1', 'b=1'], ['a=1', 'c=1'], {}],
   ['a tombstone', ['a=1', 'b=1'], ['a=1', 'b='], {}],
-  ['a longer batch', ['a=1'], ['a=1', 'b=1'], {}],
+  ['another timestamp', ['a=1@1'], ['a=1@2'], {}],
+  ['another header', ['a=1@1#x'], ['a=1@1#y'], {}],
+  ['a longer batch', ['a=1'], ['a=2', 'b=1'], {}],
   ['a shorter batch', ['a=1', 'b=1'], ['a=1'], {}],
   ['another producer', ['a=1'], ['a=1'], producer(7)],
 ] as const)
   test(`a follower truncates where a leader with a late epoch has ${difference}`, () => {
     for (const maxBytes of FETCH_SIZES)
-      for (const isLast of [true, false]) {
+      for (const [isLast, hasLaterEpoch] of [
+        [true, false],
+        [false, false],
+        [false, true],
+      ]) {
         const pair = new ReplicaPair();
         for (let offset = 0; offset < 20; offset++) append(pair, 'both', [offset, 1], [`k=${offset}`]);
         pair.followerLog.highWatermark = 3;
         append(pair, 'follower', [20, 1], [...ours]);
-        // Written in epoch 2, but copied with a corrupt header.
+        if (hasLaterEpoch) append(pair, 'follower', [20 + ours.length, 3], ['y=1']);
+        // Written in a later epoch, but copied with a corrupt header.
         append(pair, 'leader', [20, 1], [...theirs], overrides);
-        if (!isLast) append(pair, 'leader', [20 + theirs.length, 2], ['z=1']);
+        if (!isLast) append(pair, 'leader', [20 + theirs.length, hasLaterEpoch ? 4 : 2], ['z=1']);
         pair.catchUp(pair.becomeLeader(), maxBytes);
         assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
         assert.equal(pair.followerLog.highWatermark, pair.leaderLog.logEndOffset);
@@ -58,7 +70,7 @@ test('a follower compares large batches across segments, from a cold disk', () =
   for (const batchBytes of [16_000, 1 << 20]) {
     const pair = new ReplicaPair(createHarness({ segmentBytes: 3 << 20, maxMessageBytes: 2 << 20 }));
     for (let sizeBytes = 0; sizeBytes < 4 << 20; sizeBytes += batchBytes) pair.write('both', 1, batchBytes);
-    for (const to of ['leader', 'follower', 'both'] as const) pair.write(to, 1, batchBytes);
+    for (const to of ['leader', 'follower'] as const) pair.write(to, 1, batchBytes);
     pair.followerLog.flush(assert.ifError);
     pair.harness.clock.runFor(1000);
     pair.harness.disk.evict();
@@ -93,23 +105,46 @@ test('a follower keeps the records that its leader has compacted, and finds a di
     }
 });
 
+test('a follower finds a divergence before a gap that covers its last batch', () => {
+  for (const maxBytes of FETCH_SIZES) {
+    const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+    append(pair, 'both', [0, 1], ['a=1']);
+    for (const offset of [1, 2, 3]) append(pair, 'follower', [offset, 1], ['b=diverged']);
+    append(pair, 'leader', [2, 1], ['c=1']);
+    append(pair, 'leader', [5, 2], ['d=1']);
+    pair.catchUp(pair.becomeLeader(), maxBytes);
+    assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog, 2));
+  }
+});
+
+test("a follower keeps a batch whose bounds Kafka's cleaner has changed", (t) => {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  append(pair, 'follower', [0, 1], ['a=1', 'b=1']);
+  append(pair, 'leader', [0, 1], ['a=1']);
+  append(pair, 'follower', [2, 1], ['b=2']);
+  append(pair, 'leader', [3, 2], ['b=3']);
+  const truncateTo = t.mock.method(pair.followerLog, 'truncateTo');
+  pair.catchUp(pair.becomeLeader());
+  assert.equal(truncateTo.mock.callCount(), 0);
+});
+
 for (const policy of ['delete', 'compact'] as const)
   for (const side of ['leaderLog', 'followerLog'] as const)
     test(`a corrupt byte in the ${side} truncates no tail of a follower: ${policy}`, () => {
-      if (side === 'leaderLog') expectErrors(/log.records_missing_in_segment/);
+      expectErrors(/log.records_missing_in_segment/);
       const { baseOffset, crc, lastOffsetDelta, batchLength, magic, producerId } = BatchField;
       const corruptions = [crc, lastOffsetDelta + 3, batchLength + 3, magic, producerId, 66].map(
         (field): [number, number] => [field, 5],
       );
       if (side === 'leaderLog')
-        for (let offset = 0; offset < 8; offset++) corruptions.push([baseOffset + 7, offset]);
-      for (const maxBytes of [1, 150, 1 << 20])
+        for (let offset = 0; offset < 12; offset++) corruptions.push([baseOffset + 7, offset]);
+      for (const maxBytes of [1, 170, 1 << 20])
         for (const isCommitted of [true, false])
           for (let batch = 0; batch < 5; batch++)
             for (const [field, value] of corruptions) {
               const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
-              for (let offset = 0; offset < 5; offset++) append(pair, 'both', [offset, 1], [`k=${offset}`]);
-              pair.followerLog.highWatermark = 1;
+              for (const offset of [0, 2, 4, 6, 8]) append(pair, 'both', [offset, 1], [`k=${offset}`, 'l=1']);
+              pair.followerLog.highWatermark = 2;
               const leader = pair.becomeLeader(isCommitted ? 1 : 2);
               const { file, sizeBytes } = pair[side].segments[0] ?? assert.fail();
               file.write((batch * sizeBytes) / 5 + field, Buffer.of(value));

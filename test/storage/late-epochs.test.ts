@@ -1,79 +1,93 @@
-// A returning follower compares the records above its high watermark with the leader's.
+// A follower that returns after several leader changes compares its uncommitted records with the leader's.
 import assert from 'node:assert/strict';
-import { mock, test } from 'node:test';
+import { test } from 'node:test';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { BatchField } from '../../src/records/batch.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
-async function start() {
-  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
-  await cluster.createTopic('t', [[1, 2, 3]], { 'min.insync.replicas': '1' });
+/** Broker 1 has crashed with four records, of which its checkpoint covers one. Broker 2 leads alone. */
+async function failOver({ replicatesLast }: { replicatesLast: boolean }) {
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9] });
+  await cluster.createTopic('t', [[1, 2]], { 'min.insync.replicas': '1' });
   const producer = cluster.producer({ acks: 1, idempotent: false });
-  return {
-    cluster,
-    logOf: (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail(),
-    send: (value: string) => cluster.wait(producer.send({ topic: 't', value: Buffer.from(value) })),
-    rejoin: (id: number) =>
-      cluster.waitUntil(`broker ${id} is in sync`, () => cluster.partition('t').isr.includes(id)),
-  };
-}
-
-test('a follower drops a diverged record although its leader lost its epochs and has a corrupt header', async () => {
-  const { cluster, logOf, send, rejoin } = await start();
-  await send('shared');
+  const logOf = (id: number) => cluster.broker(id).partition('t', 0)?.log ?? assert.fail();
+  const send = (value: string) => cluster.wait(producer.send({ topic: 't', value: Buffer.from(value) }));
+  const waitForLeader = () => cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
+  await send('checkpointed');
   await cluster.runFor(6000);
-  const { path, sizeBytes } = logOf(2);
-  const firstEpoch = logOf(2).latestEpoch;
-  await cluster.stopNode(3);
-  cluster.internet.block('n1', 'n2');
-  await send('diverged');
+  for (const value of ['a', 'b']) await send(value);
+  await cluster.runFor(50);
+  const { path, sizeBytes, latestEpoch } = logOf(2);
+  if (!replicatesLast) cluster.internet.block('n1', 'n2');
+  await send('last');
+  await cluster.runFor(50);
   cluster.node(1).kill();
   cluster.internet.dropConnections('n1', 'n2');
   cluster.internet.heal();
-  await cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
-  for (const value of ['acknowledged', 'later']) await send(value);
-  await cluster.runFor(1000);
-  const values = readAll(logOf(2)).map(({ value }) => value);
+  await waitForLeader();
 
-  await cluster.stopNode(2);
-  const { disk } = cluster.node(2);
-  for (const { name } of disk.list(path))
-    if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
-  const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'read-write');
-  file.write(sizeBytes + BatchField.partitionLeaderEpoch + 3, Buffer.of(firstEpoch));
-  file.close();
-  await cluster.startNode(2);
-  await rejoin(2);
-  assert.equal(logOf(2).endOffsetForEpoch(firstEpoch)?.endOffset, 2);
+  /** Restarts broker 2. If `isLate`, it takes the fourth batch for one of the first epoch. */
+  async function restartLeader({ isLate }: { isLate: boolean }): Promise<void> {
+    await cluster.stopNode(2);
+    if (isLate) {
+      const { disk } = cluster.node(2);
+      for (const { name } of disk.list(path))
+        if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
+      const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'read-write');
+      file.write(sizeBytes + BatchField.partitionLeaderEpoch + 3, Buffer.of(latestEpoch));
+      file.close();
+    }
+    await cluster.startNode(2);
+    await waitForLeader();
+    await cluster.runFor(500);
+    if (isLate) assert.equal(logOf(2).endOffsetForEpoch(latestEpoch)?.endOffset, 4);
+  }
 
+  const valuesOf = (id: number) =>
+    readAll(logOf(id), 3).map(({ value }) => Buffer.from(value, 'hex').toString());
+  const waitForIsr = () =>
+    cluster.waitUntil('broker 1 rejoins', () => cluster.partition('t').isr.length === 2);
+  return { cluster, logOf, send, restartLeader, valuesOf, waitForIsr };
+}
+
+for (const values of [['acknowledged'], ['acknowledged', 'later']])
+  for (const startOffset of [0, 2])
+    test(`a follower drops a record that a late epoch hides: ${values.length} new, ${startOffset} deleted`, async () => {
+      const { cluster, logOf, send, restartLeader, valuesOf, waitForIsr } = await failOver({
+        replicatesLast: false,
+      });
+      for (const value of values) await send(value);
+      await restartLeader({ isLate: true });
+      logOf(2).advanceLogStart(startOffset);
+      await cluster.startNode(1);
+      await waitForIsr();
+      assert.deepEqual(valuesOf(1), values);
+      await cluster.stop();
+    });
+
+test('a follower joins the ISR of an idle partition only without its diverged records', async () => {
+  const { cluster, restartLeader, valuesOf, waitForIsr } = await failOver({ replicatesLast: false });
+  await restartLeader({ isLate: false });
   await cluster.startNode(1);
-  await rejoin(1);
-  assert.deepEqual(
-    readAll(logOf(1)).map(({ value }) => value),
-    values,
-  );
+  await waitForIsr();
+  assert.deepEqual(valuesOf(1), []);
   await cluster.stop();
 });
 
-for (const deletedRecords of [0, 2])
-  test(`a former leader rejoins an idle partition intact, after ${deletedRecords} records were deleted`, async () => {
-    const { cluster, logOf, send, rejoin } = await start();
-    await send('checkpointed');
-    await cluster.runFor(6000);
-    for (const value of ['a', 'b', 'c']) await send(value);
-    await cluster.runFor(100);
-    cluster.node(1).kill();
-    await cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
-    for (const id of [2, 3]) logOf(id).advanceLogStart(deletedRecords);
-    for (const id of [2, 3]) cluster.internet.block('n1', `n${id}`);
+for (const startOffset of [0, 2, 4])
+  test(`a follower whose records match rejoins without truncating them: ${startOffset} deleted`, async (t) => {
+    const { cluster, logOf, restartLeader, waitForIsr } = await failOver({ replicatesLast: true });
+    await restartLeader({ isLate: false });
+    logOf(2).advanceLogStart(startOffset);
+    cluster.internet.block('n1', 'n2');
     await cluster.startNode(1);
     assert.equal(logOf(1).highWatermark, 1);
-    const truncateTo = mock.method(logOf(1), 'truncateTo');
+    const truncateTo = t.mock.method(logOf(1), 'truncateTo');
     cluster.internet.heal();
-    await rejoin(1);
+    await waitForIsr();
     await cluster.runFor(1000);
     const { logStartOffset, highWatermark, logEndOffset } = logOf(1);
-    assert.deepEqual([logStartOffset, highWatermark, logEndOffset], [deletedRecords, 4, 4]);
+    assert.deepEqual([logStartOffset, highWatermark, logEndOffset], [startOffset, 4, 4]);
     assert.equal(truncateTo.mock.callCount(), 0);
     await cluster.stop();
   });

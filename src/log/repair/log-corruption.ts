@@ -7,7 +7,7 @@ import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segm
 import { verifyBatches } from './fetch-verification.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { LogRepair, type RepairContext } from './log-repair.ts';
-import { TailCheck } from './tail-check.ts';
+import { findDivergence, type Tail } from './tail-check.ts';
 
 /** Empty file in the directory of a log that replaces a missing one. */
 const RECREATED_MARKER_FILE = 'log-recreated';
@@ -212,8 +212,8 @@ export class LogCorruption {
     return new LogRepair(this.#core, this.#context, offset, unrecoverableRanges);
   }
 
-  /** Starts to compare the records above the high watermark with a leader's. */
-  checkTail(): TailCheck {
-    return new TailCheck(this.#core);
+  /** See `findDivergence`. */
+  findDivergence(tail: Tail, done: (offset: number | null) => void): void {
+    findDivergence(this.#core, tail, done);
   }
 }

@@ -1,9 +1,8 @@
 /**
- * Compares the records above a follower's high watermark with its leader's. The epochs normally reveal a
- * divergence, but a leader's can be wrong (ADR 57). Only a record that the leader contradicts counts as
- * diverged: one that it lacks may have been compacted, or lost on the leader.
+ * Compares the end of a follower's log with its leader's, whose epochs may hide a divergence (ADR 57). Only a
+ * record that the leader contradicts counts as diverged: one that it lacks may be compacted, or lost there.
  */
-import { runSteps, type Steps } from '../../base/steps.ts';
+import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import { MAX_COLD_READS, readLeased } from '../../io/disk-steps.ts';
@@ -13,106 +12,117 @@ import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { decompressRecords } from '../cleaner/batch-filter.ts';
 import { UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
-import { CHUNK_BYTES } from '../log-resources.ts';
 import { checkedRead } from '../read/checked-read.ts';
 import { hasValidCrc } from './valid-batches.ts';
 
+const READ_BYTES = 1 << 20;
 /** Batches or records per step. */
 const STEP_SIZE = 1024;
 
-export interface TailComparison {
-  /** Where the log must be truncated, or null. */
-  readonly divergingOffset: number | null;
-  /** The end of the last batch that is identical in both logs, or null. */
-  readonly commonOffset: number | null;
+export interface LeaderBatches {
+  /** Empty if the leader cannot supply them. */
+  readonly records: Buffer;
+  readonly logStartOffset: number;
+  readonly highWatermark: number;
 }
 
-const INCONCLUSIVE: TailComparison = { divergingOffset: null, commonOffset: null };
+/** Fetches at least one batch from the leader. Abandons the check by not calling `done`. */
+export type FetchBatches = (offset: number, maxBytes: number, done: (batches: LeaderBatches) => void) => void;
 
-type KeyAndValue = readonly [key: Buffer | null, value: Buffer | null];
+export interface Tail {
+  /** Earlier records are committed, and are never truncated. */
+  readonly startOffset: number;
+  /** Where the logs diverge according to the leader's epochs, or the log end offset. */
+  readonly endOffset: number;
+  readonly fetchBatches: FetchBatches;
+}
 
-export class TailCheck {
-  readonly #core: LogCore;
-  #offset: number;
+/** Passes `done` the offset within the tail to truncate to, or null. */
+export function findDivergence(core: LogCore, tail: Tail, done: (offset: number | null) => void): void {
+  runSteps(core.resources.environment.clock, check(core, tail), (error, offset = null) => {
+    if (error !== null && !(error instanceof DiskError || error instanceof UncleanableLogError))
+      core.tasks.contain('repair', error);
+    done(offset !== null && offset >= tail.startOffset ? offset : null);
+  });
+}
 
-  constructor(core: LogCore) {
-    this.#core = core;
-    this.#offset = core.offsets.highWatermark;
-  }
+/** @throws DiskError, UncleanableLogError */
+function* check(core: LogCore, tail: Tail): Steps<number | null> {
+  const { startOffset, endOffset, fetchBatches } = tail;
+  const [ours] = yield* readBatches(core, endOffset - 1, 1);
+  if (ours === undefined || ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
+  const { compute } = core.resources.environment;
+  // A truncation within the batch would leave a gap in place of the leader's records.
+  if (ours.endOffset > endOffset) return isValid(ours, compute) ? ours.baseOffset : null;
+  const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
+  const [theirs] = yield* orderedBatches(leader.records);
+  // The same batch at the same offset and epoch implies the same prefix.
+  const mayMatch =
+    theirs?.baseOffset === ours.baseOffset && theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
+  if (mayMatch && !(yield* differ(ours, theirs, compute))) return null;
+  return yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
+}
 
-  /** The offset to fetch from the leader, or null if nothing is left to compare. */
-  get offset(): number | null {
-    const { localStart, end } = this.#core.offsets;
-    const offset = Math.max(this.#offset, localStart);
-    return offset < end ? offset : null;
-  }
-
-  /** Advances `offset` past the leader's `records`. Ends the check if either copy is corrupt. */
-  compare(records: Buffer, done: (comparison: TailComparison) => void): void {
-    runSteps(this.#core.resources.environment.clock, this.#compare(records), (error, comparison) => {
-      if (error !== null && !(error instanceof DiskError || error instanceof UncleanableLogError))
-        this.#core.tasks.contain('repair', error);
-      if (comparison === undefined || comparison === null) this.#offset = Infinity;
-      done(comparison ?? INCONCLUSIVE);
-    });
-  }
-
-  /** @throws DiskError, UncleanableLogError */
-  *#compare(records: Buffer): Steps<TailComparison | null> {
-    const { compute, offsets, expectsGaps } = this.#core;
-    const fetched = yield* orderedBatches(confirmedBatches(records, expectsGaps));
-    if ((fetched.at(-1)?.endOffset ?? 0) <= (this.offset ?? Infinity)) return null;
-    let commonOffset: number | null = null;
-    let local: BatchView[] = [];
-    let next = 0;
+/** Compares all batches of the tail. Gives up at any sign of corruption in either log. */
+function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): Steps<number | null> {
+  const { compute } = core.resources.environment;
+  let local: BatchView[] = [];
+  let index = 0;
+  for (let nextOffset = startOffset; nextOffset < endOffset; ) {
+    const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
+    const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
+    const [first] = fetched;
+    if (first === undefined || first.endOffset <= nextOffset) return null;
+    // Compaction leaves no gap above the high watermark, where the leader does not check offsets.
+    if (first.baseOffset > Math.max(nextOffset, leader.highWatermark)) return null;
     for (const theirs of fetched) {
-      const offset = Math.max(theirs.baseOffset, this.offset ?? Infinity);
-      this.#offset = Math.max(this.#offset, theirs.endOffset);
-      if (offset >= offsets.end) break;
-      while ((local[next]?.endOffset ?? Infinity) <= offset) next++;
-      if (next === local.length) [local, next] = [yield* this.#read(offset), 0];
-      const ours = local[next];
+      const from = Math.max(theirs.baseOffset, nextOffset);
+      if (from >= endOffset) return null;
+      nextOffset = theirs.endOffset;
+      while ((local[index]?.endOffset ?? Infinity) <= from) index++;
+      if (index === local.length) [local, index] = [yield* readBatches(core, from, READ_BYTES), 0];
+      const ours = local[index];
       if (ours === undefined) return null;
-      if (ours.baseOffset >= theirs.endOffset || theirs.endOffset <= offset) continue;
-      if (ours.baseOffset === theirs.baseOffset && ours.crc === theirs.crc) {
-        if (ours.partitionLeaderEpoch === theirs.partitionLeaderEpoch) commonOffset = ours.endOffset;
-        continue;
-      }
-      if (![ours, theirs].every((batch) => hasValidCrc(compute, batch, batch.sizeBytes))) return null;
+      if (ours.baseOffset >= theirs.endOffset) continue;
+      if (ours.baseOffset !== theirs.baseOffset && (theirs.baseOffset < from || ours.crc === theirs.crc))
+        return null;
       if (!(yield* differ(ours, theirs, compute))) continue;
-      // A truncation that fails is attempted again.
-      this.#offset = offset;
-      return { divergingOffset: Math.min(ours.baseOffset, theirs.baseOffset), commonOffset };
+      const areValid = isValid(ours, compute) && isValid(theirs, compute);
+      return areValid ? Math.min(ours.baseOffset, theirs.baseOffset) : null;
     }
-    return { divergingOffset: null, commonOffset };
   }
+  return null;
+}
 
-  /** @throws DiskError */
-  *#read(offset: number): Steps<BatchView[]> {
-    for (let tries = 0; ; tries++) {
-      const { range, cold } = checkedRead(this.#core, offset, {
-        maxBytes: CHUNK_BYTES,
-        upperBoundOffset: this.#core.offsets.end,
-        minOneBatch: true,
-        nonBlocking: tries < MAX_COLD_READS,
-      });
-      if (cold !== null) {
-        yield (resume) => cold.warm(resume);
-        continue;
-      }
-      if (range === null) return [];
-      const bytes = Buffer.allocUnsafe(range.lengthBytes);
-      try {
-        yield* readLeased(range, bytes, 0);
-      } finally {
-        range.release();
-      }
-      return yield* orderedBatches(bytes);
+function isValid(batch: BatchView, compute: Compute): boolean {
+  return hasValidCrc(compute, batch, batch.sizeBytes);
+}
+
+/** @throws DiskError */
+function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<BatchView[]> {
+  for (let tries = 0; ; tries++) {
+    const { range, cold } = checkedRead(core, offset, {
+      maxBytes,
+      upperBoundOffset: core.offsets.end,
+      minOneBatch: true,
+      nonBlocking: tries < MAX_COLD_READS,
+    });
+    if (cold !== null) {
+      yield (resume) => cold.warm(resume);
+      continue;
     }
+    if (range === null) return [];
+    const bytes = Buffer.allocUnsafe(range.lengthBytes);
+    try {
+      yield* readLeased(range, bytes, 0);
+    } finally {
+      range.release();
+    }
+    return yield* orderedBatches(bytes);
   }
 }
 
-/** The complete batches before any malformed or legacy one. None if a base offset is evidently corrupt. */
+/** The complete batches before any malformed or legacy one. None if their offsets overlap. */
 function* orderedBatches(records: Buffer): Steps<BatchView[]> {
   const batches: BatchView[] = [];
   for (let position = 0; position + BATCH_HEADER_BYTES <= records.length; ) {
@@ -125,30 +135,31 @@ function* orderedBatches(records: Buffer): Steps<BatchView[]> {
   return batches;
 }
 
-/** Compares two overlapping batches in what compaction preserves. */
+/**
+ * Compares overlapping batches in what compaction preserves. That excludes their bounds, which change when
+ * Kafka's cleaner converts a legacy format.
+ * @throws UncleanableLogError
+ */
 function* differ(a: BatchView, b: BatchView, compute: Compute): Steps<boolean> {
-  const fields = ['baseOffset', 'endOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
-  if (fields.some((field) => a[field] !== b[field])) return true;
-  const records = yield* recordsOf(a, compute);
-  for (const [offset, [key, value]] of yield* recordsOf(b, compute)) {
-    const other = records.get(offset);
-    if (other !== undefined && !(areEqual(key, other[0]) && areEqual(value, other[1]))) return true;
-  }
+  if (a.crc === b.crc) return false;
+  if (a.producerId !== b.producerId || a.producerEpoch !== b.producerEpoch) return true;
+  if (a.baseSequence !== b.baseSequence) return true;
+  const records = yield* digestRecords(a, compute);
+  for (const [offset, digest] of yield* digestRecords(b, compute))
+    if ((records.get(offset) ?? digest) !== digest) return true;
   return false;
 }
 
-function* recordsOf(batch: BatchView, compute: Compute): Steps<Map<number, KeyAndValue>> {
-  const records = new Map<number, KeyAndValue>();
+/** Maps each record's offset to a digest of its timestamp, key, value and headers. */
+function* digestRecords(batch: BatchView, compute: Compute): Steps<Map<number, string>> {
+  const digests = new Map<number, string>();
   yield;
-  if (batch.recordCount === 0) return records;
+  if (batch.recordCount === 0) return digests;
   const { buffer, start, end } = yield* decompressRecords(batch, compute);
   for (const cursor = new BatchCursor(batch, buffer, start, end); cursor.next(); ) {
-    records.set(cursor.effectiveOffset, [cursor.key(), cursor.value()]);
-    if (records.size % STEP_SIZE === 0) yield;
+    const crc = compute.crc32c(buffer, cursor.offsetDeltaEnd, cursor.recordEnd);
+    digests.set(cursor.effectiveOffset, `${cursor.timestamp} ${crc}`);
+    if (digests.size % STEP_SIZE === 0) yield;
   }
-  return records;
-}
-
-function areEqual(a: Buffer | null, b: Buffer | null): boolean {
-  return a === null || b === null ? a === b : a.equals(b);
+  return digests;
 }

@@ -5,6 +5,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { LogHarness, readAll } from '../../log/testing/log-harness.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
+import type { FollowerPosition } from '../fetched-records.ts';
 import { Follower } from '../follower.ts';
 import type { PartitionRead } from '../partition-read.ts';
 import { Partition } from '../partition.ts';
@@ -106,30 +107,18 @@ export class ReplicaPair {
       assert.ok(fetches < 500, 'the follower did not catch up');
       for (let epoch = follower.epochToConfirm; epoch !== null; epoch = follower.epochToConfirm)
         follower.processEpochEnd(this.leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
-      const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
-      const result = {} as PartitionRead;
-      const replicaState = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
-      leader.read(
-        fetchOffset,
-        { ...FETCH_OPTIONS, maxBytes, lastFetchedEpoch, follower: replicaState },
-        result,
-      );
+      while (follower.needsTailCheck) this.#checkTail(leader, follower, maxBytes);
+      const { result, records } = fetchFrom(leader, follower.position, maxBytes);
       let outcome: ErrorCode | null = null;
       const done = (errorCode: ErrorCode): void => {
         outcome = errorCode;
       };
-      if (result.errorCode !== ErrorCode.NONE && follower.skipTailCheck()) continue;
       if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
         follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
       } else {
         assert.equal(errorName(result.errorCode), 'NONE');
-        const records = Buffer.alloc(result.lengthBytes);
-        result.range?.read(records, 0, 0, records.length);
-        result.range?.release();
-        const isEmpty = records.length === 0 && result.divergingEpoch === null;
-        const isCaughtUp = isEmpty && !follower.skipTailCheck();
-        if (isEmpty && !isCaughtUp) continue;
+        const isCaughtUp = records.length === 0 && result.divergingEpoch === null;
         follower.processResponse({ ...result, records }, 0, done);
         if (isCaughtUp) return fetches;
       }
@@ -138,6 +127,36 @@ export class ReplicaPair {
       this.followerLog.checkInvariants();
     }
   }
+
+  #checkTail(leader: Partition, follower: Follower, limitBytes: number): void {
+    const end = this.leaderLog.endOffsetForEpoch(this.followerLog.latestEpoch);
+    let outcome: ErrorCode | null = null;
+    follower.checkTail(
+      end ?? { epoch: -1, endOffset: -1 },
+      (fetchOffset, maxBytes, done) => {
+        const position = { ...follower.position, fetchOffset, lastFetchedEpoch: -1 };
+        const { result, records } = fetchFrom(leader, position, Math.min(maxBytes, limitBytes));
+        done({ ...result, records });
+      },
+      (errorCode) => (outcome = errorCode),
+    );
+    assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
+    assert.equal(outcome, ErrorCode.NONE);
+  }
+}
+
+function fetchFrom(
+  leader: Partition,
+  { fetchOffset, lastFetchedEpoch, logStartOffset }: FollowerPosition,
+  maxBytes: number,
+): { result: PartitionRead; records: Buffer } {
+  const result = {} as PartitionRead;
+  const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
+  leader.read(fetchOffset, { ...FETCH_OPTIONS, maxBytes, lastFetchedEpoch, follower }, result);
+  const records = Buffer.alloc(result.lengthBytes);
+  result.range?.read(records, 0, 0, records.length);
+  result.range?.release();
+  return { result, records };
 }
 
 /** Returns each record together with its epoch from the leader epoch cache. */

@@ -58,8 +58,6 @@ export interface FetchLimits {
 
 export interface LeaderFetcherOptions extends LeaderLookupOptions {
   readonly leaderId: number;
-  /** Returns -1 while the broker is unregistered, in which case nothing is fetched. */
-  readonly brokerEpoch: () => number;
   readonly limits: FetchLimits;
   /** The follower replication quota. */
   readonly quota: ReplicationQuota;
@@ -182,6 +180,7 @@ export class LeaderFetcher {
     if (!follower.isReady) return follower.prepare(this.#suspend(fetchState));
     const epoch = follower.epochToConfirm;
     if (epoch !== null) return this.#lookups.confirmEpoch(follower, epoch, this.#suspend(fetchState));
+    if (follower.needsTailCheck) return this.#lookups.checkTail(follower, this.#suspend(fetchState));
     this.#session.include(follower);
     this.#throttle.onIncluded(fetchState);
     if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
@@ -325,7 +324,7 @@ export class LeaderFetcher {
   #maxWaitMs(throttleMs: number): number {
     const { maxWaitMs } = this.#options.limits;
     if (this.#session.hasBacklog) return 0;
-    if (this.#slowWrites > 0 || this.#lookups.isLookingUpEpochs) return Math.min(WRITE_WAIT_MS, maxWaitMs);
+    if (this.#slowWrites > 0 || this.#lookups.hasSerialLookups) return Math.min(WRITE_WAIT_MS, maxWaitMs);
     return throttleMs > 0 ? Math.min(Math.max(WRITE_WAIT_MS, throttleMs), maxWaitMs) : maxWaitMs;
   }
 
@@ -418,12 +417,6 @@ export class LeaderFetcher {
     // The data was fetched for another offset, so request it again from the current position.
     if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
-    if (
-      errorCode !== ErrorCode.NONE &&
-      !TRANSIENT_ERRORS.has(errorCode) &&
-      fetchState.follower.skipTailCheck()
-    )
-      return this.#include(fetchState);
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
       return this.#lookups.handleOutOfRange(fetchState.follower, this.#beginWrite(fetchState, round));
     if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE)

@@ -1,10 +1,11 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { awaitResult, runSteps } from '../../../base/steps.ts';
-import { OFFSET_FOR_LEADER_EPOCH, LIST_OFFSETS } from '../../../client/apis.ts';
+import { FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { EpochEnd } from '../../../log/read/read-types.ts';
+import type { FetchBatches } from '../../../log/repair/tail-check.ts';
 import type { FollowerCallback } from '../../../replication/fetched-records.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { RestoreFollower, TieredLeader } from '../../../replication/follower-restore.ts';
@@ -15,6 +16,8 @@ const EARLIEST_LOCAL_TIMESTAMP = -4;
 
 export interface LeaderLookupOptions {
   readonly brokerId: number;
+  /** Returns -1 while the broker is unregistered, in which case nothing is fetched. */
+  readonly brokerEpoch: () => number;
   /** Returns null while the metadata has no usable address for the leader. */
   readonly address: () => PeerAddress | null;
   /** Dedicated to one fetcher, which closes them. */
@@ -28,15 +31,15 @@ export interface LeaderLookupOptions {
 /** Repositions followers whose Fetch response does not say how to continue. */
 export class LeaderLookups {
   readonly #options: LeaderLookupOptions;
-  #pendingEpochLookups = 0;
+  #pendingSerialLookups = 0;
 
   constructor(options: LeaderLookupOptions) {
     this.#options = options;
   }
 
-  /** Such lookups come in series, and each one waits for the fetch ahead of it on the connection. */
-  get isLookingUpEpochs(): boolean {
-    return this.#pendingEpochLookups > 0;
+  /** Epoch lookups and tail checks come in series, and each waits for the fetch ahead of it. */
+  get hasSerialLookups(): boolean {
+    return this.#pendingSerialLookups > 0;
   }
 
   /** Handles OFFSET_MOVED_TO_TIERED_STORAGE. A role change does not wait for the object store. */
@@ -70,6 +73,48 @@ export class LeaderLookups {
     });
   }
 
+  /** See `Follower.needsTailCheck`. */
+  checkTail(follower: Follower, done: FollowerCallback): void {
+    this.#findEpochEnd(follower, follower.log.latestEpoch, done, (end) =>
+      follower.checkTail(end, this.#batchFetcher(follower, done), done),
+    );
+  }
+
+  /** Fetches outside the session, which would not respond if the leader has no records to send. */
+  #batchFetcher(follower: Follower, onError: FollowerCallback): FetchBatches {
+    const { brokerId: replicaId, peerConnections, limits } = this.#options;
+    const { topic, topicId, partition, leaderEpoch: currentLeaderEpoch } = follower;
+    return (fetchOffset, maxBytes, onFetched) => {
+      if (follower.ended) return onError(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+      const address = this.#options.address();
+      const replicaEpoch = this.#options.brokerEpoch();
+      if (address === null || replicaEpoch < 0) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
+      const position = { ...follower.position, fetchOffset, lastFetchedEpoch: -1 };
+      const partitions = [{ partition, currentLeaderEpoch, partitionMaxBytes: maxBytes, ...position }];
+      const request = {
+        replicaState: { replicaId, replicaEpoch },
+        maxWaitMs: 0,
+        minBytes: 0,
+        maxBytes,
+        sessionId: 0,
+        sessionEpoch: -1,
+        topics: [{ topic, topicId, partitions }],
+      };
+      this.#pendingSerialLookups++;
+      return peerConnections.send(address, FETCH, request, { timeoutMs: limits.timeoutMs }, (outcome) => {
+        this.#pendingSerialLookups--;
+        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
+        // A response with an error has no records.
+        const {
+          records,
+          logStartOffset = -1,
+          highWatermark = -1,
+        } = outcome.responses[0]?.partitions[0] ?? {};
+        return onFetched({ records: records ?? Buffer.alloc(0), logStartOffset, highWatermark });
+      });
+    };
+  }
+
   #findEpochEnd(
     follower: Follower,
     leaderEpoch: number,
@@ -84,14 +129,14 @@ export class LeaderLookups {
       replicaId: brokerId,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
     };
-    this.#pendingEpochLookups++;
+    this.#pendingSerialLookups++;
     return peerConnections.send(
       address,
       OFFSET_FOR_LEADER_EPOCH,
       request,
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
-        this.#pendingEpochLookups--;
+        this.#pendingSerialLookups--;
         if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
         const result = outcome.topics[0]?.partitions[0];
         if (result?.errorCode === ErrorCode.NONE)
