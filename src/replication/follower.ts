@@ -68,6 +68,7 @@ export class Follower {
   #epochHistory: EpochHistory | null = null;
   /** Whether the log's rebuilt epochs have yet to be compared with the leader's in this epoch. */
   #mustRaiseEpochs: boolean;
+  readonly #hadRebuiltEpochs: boolean;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -94,7 +95,7 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
-    this.#mustRaiseEpochs = log.corruption.hasRebuiltEpochs;
+    this.#mustRaiseEpochs = this.#hadRebuiltEpochs = log.corruption.hasRebuiltEpochs;
     if (this.#mustRaiseEpochs) this.#epochHistory = new EpochHistory(this.leaderEpoch);
   }
 
@@ -179,14 +180,14 @@ export class Follower {
 
   /**
    * Whether `checkTail` must precede the next fetch. The end of the preceding epoch needs no check, because
-   * the leader assigned it itself.
+   * the leader assigned it itself, unless this log took its epochs from headers that may be corrupt.
    */
   get needsTailCheck(): boolean {
     if (this.#hasMatched || this.beganInSync || this.isRepairing || this.#refetchOffset !== null)
       return false;
     const { latestEpoch, logEndOffset } = this.#log;
-    if (latestEpoch + 1 >= this.leaderEpoch || logEndOffset === this.#checkedEndOffset) return false;
-    return this.#tailOffset < logEndOffset;
+    if (latestEpoch + 1 >= this.leaderEpoch && !this.#hadRebuiltEpochs) return false;
+    return this.#tailOffset < logEndOffset && logEndOffset !== this.#checkedEndOffset;
   }
 
   get #tailOffset(): number {
@@ -195,7 +196,7 @@ export class Follower {
 
   /**
    * Truncates uncommitted records that the leader's epochs accept but its records contradict. The fetches
-   * stay below the start of the leader's epoch, so they cannot admit this replica to the ISR.
+   * stay below `end`, so they cannot admit a replica to the ISR that a fetch at the log end would not.
    * @param end the leader's end offset for the log's latest epoch
    */
   checkTail(end: EpochEnd, fetchBatches: FetchBatches, done: FollowerCallback): void {

@@ -1,10 +1,14 @@
 // A leader whose epochs start late accepts a diverged log, so a returning follower compares its records.
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
+import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
+import type { Compute } from '../io/compute.ts';
+import { compressSync } from '../io/node/compression.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../log/cleaner/log-cleaner.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
-import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
+import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchField } from '../records/batch.ts';
+import { replaceBlock } from '../records/builder.ts';
 import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
 
 const FETCH_SIZES = [1, 700, 1 << 20];
@@ -41,7 +45,7 @@ for (const [difference, ours, theirs, overrides] of [
   ['a tombstone', ['a=1', 'b=1'], ['a=1', 'b='], {}],
   ['another timestamp', ['a=1@1'], ['a=1@2'], {}],
   ['another header', ['a=1@1#x'], ['a=1@1#y'], {}],
-  ['a longer batch', ['a=1'], ['a=2', 'b=1'], {}],
+  ['a longer batch', ['a=1'], ['a=1', 'b=1'], {}],
   ['a shorter batch', ['a=1', 'b=1'], ['a=1'], {}],
   ['another producer', ['a=1'], ['a=1'], producer(7)],
 ] as const)
@@ -115,6 +119,34 @@ test('a follower finds a divergence before a gap that covers its last batch', ()
     pair.catchUp(pair.becomeLeader(), maxBytes);
     assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog, 2));
   }
+});
+
+test("a follower finds a divergence if the leader's log starts within its last batch", () => {
+  const pair = new ReplicaPair();
+  append(pair, 'both', [0, 1], ['a=1']);
+  append(pair, 'follower', [1, 1], ['b=diverged', 'c=diverged', 'd=diverged']);
+  append(pair, 'leader', [1, 1], ['b=1', 'c=1', 'd=1']);
+  const leader = pair.becomeLeader();
+  pair.leaderLog.advanceLogStart(2);
+  pair.catchUp(leader);
+  assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog));
+});
+
+test('a follower stays online if a batch is too large to compare', () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  for (const log of [leaderLog, followerLog]) {
+    const batch = harness.batchOf(300);
+    const block = compressSync(1, batch.subarray(BATCH_HEADER_BYTES), null);
+    const compressed = replaceBlock(batch, 0, block, 1, harness.compute);
+    assignOffsetAndEpoch(compressed, 0, 0, 1);
+    harness.produce(log, compressed, { origin: 'replica', leaderEpoch: -1 });
+  }
+  const compute: Compute = harness.compute;
+  compute.decompress = (codec, buffer, start, end, _budget, done) =>
+    new VirtualCompute(harness.clock).decompress(codec, buffer, start, end, 10, done);
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual([followerLog.offline, followerLog.logEndOffset], [false, 1]);
 });
 
 test("a follower keeps a batch whose bounds Kafka's cleaner has changed", (t) => {

@@ -1,8 +1,10 @@
 // A follower that returns after several leader changes compares its uncommitted records with the leader's.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { BatchField } from '../../src/records/batch.ts';
+import { Follower } from '../../src/replication/follower.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 /** Broker 1 has crashed with four records, of which its checkpoint covers one. Broker 2 leads alone. */
@@ -26,17 +28,20 @@ async function failOver({ replicatesLast }: { replicatesLast: boolean }) {
   cluster.internet.heal();
   await waitForLeader();
 
+  /** Removes a stopped broker's record of its epochs, and overwrites the epoch of its fourth batch. */
+  function corruptEpochs(id: number, epochsAfterFirst: number): void {
+    const { disk } = cluster.node(id);
+    for (const { name } of disk.list(path))
+      if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
+    const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'read-write');
+    file.write(sizeBytes + BatchField.partitionLeaderEpoch + 3, Buffer.of(latestEpoch + epochsAfterFirst));
+    file.close();
+  }
+
   /** Restarts broker 2. If `isLate`, it takes the fourth batch for one of the first epoch. */
   async function restartLeader({ isLate }: { isLate: boolean }): Promise<void> {
     await cluster.stopNode(2);
-    if (isLate) {
-      const { disk } = cluster.node(2);
-      for (const { name } of disk.list(path))
-        if (/^(header-evidence|leader-epoch-checkpoint)/.test(name)) disk.remove(`${path}/${name}`);
-      const file = disk.open(`${path}/${'0'.repeat(20)}.log`, 'read-write');
-      file.write(sizeBytes + BatchField.partitionLeaderEpoch + 3, Buffer.of(latestEpoch));
-      file.close();
-    }
+    if (isLate) corruptEpochs(2, 0);
     await cluster.startNode(2);
     await waitForLeader();
     await cluster.runFor(500);
@@ -47,7 +52,7 @@ async function failOver({ replicatesLast }: { replicatesLast: boolean }) {
     readAll(logOf(id), 3).map(({ value }) => Buffer.from(value, 'hex').toString());
   const waitForIsr = () =>
     cluster.waitUntil('broker 1 rejoins', () => cluster.partition('t').isr.length === 2);
-  return { cluster, logOf, send, restartLeader, valuesOf, waitForIsr };
+  return { cluster, logOf, send, corruptEpochs, restartLeader, valuesOf, waitForIsr };
 }
 
 for (const values of [['acknowledged'], ['acknowledged', 'later']])
@@ -64,6 +69,29 @@ for (const values of [['acknowledged'], ['acknowledged', 'later']])
       assert.deepEqual(valuesOf(1), values);
       await cluster.stop();
     });
+
+test('a follower drops a record that a late epoch hides although the leader is throttled', async () => {
+  const { cluster, send, restartLeader, valuesOf, waitForIsr } = await failOver({ replicatesLast: false });
+  await send('acknowledged');
+  await restartLeader({ isLate: true });
+  const set = (type: number, name: string, config: string, value: string) =>
+    cluster.wait(
+      alterConfigs(
+        cluster.admin,
+        [{ type, name }],
+        [{ name: config, value, operation: ConfigOperation.SET }],
+      ),
+    );
+  await set(ResourceType.TOPIC, 't', 'leader.replication.throttled.replicas', '*');
+  // The check's first fetch exceeds this rate.
+  await set(ResourceType.BROKER, '2', 'leader.replication.throttled.rate', '1');
+  await cluster.startNode(1);
+  await cluster.waitUntil('broker 1 truncates', () => valuesOf(1).length === 0);
+  await set(ResourceType.BROKER, '2', 'leader.replication.throttled.rate', '1000000');
+  await waitForIsr();
+  assert.deepEqual(valuesOf(1), ['acknowledged']);
+  await cluster.stop();
+});
 
 test('a follower joins the ISR of an idle partition only without its diverged records', async () => {
   const { cluster, restartLeader, valuesOf, waitForIsr } = await failOver({ replicatesLast: false });
@@ -91,3 +119,50 @@ for (const startOffset of [0, 2, 4])
     assert.equal(truncateTo.mock.callCount(), 0);
     await cluster.stop();
   });
+
+test("a follower drops a diverged record whose header has the leader's epoch", async () => {
+  const { cluster, send, corruptEpochs, valuesOf, waitForIsr } = await failOver({ replicatesLast: false });
+  await send('acknowledged');
+  corruptEpochs(1, 1);
+  await cluster.startNode(1);
+  await waitForIsr();
+  assert.deepEqual(valuesOf(1), ['acknowledged']);
+  await cluster.stop();
+});
+
+test('a broker checks only some of its tails at a time', async (t) => {
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9] });
+  const partitions = Array.from({ length: 40 }, (_, partition) => partition);
+  await cluster.createTopic(
+    't',
+    partitions.map(() => [1, 2]),
+    { 'min.insync.replicas': '1' },
+  );
+  const producer = cluster.producer({ acks: -1, idempotent: false });
+  await cluster.wait(
+    Promise.all(partitions.map((partition) => producer.send({ topic: 't', partition, value: 'v' }))),
+  );
+  cluster.node(1).kill();
+  await cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
+  await cluster.stopNode(2);
+  await cluster.startNode(2);
+  await cluster.waitUntil('broker 2 leads again', () => cluster.partition('t').leader === 2);
+  const checkTail = Reflect.get(Follower.prototype, 'checkTail');
+  const running = [0];
+  const count = (change: number) => running.push((running.at(-1) ?? 0) + change);
+  Follower.prototype.checkTail = function (end, fetchBatches, done) {
+    count(1);
+    checkTail.call(this, end, fetchBatches, (...result) => {
+      count(-1);
+      done(...result);
+    });
+  };
+  t.after(() => (Follower.prototype.checkTail = checkTail));
+  await cluster.startNode(1);
+  await cluster.waitUntil('broker 1 rejoins', () =>
+    partitions.every((partition) => cluster.partition('t', partition).isr.length === 2),
+  );
+  assert.equal(running.length, 1 + 2 * partitions.length);
+  assert.ok(Math.max(...running) <= 16, `${Math.max(...running)} checks ran at once`);
+  await cluster.stop();
+});

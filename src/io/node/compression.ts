@@ -1,6 +1,6 @@
+import { ConcurrencyLimiter } from '../../base/concurrency-limiter.ts';
 import { runStep } from '../../base/steps.ts';
 import { type CompressionCodec, ComputeError, type ComputeCallback } from '../compute.ts';
-import { ConcurrencyLimiter, MAX_LARGE_JOBS } from './codecs/concurrency-limiter.ts';
 import { compressLz4, decompressLz4 } from './codecs/lz4-frame.ts';
 import { compressSnappy, decompressRaw, decompressSnappy, isRaw } from './codecs/snappy-xerial.ts';
 import {
@@ -156,6 +156,11 @@ export function compressSync(id: CompressionCodec, input: Buffer, level: number 
   return codec.kind === 'steps' ? runSync(codec.compress(input, level)) : input;
 }
 
+/**
+ * Maximum concurrent large jobs across all codecs. They either occupy Node's shared thread pool or take event
+ * loop time from other requests.
+ */
+const MAX_LARGE_JOBS = 2;
 const largeJobs = new ConcurrencyLimiter(MAX_LARGE_JOBS);
 const hugeJobs = new ConcurrencyLimiter(1);
 

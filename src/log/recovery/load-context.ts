@@ -99,7 +99,7 @@ export interface LoadContext {
   readonly epochText: string;
   /** Whether the epochs must be rebuilt by scanning all batch headers. */
   readonly needsEpochRebuild: boolean;
-  /** Whether the leader epoch checkpoint is corrupt, or is missing although the log had one. */
+  /** Whether the leader epoch checkpoint is corrupt, or is missing although the log may have had one. */
   readonly hasLostEpochs: boolean;
   readonly irregularities: Irregularities;
   readonly gaps: GapEvidence;

@@ -73,9 +73,10 @@ export function* loadLog(
   try {
     yield* reconcileGapEvidence(context, entries);
     const log = yield* load(context);
+    const hasLostEpochs = context.hasLostEpochs && log.logEndOffset > 0;
     // The metadata log has no gaps, and no leader to ask.
     if (request.topic !== METADATA_TOPIC)
-      log.corruption.setRebuiltEpochs(context.hasLostEpochs || context.files.has(REBUILT_EPOCHS_MARKER_FILE));
+      log.corruption.setRebuiltEpochs(hasLostEpochs || context.files.has(REBUILT_EPOCHS_MARKER_FILE));
     return log;
   } catch (error) {
     for (const resource of context.opened) resource.close();
@@ -239,8 +240,7 @@ function* createLoadContext(
   const checkpointedEpochs = readEpochs(epochText, partitionLogger);
   const headers = HeaderEvidence.load(disk, path, files.keys());
   const isCheckpointCorrupt = headers.contradictsCheckpoint(epochText ?? '', request.trusted, compute);
-  const hadCheckpoint =
-    epochText !== null || headers.expectsCheckpoint || request.checkpointed.recoveryPoint > 0;
+  const mayLackCheckpoint = epochText === null && isCheckpointOptional(headers, request);
   if (!isCheckpointCorrupt) headers.expectCheckpoint(epochText ?? '', compute);
   const listed = { resources, request, baseOffsets, files };
   const epochs = isCheckpointCorrupt ? null : usableEpochs(checkpointedEpochs, listed);
@@ -283,13 +283,18 @@ function* createLoadContext(
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
     epochText: isCheckpointCorrupt ? '' : (epochText ?? formatEpochCheckpoint([])),
     needsEpochRebuild: epochs === null,
-    hasLostEpochs: isCheckpointCorrupt || (checkpointedEpochs === null && hadCheckpoint),
+    hasLostEpochs: isCheckpointCorrupt || (checkpointedEpochs === null && !mayLackCheckpoint),
     irregularities: new Irregularities(textOf(IRREGULARITIES_FILE) ?? ''),
     headers,
     gaps: evidence?.gaps ?? new GapEvidence(),
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],
   };
+}
+
+/** Whether the log is known never to have written its leader epoch checkpoint. */
+function isCheckpointOptional(headers: HeaderEvidence, { checkpointed }: LoadRequest): boolean {
+  return headers.exists && !headers.expectsCheckpoint && checkpointed.recoveryPoint <= 0;
 }
 
 function offsetsOf(files: LoadContext['files'], suffix: string): number[] {

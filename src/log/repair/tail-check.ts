@@ -3,7 +3,7 @@
  * record that the leader contradicts counts as diverged: one that it lacks may be compacted, or lost there.
  */
 import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
-import type { Compute } from '../../io/compute.ts';
+import { type Compute, ComputeError } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import { MAX_COLD_READS, readLeased } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
@@ -22,6 +22,7 @@ const STEP_SIZE = 1024;
 export interface LeaderBatches {
   /** Empty if the leader cannot supply them. */
   readonly records: Buffer;
+  /** -1 after an error. */
   readonly logStartOffset: number;
   readonly highWatermark: number;
 }
@@ -40,13 +41,13 @@ export interface Tail {
 /** Passes `done` the offset within the tail to truncate to, or null. */
 export function findDivergence(core: LogCore, tail: Tail, done: (offset: number | null) => void): void {
   runSteps(core.resources.environment.clock, check(core, tail), (error, offset = null) => {
-    if (error !== null && !(error instanceof DiskError || error instanceof UncleanableLogError))
-      core.tasks.contain('repair', error);
+    const isUnreadable = [DiskError, UncleanableLogError, ComputeError].some((type) => error instanceof type);
+    if (error !== null && !isUnreadable) core.tasks.contain('repair', error);
     done(offset !== null && offset >= tail.startOffset ? offset : null);
   });
 }
 
-/** @throws DiskError, UncleanableLogError */
+/** @throws DiskError, UncleanableLogError, ComputeError */
 function* check(core: LogCore, tail: Tail): Steps<number | null> {
   const { startOffset, endOffset, fetchBatches } = tail;
   const [ours] = yield* readBatches(core, endOffset - 1, 1);
@@ -54,11 +55,15 @@ function* check(core: LogCore, tail: Tail): Steps<number | null> {
   const { compute } = core.resources.environment;
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return isValid(ours, compute) ? ours.baseOffset : null;
-  const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
+  let leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
+  // The leader's log may start within the batch.
+  if (leader.logStartOffset < 0) leader = yield* awaitResult((done) => fetchBatches(endOffset - 1, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
   // The same batch at the same offset and epoch implies the same prefix.
   const mayMatch =
-    theirs?.baseOffset === ours.baseOffset && theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
+    theirs?.baseOffset === ours.baseOffset &&
+    theirs.endOffset === ours.endOffset &&
+    theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
   if (mayMatch && !(yield* differ(ours, theirs, compute))) return null;
   return yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
 }
@@ -86,7 +91,8 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
       if (ours.baseOffset >= theirs.endOffset) continue;
       if (ours.baseOffset !== theirs.baseOffset && (theirs.baseOffset < from || ours.crc === theirs.crc))
         return null;
-      if (!(yield* differ(ours, theirs, compute))) continue;
+      // A batch that extends beyond the tail could not be appended to it.
+      if (theirs.endOffset <= endOffset && !(yield* differ(ours, theirs, compute))) continue;
       const areValid = isValid(ours, compute) && isValid(theirs, compute);
       return areValid ? Math.min(ours.baseOffset, theirs.baseOffset) : null;
     }
@@ -138,7 +144,7 @@ function* orderedBatches(records: Buffer): Steps<BatchView[]> {
 /**
  * Compares overlapping batches in what compaction preserves. That excludes their bounds, which change when
  * Kafka's cleaner converts a legacy format.
- * @throws UncleanableLogError
+ * @throws UncleanableLogError, ComputeError
  */
 function* differ(a: BatchView, b: BatchView, compute: Compute): Steps<boolean> {
   if (a.crc === b.crc) return false;

@@ -12,7 +12,7 @@ import type { ReplicationQuota } from '../../../replication/replication-quota.ts
 import type { Counters } from '../../../server/counters.ts';
 import { FollowerSession } from '../../../replication/follower-session.ts';
 import { FollowerThrottle } from './follower-throttle.ts';
-import { type LeaderLookupOptions, LeaderLookups } from './leader-lookups.ts';
+import { type LeaderLookupOptions, LeaderLookups, TRANSIENT_ERRORS } from './leader-lookups.ts';
 import { PartitionMap } from './partition-map.ts';
 
 /**
@@ -27,14 +27,6 @@ const INITIAL_BACKOFF_MS = 20;
  * fetcher that takes over is blocked.
  */
 const HANDOVER_TIMEOUT_MS = 100;
-/** Errors expected while a leader change propagates. They are logged only if they persist. */
-const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
-  ErrorCode.NOT_LEADER_OR_FOLLOWER,
-  ErrorCode.FENCED_LEADER_EPOCH,
-  ErrorCode.UNKNOWN_LEADER_EPOCH,
-  ErrorCode.UNKNOWN_TOPIC_ID,
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-]);
 const PERSISTENT_ERROR_MS = 30_000;
 const NO_RECORDS = Buffer.alloc(0);
 

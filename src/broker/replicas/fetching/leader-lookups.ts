@@ -1,3 +1,4 @@
+import { ConcurrencyLimiter } from '../../../base/concurrency-limiter.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { awaitResult, runSteps } from '../../../base/steps.ts';
 import { FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../../client/apis.ts';
@@ -5,7 +6,7 @@ import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { EpochEnd } from '../../../log/read/read-types.ts';
-import type { FetchBatches } from '../../../log/repair/tail-check.ts';
+import type { FetchBatches, LeaderBatches } from '../../../log/repair/tail-check.ts';
 import type { FollowerCallback } from '../../../replication/fetched-records.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { RestoreFollower, TieredLeader } from '../../../replication/follower-restore.ts';
@@ -13,6 +14,16 @@ import type { RestoreFollower, TieredLeader } from '../../../replication/followe
 const LATEST_TIMESTAMP = -1;
 const EARLIEST_TIMESTAMP = -2;
 const EARLIEST_LOCAL_TIMESTAMP = -4;
+/** Each check holds a batch in memory, and its response delays the fetches behind it. */
+const MAX_TAIL_CHECKS = 16;
+/** Errors expected while a leader change propagates. They are logged only if they persist. */
+export const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+]);
 
 export interface LeaderLookupOptions {
   readonly brokerId: number;
@@ -31,6 +42,7 @@ export interface LeaderLookupOptions {
 /** Repositions followers whose Fetch response does not say how to continue. */
 export class LeaderLookups {
   readonly #options: LeaderLookupOptions;
+  readonly #tailChecks = new ConcurrencyLimiter(MAX_TAIL_CHECKS);
   #pendingSerialLookups = 0;
 
   constructor(options: LeaderLookupOptions) {
@@ -76,43 +88,58 @@ export class LeaderLookups {
   /** See `Follower.needsTailCheck`. */
   checkTail(follower: Follower, done: FollowerCallback): void {
     this.#findEpochEnd(follower, follower.log.latestEpoch, done, (end) =>
-      follower.checkTail(end, this.#batchFetcher(follower, done), done),
+      this.#tailChecks.run((release) => {
+        this.#pendingSerialLookups++;
+        const finish: FollowerCallback = (errorCode, errorMessage) => {
+          this.#pendingSerialLookups--;
+          release();
+          done(errorCode, errorMessage);
+        };
+        follower.checkTail(end, this.#batchFetcher(follower, finish), finish);
+      }),
     );
   }
 
-  /** Fetches outside the session, which would not respond if the leader has no records to send. */
+  /** A replication throttle withholds records without an error, but does not apply to consumers. */
   #batchFetcher(follower: Follower, onError: FollowerCallback): FetchBatches {
-    const { brokerId: replicaId, peerConnections, limits } = this.#options;
-    const { topic, topicId, partition, leaderEpoch: currentLeaderEpoch } = follower;
-    return (fetchOffset, maxBytes, onFetched) => {
-      if (follower.ended) return onError(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-      const address = this.#options.address();
-      const replicaEpoch = this.#options.brokerEpoch();
-      if (address === null || replicaEpoch < 0) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
-      const position = { ...follower.position, fetchOffset, lastFetchedEpoch: -1 };
-      const partitions = [{ partition, currentLeaderEpoch, partitionMaxBytes: maxBytes, ...position }];
-      const request = {
-        replicaState: { replicaId, replicaEpoch },
-        maxWaitMs: 0,
-        minBytes: 0,
-        maxBytes,
-        sessionId: 0,
-        sessionEpoch: -1,
-        topics: [{ topic, topicId, partitions }],
-      };
-      this.#pendingSerialLookups++;
-      return peerConnections.send(address, FETCH, request, { timeoutMs: limits.timeoutMs }, (outcome) => {
-        this.#pendingSerialLookups--;
-        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
-        // A response with an error has no records.
-        const {
-          records,
-          logStartOffset = -1,
-          highWatermark = -1,
-        } = outcome.responses[0]?.partitions[0] ?? {};
-        return onFetched({ records: records ?? Buffer.alloc(0), logStartOffset, highWatermark });
+    return (fetchOffset, maxBytes, done) =>
+      this.#fetchOnce(follower, { fetchOffset, maxBytes, asConsumer: false }, onError, (batches) => {
+        if (batches.records.length > 0 || batches.highWatermark <= fetchOffset) return done(batches);
+        return this.#fetchOnce(follower, { fetchOffset, maxBytes, asConsumer: true }, onError, done);
       });
+  }
+
+  /** Fetches outside the session, which would not respond if the leader has no records to send. */
+  #fetchOnce(
+    follower: Follower,
+    { fetchOffset, maxBytes, asConsumer }: { fetchOffset: number; maxBytes: number; asConsumer: boolean },
+    onError: FollowerCallback,
+    onFetched: (batches: LeaderBatches) => void,
+  ): void {
+    if (follower.ended) return onError(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    const { brokerId: replicaId, peerConnections, limits } = this.#options;
+    const address = this.#options.address();
+    const replicaEpoch = this.#options.brokerEpoch();
+    if (address === null || replicaEpoch < 0) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
+    const { topic, topicId, partition, leaderEpoch: currentLeaderEpoch } = follower;
+    const position = { ...follower.position, fetchOffset, lastFetchedEpoch: -1 };
+    const partitions = [{ partition, currentLeaderEpoch, partitionMaxBytes: maxBytes, ...position }];
+    const request = {
+      replicaState: asConsumer ? undefined : { replicaId, replicaEpoch },
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes,
+      sessionId: 0,
+      sessionEpoch: -1,
+      topics: [{ topic, topicId, partitions }],
     };
+    return peerConnections.send(address, FETCH, request, { timeoutMs: limits.timeoutMs }, (outcome) => {
+      if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
+      const data = outcome.responses[0]?.partitions[0];
+      if (data !== undefined && TRANSIENT_ERRORS.has(data.errorCode)) return onError(data.errorCode, null);
+      const { records, logStartOffset = -1, highWatermark = -1 } = data ?? {};
+      return onFetched({ records: records ?? Buffer.alloc(0), logStartOffset, highWatermark });
+    });
   }
 
   #findEpochEnd(

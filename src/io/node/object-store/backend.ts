@@ -1,5 +1,5 @@
 import type { ByteRange, FileSlice } from '../../object-store.ts';
-import type { ConcurrencyLimiter } from '../codecs/concurrency-limiter.ts';
+import type { ConcurrencyLimiter } from '../../../base/concurrency-limiter.ts';
 
 /** The worker's side of `ObjectStore`. Methods reject with an `ObjectStoreError`. */
 export interface Backend {

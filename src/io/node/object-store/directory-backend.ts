@@ -9,7 +9,7 @@ import {
   MAX_LISTED_KEYS,
   ObjectStoreError,
 } from '../../object-store.ts';
-import { ConcurrencyLimiter } from '../codecs/concurrency-limiter.ts';
+import { ConcurrencyLimiter } from '../../../base/concurrency-limiter.ts';
 import { systemCode } from '../system-code.ts';
 import { type Backend, runLimited } from './backend.ts';
 import { DirectoryTree, PARTIAL_SUFFIX } from './directory-tree.ts';

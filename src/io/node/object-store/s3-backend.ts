@@ -17,7 +17,7 @@ import {
   type S3StoreConfig,
   ObjectStoreError,
 } from '../../object-store.ts';
-import { ConcurrencyLimiter } from '../codecs/concurrency-limiter.ts';
+import { ConcurrencyLimiter } from '../../../base/concurrency-limiter.ts';
 import { type Backend, runLimited } from './backend.ts';
 import { type HangWatch, openLocal, watched, withFile } from './files.ts';
 import { type Attempt, S3Connection } from './s3-connection.ts';

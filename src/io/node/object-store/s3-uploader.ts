@@ -12,7 +12,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { type ByteRange, type FileSlice, ObjectStoreError, type S3StoreConfig } from '../../object-store.ts';
-import { ConcurrencyLimiter } from '../codecs/concurrency-limiter.ts';
+import { ConcurrencyLimiter } from '../../../base/concurrency-limiter.ts';
 import { runLimited } from './backend.ts';
 import { type HangWatch, openLocal, readFully, watched, withFile } from './files.ts';
 import type { S3Connection } from './s3-connection.ts';

@@ -1,9 +1,3 @@
-/**
- * Maximum concurrent large jobs across all codecs. They either occupy Node's shared thread pool or take event
- * loop time from other requests.
- */
-export const MAX_LARGE_JOBS = 2;
-
 /** Starts a job, which must call `done` once, synchronously or asynchronously. */
 type Job = (done: () => void) => void;
 
