@@ -50,6 +50,20 @@ export function* readLeased(range: FileRange, target: Buffer, offset: number): S
   return range.read(target, 0, offset, target.length);
 }
 
+/**
+ * Reads the whole range and releases it.
+ * @throws DiskError
+ */
+export function* consumeLease(range: FileRange): Steps<Buffer> {
+  try {
+    const buffer = Buffer.allocUnsafe(range.lengthBytes);
+    yield* readLeased(range, buffer, 0);
+    return buffer;
+  } finally {
+    range.release();
+  }
+}
+
 /** Returns null if the range cannot be read. */
 export function readAndRelease(range: FileRange): Buffer | null {
   const buffer = Buffer.allocUnsafe(range.lengthBytes);

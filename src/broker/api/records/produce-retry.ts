@@ -10,7 +10,7 @@ import { BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
 import type { Partition } from '../../../replication/partition.ts';
 
 /** Rejections that depend on the state of the partition, not on the batch. */
-const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
+const PARTITION_STATE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -48,7 +48,7 @@ export class ProduceRetry {
   }
 
   get isRejected(): boolean {
-    return TRANSIENT_ERRORS.has(this.#result.errorCode);
+    return PARTITION_STATE_ERRORS.has(this.#result.errorCode);
   }
 
   /** Turns a rejection into a success if the original is committed, even if its cause persists. */

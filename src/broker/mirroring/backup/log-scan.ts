@@ -1,8 +1,9 @@
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Steps } from '../../../base/steps.ts';
 import type { Compute } from '../../../io/compute.ts';
-import { MAX_COLD_READS, readLeased } from '../../../io/disk-steps.ts';
+import { consumeLease } from '../../../io/disk-steps.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
+import { warmRead } from '../../../log/read/warm-read.ts';
 import type { Segment } from '../../../log/segment/segment.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../../records/batch.ts';
 import { TieringError } from '../../../tiering/tasks/tiering-error.ts';
@@ -87,31 +88,20 @@ export class LogScan {
   }
 
   *#read(): Steps<Buffer | null> {
-    for (let attempt = 0; ; attempt++) {
+    const { errorCode, range } = yield* warmRead((nonBlocking) => {
       this.#checkLeader();
       this.#checkSegments();
-      const { errorCode, range, cold } = this.#log.read(this.offset, {
+      return this.#log.read(this.offset, {
         maxBytes: READ_BYTES,
         upperBoundOffset: this.#endOffset,
         minOneBatch: true,
         checkOffsets: 'untrusted',
-        nonBlocking: attempt < MAX_COLD_READS,
+        nonBlocking,
       });
-      if (errorCode !== ErrorCode.NONE)
-        throw new TieringError('local', `cannot read offset ${this.offset}: ${errorName(errorCode)}`);
-      if (cold !== null) {
-        yield (resume) => cold.warm(resume);
-        continue;
-      }
-      if (range === null) return null;
-      try {
-        const buffer = Buffer.allocUnsafe(range.lengthBytes);
-        yield* readLeased(range, buffer, 0);
-        return buffer;
-      } finally {
-        range.release();
-      }
-    }
+    });
+    if (errorCode !== ErrorCode.NONE)
+      throw new TieringError('local', `cannot read offset ${this.offset}: ${errorName(errorCode)}`);
+    return range === null ? null : yield* consumeLease(range);
   }
 
   #checkSegments(): void {
