@@ -68,7 +68,6 @@ export class Follower {
   #epochHistory: EpochHistory | null = null;
   /** Whether the log's rebuilt epochs have yet to be compared with the leader's in this epoch. */
   #mustRaiseEpochs: boolean;
-  readonly #hadRebuiltEpochs: boolean;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
@@ -95,7 +94,7 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
-    this.#mustRaiseEpochs = this.#hadRebuiltEpochs = log.corruption.hasRebuiltEpochs;
+    this.#mustRaiseEpochs = log.corruption.hasRebuiltEpochs;
     if (this.#mustRaiseEpochs) this.#epochHistory = new EpochHistory(this.leaderEpoch);
   }
 
@@ -168,6 +167,8 @@ export class Follower {
   /** Waits for no Fetch response, since a session sends none for an idle partition. */
   #maybeRaiseEpochs(): void {
     if (!this.#mustRaiseEpochs || this.#ended || this.isRepairing || this.#nextEpochLookup !== null) return;
+    // Raising the epochs removes the marker, which must remain for a check that is interrupted.
+    if (this.needsTailCheck) return;
     const log = this.#log;
     const { copy } = this.#epochHistory as EpochHistory;
     const lastOffset = log.logEndOffset - 1;
@@ -186,7 +187,7 @@ export class Follower {
     if (this.#hasMatched || this.beganInSync || this.isRepairing || this.#refetchOffset !== null)
       return false;
     const { latestEpoch, logEndOffset } = this.#log;
-    if (latestEpoch + 1 >= this.leaderEpoch && !this.#hadRebuiltEpochs) return false;
+    if (latestEpoch + 1 >= this.leaderEpoch && !this.#mustRaiseEpochs) return false;
     return this.#tailOffset < logEndOffset && logEndOffset !== this.#checkedEndOffset;
   }
 
@@ -206,6 +207,7 @@ export class Follower {
       if (offset !== null)
         return log.truncateTo(offset, this.#afterTruncation(this.#beginOperation(done)), () => this.#ended);
       this.#checkedEndOffset = log.logEndOffset;
+      this.#maybeRaiseEpochs();
       return done(ErrorCode.NONE, null);
     };
     const tail = { startOffset: this.#tailOffset, endOffset: this.#truncationOffset(end), fetchBatches };

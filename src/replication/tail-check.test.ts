@@ -6,10 +6,11 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 import type { Compute } from '../io/compute.ts';
 import { compressSync } from '../io/node/compression.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../log/cleaner/log-cleaner.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchField } from '../records/batch.ts';
 import { replaceBlock } from '../records/builder.ts';
-import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
+import { createHarness, LEADER_EPOCH, ReplicaPair } from './testing/replica-pair.ts';
 
 const FETCH_SIZES = [1, 700, 1 << 20];
 
@@ -135,13 +136,7 @@ test("a follower finds a divergence if the leader's log starts within its last b
 test('a follower stays online if a batch is too large to compare', () => {
   const pair = new ReplicaPair();
   const { harness, leaderLog, followerLog } = pair;
-  for (const log of [leaderLog, followerLog]) {
-    const batch = harness.batchOf(300);
-    const block = compressSync(1, batch.subarray(BATCH_HEADER_BYTES), null);
-    const compressed = replaceBlock(batch, 0, block, 1, harness.compute);
-    assignOffsetAndEpoch(compressed, 0, 0, 1);
-    harness.produce(log, compressed, { origin: 'replica', leaderEpoch: -1 });
-  }
+  for (const log of [leaderLog, followerLog]) appendCompressed(harness, log);
   const compute: Compute = harness.compute;
   compute.decompress = (codec, buffer, start, end, _budget, done) =>
     new VirtualCompute(harness.clock).decompress(codec, buffer, start, end, 10, done);
@@ -160,33 +155,113 @@ test("a follower keeps a batch whose bounds Kafka's cleaner has changed", (t) =>
   assert.equal(truncateTo.mock.callCount(), 0);
 });
 
+test('a follower finds a divergence in a compressed batch', () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  for (const log of [leaderLog, followerLog]) appendCompressed(harness, log);
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+});
+
+test("a follower keeps a batch that has moved within a gap of the leader's log", () => {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  append(pair, 'both', [0, 1], ['a=1']);
+  append(pair, 'follower', [1, 1], ['b=1', 'c=1']);
+  append(pair, 'leader', [2, 1], ['b=1', 'c=1']);
+  pair.checkTail(pair.becomeLeader(), pair.becomeFollower());
+  assert.equal(pair.followerLog.logEndOffset, 3);
+});
+
+test('a follower keeps a differing batch that is partly committed', () => {
+  const pair = new ReplicaPair();
+  append(pair, 'follower', [0, 1], ['a=committed', 'b=1']);
+  append(pair, 'leader', [0, 1], ['a=1', 'b=2']);
+  for (const to of ['leader', 'follower'] as const) append(pair, to, [2, 1], [`c=${to}`]);
+  pair.followerLog.highWatermark = 1;
+  pair.checkTail(pair.becomeLeader(), pair.becomeFollower());
+  assert.equal(pair.followerLog.logEndOffset, 3);
+});
+
+test('a check that the leader cannot serve does not move its high watermark into a batch', () => {
+  expectErrors(/log.read_failed/);
+  const pair = new ReplicaPair();
+  append(pair, 'both', [0, 1], ['a=1']);
+  append(pair, 'both', [1, 1], ['b=1', 'c=1', 'd=1']);
+  const leader = pair.becomeLeader(2, [1, 2]);
+  pair.harness.disk.evict();
+  pair.harness.disk.faults.add({ operation: 'read', pathPrefix: pair.leaderLog.path });
+  pair.checkTail(leader, pair.becomeFollower());
+  assert.equal(leader.highWatermark, 1);
+});
+
+test('a follower that rebuilt its epochs repeats a check that a restart has interrupted', () => {
+  let pair = new ReplicaPair();
+  const { harness } = pair;
+  append(pair, 'both', [0, LEADER_EPOCH - 2], ['a=1']);
+  // The follower's header is corrupt.
+  for (const to of ['leader', 'follower'] as const) append(pair, to, [1, LEADER_EPOCH - 1], [`b=${to}`]);
+  harness.close();
+  harness.disk.remove('/data/follower-0/leader-epoch-checkpoint');
+  harness.removeEvidence('/data/follower-0');
+  pair = new ReplicaPair(harness.open());
+  pair.becomeLeader();
+  pair.lookUpEpochs(pair.becomeFollower());
+  harness.clock.runFor(1000);
+  harness.close();
+  pair = new ReplicaPair(harness.open());
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+  harness.clock.runFor(1000);
+  assert.equal(pair.followerLog.corruption.hasRebuiltEpochs, false);
+});
+
 for (const policy of ['delete', 'compact'] as const)
   for (const side of ['leaderLog', 'followerLog'] as const)
-    test(`a corrupt byte in the ${side} truncates no tail of a follower: ${policy}`, () => {
+    test(`a corrupt byte in the ${side} truncates no record that both replicas have: ${policy}`, () => {
       expectErrors(/log.records_missing_in_segment/);
       const { baseOffset, crc, lastOffsetDelta, batchLength, magic, producerId } = BatchField;
       const corruptions = [crc, lastOffsetDelta + 3, batchLength + 3, magic, producerId, 66].map(
         (field): [number, number] => [field, 5],
       );
-      if (side === 'leaderLog')
-        for (let offset = 0; offset < 12; offset++) corruptions.push([baseOffset + 7, offset]);
+      for (let offset = 0; offset < 12; offset++) corruptions.push([baseOffset + 7, offset]);
       for (const maxBytes of [1, 170, 1 << 20])
         for (const isCommitted of [true, false])
-          for (let batch = 0; batch < 5; batch++)
-            for (const [field, value] of corruptions) {
-              const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
-              for (const offset of [0, 2, 4, 6, 8]) append(pair, 'both', [offset, 1], [`k=${offset}`, 'l=1']);
-              pair.followerLog.highWatermark = 2;
-              const leader = pair.becomeLeader(isCommitted ? 1 : 2);
-              const { file, sizeBytes } = pair[side].segments[0] ?? assert.fail();
-              file.write((batch * sizeBytes) / 5 + field, Buffer.of(value));
-              pair.harness.disk.evict();
-              const truncateTo = mock.method(pair.followerLog, 'truncateTo');
-              pair.catchUp(leader, maxBytes);
-              const label = `batch ${batch}, byte ${field} = ${value}, ${maxBytes} bytes, committed: ${isCommitted}`;
-              assert.equal(truncateTo.mock.callCount(), 0, label);
-            }
+          for (const hasDiverged of [true, false])
+            for (let batch = 0; batch < 5; batch++)
+              for (const [field, value] of corruptions) {
+                const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
+                for (const offset of [0, 2, 4, 6]) append(pair, 'both', [offset, 1], [`k=${offset}`, 'l=1']);
+                append(pair, 'leader', [8, 1], ['k=8', 'l=1']);
+                // A last batch that differs makes the check compare all of them.
+                append(pair, 'follower', [8, 1], [hasDiverged ? 'k=9' : 'k=8', 'l=1']);
+                pair.followerLog.highWatermark = 2;
+                const leader = pair.becomeLeader(isCommitted ? 1 : 2);
+                const { file, sizeBytes } = pair[side].segments[0] ?? assert.fail();
+                file.write((batch * sizeBytes) / 5 + field, Buffer.of(value));
+                pair.harness.disk.evict();
+                const truncateTo = mock.method(pair.followerLog, 'truncateTo');
+                pair.checkTail(leader, pair.becomeFollower(), maxBytes);
+                const offset = truncateTo.mock.calls[0]?.arguments[0] ?? 10;
+                const label = JSON.stringify({
+                  batch,
+                  field,
+                  value,
+                  maxBytes,
+                  isCommitted,
+                  hasDiverged,
+                  offset,
+                });
+                assert.ok(offset >= (hasDiverged ? 8 : 10), label);
+              }
     });
+
+function appendCompressed(harness: LogHarness, log: PartitionLog): void {
+  const batch = harness.batchOf(300);
+  const block = compressSync(1, batch.subarray(BATCH_HEADER_BYTES), null);
+  const compressed = replaceBlock(batch, 0, block, 1, harness.compute);
+  assignOffsetAndEpoch(compressed, 0, 0, 1);
+  harness.produce(log, compressed, { origin: 'replica', leaderEpoch: -1 });
+}
 
 function bytesOf(pair: ReplicaPair, side: 'leaderLog' | 'followerLog'): Buffer {
   return Buffer.concat(pair[side].segments.map(({ file }) => pair.harness.disk.readFile(file.path)));

@@ -2,10 +2,11 @@
  * Compares the end of a follower's log with its leader's, whose epochs may hide a divergence (ADR 57). Only a
  * record that the leader contradicts counts as diverged: one that it lacks may be compacted, or lost there.
  */
+import { ErrorCode } from '../../base/errors.ts';
 import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
 import { type Compute, ComputeError } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
-import { MAX_COLD_READS, readLeased } from '../../io/disk-steps.ts';
+import { consumeLease } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
@@ -13,6 +14,7 @@ import { decompressRecords } from '../cleaner/batch-filter.ts';
 import { UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { checkedRead } from '../read/checked-read.ts';
+import { warmRead } from '../read/warm-read.ts';
 import { hasValidCrc } from './valid-batches.ts';
 
 const READ_BYTES = 1 << 20;
@@ -20,9 +22,9 @@ const READ_BYTES = 1 << 20;
 const STEP_SIZE = 1024;
 
 export interface LeaderBatches {
+  readonly errorCode: number;
   /** Empty if the leader cannot supply them. */
   readonly records: Buffer;
-  /** -1 after an error. */
   readonly logStartOffset: number;
   readonly highWatermark: number;
 }
@@ -56,8 +58,9 @@ function* check(core: LogCore, tail: Tail): Steps<number | null> {
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return isValid(ours, compute) ? ours.baseOffset : null;
   let leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
-  // The leader's log may start within the batch.
-  if (leader.logStartOffset < 0) leader = yield* awaitResult((done) => fetchBatches(endOffset - 1, 1, done));
+  // The leader's log may start within the batch. Otherwise, such a fetch could move its high watermark there.
+  if (leader.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
+    leader = yield* awaitResult((done) => fetchBatches(endOffset - 1, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
   // The same batch at the same offset and epoch implies the same prefix.
   const mayMatch =
@@ -78,7 +81,7 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
     const [first] = fetched;
     if (first === undefined || first.endOffset <= nextOffset) return null;
-    // Compaction leaves no gap above the high watermark, where the leader does not check offsets.
+    // Above the high watermark, a gap is not from compaction, and the leader may not have checked it.
     if (first.baseOffset > Math.max(nextOffset, leader.highWatermark)) return null;
     for (const theirs of fetched) {
       const from = Math.max(theirs.baseOffset, nextOffset);
@@ -106,26 +109,15 @@ function isValid(batch: BatchView, compute: Compute): boolean {
 
 /** @throws DiskError */
 function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<BatchView[]> {
-  for (let tries = 0; ; tries++) {
-    const { range, cold } = checkedRead(core, offset, {
+  const { range } = yield* warmRead((nonBlocking) =>
+    checkedRead(core, offset, {
       maxBytes,
       upperBoundOffset: core.offsets.end,
       minOneBatch: true,
-      nonBlocking: tries < MAX_COLD_READS,
-    });
-    if (cold !== null) {
-      yield (resume) => cold.warm(resume);
-      continue;
-    }
-    if (range === null) return [];
-    const bytes = Buffer.allocUnsafe(range.lengthBytes);
-    try {
-      yield* readLeased(range, bytes, 0);
-    } finally {
-      range.release();
-    }
-    return yield* orderedBatches(bytes);
-  }
+      nonBlocking,
+    }),
+  );
+  return range === null ? [] : yield* orderedBatches(yield* consumeLease(range));
 }
 
 /** The complete batches before any malformed or legacy one. None if their offsets overlap. */

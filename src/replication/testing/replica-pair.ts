@@ -44,7 +44,7 @@ export class ReplicaPair {
     if (to !== 'leader') this.harness.produce(this.followerLog, Buffer.from(batch), { leaderEpoch });
   }
 
-  becomeLeader(minInsyncReplicas = 1): Partition {
+  becomeLeader(minInsyncReplicas = 1, isr = [1]): Partition {
     const partition = new Partition({
       topic: this.leaderLog.topic,
       partition: 0,
@@ -54,19 +54,24 @@ export class ReplicaPair {
       host: this.host,
     });
     partition.attach(this.leaderLog);
-    const assignment = { leaderEpoch: LEADER_EPOCH, partitionEpoch: 0, replicas: [1, 2], isr: [1] };
+    const assignment = { leaderEpoch: LEADER_EPOCH, partitionEpoch: 0, replicas: [1, 2], isr };
     partition.assign({ leaderId: 1, ...assignment });
     return partition;
+  }
+
+  becomeFollower(): Follower {
+    return new Follower(this.followerLog, { leaderId: 1, leaderEpoch: LEADER_EPOCH, beganInSync: false });
+  }
+
+  lookUpEpochs(follower: Follower): void {
+    for (let epoch = follower.epochToConfirm; epoch !== null; epoch = follower.epochToConfirm)
+      follower.processEpochEnd(this.leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
   }
 
   /** Starts a repair of the batch at `corruptOffset` and runs it up to its first fetch. */
   startRepair(corruptOffset: number): Follower {
     const { followerLog, leaderLog, harness } = this;
-    const follower = new Follower(followerLog, {
-      leaderId: 1,
-      leaderEpoch: LEADER_EPOCH,
-      beganInSync: false,
-    });
+    const follower = this.becomeFollower();
     leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
     const batchBytes = followerLog.sizeBytes / followerLog.logEndOffset;
     followerLog.segments[0]?.file.write(
@@ -98,16 +103,11 @@ export class ReplicaPair {
 
   /** Fetches until the follower has caught up, and returns the number of fetches. */
   catchUp(leader: Partition, maxBytes = 700): number {
-    const follower = new Follower(this.followerLog, {
-      leaderId: 1,
-      leaderEpoch: LEADER_EPOCH,
-      beganInSync: false,
-    });
+    const follower = this.becomeFollower();
     for (let fetches = 1; ; fetches++) {
       assert.ok(fetches < 500, 'the follower did not catch up');
-      for (let epoch = follower.epochToConfirm; epoch !== null; epoch = follower.epochToConfirm)
-        follower.processEpochEnd(this.leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
-      while (follower.needsTailCheck) this.#checkTail(leader, follower, maxBytes);
+      this.lookUpEpochs(follower);
+      while (follower.needsTailCheck) this.checkTail(leader, follower, maxBytes);
       const { result, records } = fetchFrom(leader, follower.position, maxBytes);
       let outcome: ErrorCode | null = null;
       const done = (errorCode: ErrorCode): void => {
@@ -128,7 +128,7 @@ export class ReplicaPair {
     }
   }
 
-  #checkTail(leader: Partition, follower: Follower, limitBytes: number): void {
+  checkTail(leader: Partition, follower: Follower, limitBytes = 700): void {
     const end = this.leaderLog.endOffsetForEpoch(this.followerLog.latestEpoch);
     let outcome: ErrorCode | null = null;
     follower.checkTail(

@@ -103,16 +103,11 @@ export class LeaderLookups {
   /** A replication throttle withholds records without an error, but does not apply to consumers. */
   #batchFetcher(follower: Follower, onError: FollowerCallback): FetchBatches {
     return (fetchOffset, maxBytes, done) =>
-      this.#fetchOnce(
-        follower,
-        { fetchOffset, maxBytes, asConsumer: false },
-        onError,
-        (batches, errorCode) => {
-          const isEmpty = errorCode === ErrorCode.NONE && batches.records.length === 0;
-          if (!isEmpty || batches.highWatermark <= fetchOffset) return done(batches);
-          return this.#fetchOnce(follower, { fetchOffset, maxBytes, asConsumer: true }, onError, done);
-        },
-      );
+      this.#fetchOnce(follower, { fetchOffset, maxBytes, asConsumer: false }, onError, (batches) => {
+        const isEmpty = batches.errorCode === ErrorCode.NONE && batches.records.length === 0;
+        if (!isEmpty || batches.highWatermark <= fetchOffset) return done(batches);
+        return this.#fetchOnce(follower, { fetchOffset, maxBytes, asConsumer: true }, onError, done);
+      });
   }
 
   /** Fetches outside the session, which would not respond if the leader has no records to send. */
@@ -120,7 +115,7 @@ export class LeaderLookups {
     follower: Follower,
     { fetchOffset, maxBytes, asConsumer }: { fetchOffset: number; maxBytes: number; asConsumer: boolean },
     onError: FollowerCallback,
-    onFetched: (batches: LeaderBatches, errorCode: number) => void,
+    onFetched: (batches: LeaderBatches) => void,
   ): void {
     if (follower.ended) return onError(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     const { brokerId: replicaId, peerConnections, limits } = this.#options;
@@ -145,7 +140,7 @@ export class LeaderLookups {
       const { errorCode } = data ?? outcome;
       if (TRANSIENT_ERRORS.has(errorCode)) return onError(errorCode, null);
       const { records, logStartOffset = -1, highWatermark = -1 } = data ?? {};
-      return onFetched({ records: records ?? Buffer.alloc(0), logStartOffset, highWatermark }, errorCode);
+      return onFetched({ errorCode, records: records ?? Buffer.alloc(0), logStartOffset, highWatermark });
     });
   }
 
