@@ -6,7 +6,7 @@ import { hasEpochGap } from '../log/append/epoch-gap.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
-import type { FetchBatches } from '../log/repair/tail-check.ts';
+import type { FetchBatches } from '../log/repair/tail-comparison.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import { EpochHistory } from './epoch-history.ts';
@@ -18,6 +18,7 @@ import type {
   Restoration,
 } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+import { TailCheck } from './tail-check.ts';
 
 /** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
 const MAX_GAP_REFETCHES = 8;
@@ -70,12 +71,13 @@ export class Follower {
   #mustRaiseEpochs: boolean;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
-  /** Applied when the repair is complete, because a fetch session does not repeat unchanged offsets. */
+  /**
+   * Applied when the repair and the tail check are complete, because a fetch session does not repeat
+   * unchanged offsets.
+   */
   #deferredOffsets: LeaderOffsets | null = null;
-  /** The high watermark when the epoch began. A repair may raise it before the tail is checked. */
-  readonly #committedOffset: number;
-  /** The log end offset at the last tail check. */
-  #checkedEndOffset = -1;
+  /** Null if the replica began the epoch in the ISR. */
+  readonly #tailCheck: TailCheck | null;
 
   /** @param replica notified when the range of readable offsets may have changed */
   constructor(
@@ -87,7 +89,7 @@ export class Follower {
     this.#replica = replica;
     this.#mustFlush = this.#needsFlush(log.logEndOffset > 0);
     this.#durableLogStartOffset = log.logStartOffset;
-    this.#committedOffset = log.highWatermark;
+    this.#tailCheck = leader.beganInSync ? null : new TailCheck(log, leader.leaderEpoch);
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.partition = log.partition;
@@ -167,8 +169,7 @@ export class Follower {
   /** Waits for no Fetch response, since a session sends none for an idle partition. */
   #maybeRaiseEpochs(): void {
     if (!this.#mustRaiseEpochs || this.#ended || this.isRepairing || this.#nextEpochLookup !== null) return;
-    // Raising the epochs removes the marker, which must remain for a check that is interrupted.
-    if (this.needsTailCheck) return;
+    if (this.#hasUncheckedTail) return;
     const log = this.#log;
     const { copy } = this.#epochHistory as EpochHistory;
     const lastOffset = log.logEndOffset - 1;
@@ -179,20 +180,13 @@ export class Follower {
     log.corruption.raiseRebuiltEpochs(copy);
   }
 
-  /**
-   * Whether `checkTail` must precede the next fetch. The end of the preceding epoch needs no check, because
-   * the leader assigned it itself, unless this log took its epochs from headers that may be corrupt.
-   */
+  /** Whether `checkTail` must precede the next fetch. */
   get needsTailCheck(): boolean {
-    if (this.#hasMatched || this.beganInSync || this.isRepairing || this.#refetchOffset !== null)
-      return false;
-    const { latestEpoch, logEndOffset } = this.#log;
-    if (latestEpoch + 1 >= this.leaderEpoch && !this.#mustRaiseEpochs) return false;
-    return this.#tailOffset < logEndOffset && logEndOffset !== this.#checkedEndOffset;
+    return this.#hasUncheckedTail && !this.isRepairing && this.#refetchOffset === null;
   }
 
-  get #tailOffset(): number {
-    return Math.max(this.#committedOffset, this.#log.localStartOffset);
+  get #hasUncheckedTail(): boolean {
+    return !this.#hasMatched && this.#tailCheck?.isDue === true;
   }
 
   /**
@@ -201,18 +195,18 @@ export class Follower {
    * @param end the leader's end offset for the log's latest epoch
    */
   checkTail(end: EpochEnd, fetchBatches: FetchBatches, done: FollowerCallback): void {
-    const log = this.#log;
-    const finish = (offset: number | null): void => {
+    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    return (this.#tailCheck as TailCheck).run(this.#truncationOffset(end), fetchBatches, (result) => {
       if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-      if (offset !== null)
-        return log.truncateTo(offset, this.#afterTruncation(this.#beginOperation(done)), () => this.#ended);
-      this.#checkedEndOffset = log.logEndOffset;
-      this.#maybeRaiseEpochs();
-      return done(ErrorCode.NONE, null);
-    };
-    const tail = { startOffset: this.#tailOffset, endOffset: this.#truncationOffset(end), fetchBatches };
-    if (tail.startOffset < tail.endOffset && !this.#ended) log.corruption.findDivergence(tail, finish);
-    else finish(null);
+      const finish = this.#beginOperation(done);
+      if (result === null) return finish(ErrorCode.NONE, null);
+      if (result === 'inconclusive')
+        return finish(
+          ErrorCode.CORRUPT_MESSAGE,
+          "the uncommitted records cannot be compared with the leader's",
+        );
+      return this.#log.truncateTo(result, this.#afterTruncation(finish), () => this.#ended);
+    });
   }
 
   get #commonOffset(): number {
@@ -447,7 +441,7 @@ export class Follower {
     this.#busy = true;
     const finish: FollowerCallback = (errorCode, errorMessage) => {
       const offsets = this.#deferredOffsets;
-      if (offsets !== null && !this.isRepairing) {
+      if (offsets !== null && !this.isRepairing && !this.#hasUncheckedTail) {
         this.#deferredOffsets = null;
         return this.#applyLeaderOffsets(offsets, () => finish(errorCode, errorMessage));
       }
@@ -568,7 +562,12 @@ export class Follower {
   #applyLeaderOffsets({ highWatermark, logStartOffset }: LeaderOffsets, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
-    this.#adoptHighWatermark(highWatermark);
+    if (this.#hasUncheckedTail)
+      this.#deferredOffsets = { highWatermark: Math.min(highWatermark, this.fetchOffset), logStartOffset };
+    // The log start offset is not deferred, so that DeleteRecords can free space for a stalled flush.
+    this.#adoptHighWatermark(
+      this.#hasUncheckedTail ? Math.min(logStartOffset, highWatermark) : highWatermark,
+    );
     this.#advanceLogStart(Math.min(logStartOffset, log.highWatermark));
     this.#replica?.notifyWatchers();
     // Checkpoint a new log start offset before reporting it, so that deleted records do not reappear after a

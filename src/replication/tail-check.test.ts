@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
+import { ErrorCode } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
 import { compressSync } from '../io/node/compression.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../log/cleaner/log-cleaner.ts';
@@ -194,16 +195,20 @@ test('a check that the leader cannot serve does not move its high watermark into
   assert.equal(leader.highWatermark, 1);
 });
 
-test('a follower that rebuilt its epochs repeats a check that a restart has interrupted', () => {
-  let pair = new ReplicaPair();
-  const { harness } = pair;
+/** Each log has another record at offset 1. The follower rebuilds its epochs from a corrupt header there. */
+function divergeAndLoseEpochs(harness: LogHarness): ReplicaPair {
+  const pair = new ReplicaPair(harness);
   append(pair, 'both', [0, LEADER_EPOCH - 2], ['a=1']);
-  // The follower's header is corrupt.
   for (const to of ['leader', 'follower'] as const) append(pair, to, [1, LEADER_EPOCH - 1], [`b=${to}`]);
   harness.close();
   harness.disk.remove('/data/follower-0/leader-epoch-checkpoint');
   harness.removeEvidence('/data/follower-0');
-  pair = new ReplicaPair(harness.open());
+  return new ReplicaPair(harness.open());
+}
+
+test('a follower that rebuilt its epochs repeats a check that a restart has interrupted', () => {
+  const harness = createHarness();
+  let pair = divergeAndLoseEpochs(harness);
   pair.becomeLeader();
   pair.lookUpEpochs(pair.becomeFollower());
   harness.clock.runFor(1000);
@@ -213,6 +218,64 @@ test('a follower that rebuilt its epochs repeats a check that a restart has inte
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
   harness.clock.runFor(1000);
   assert.equal(pair.followerLog.corruption.hasRebuiltEpochs, false);
+});
+
+test('a follower whose flush has failed checks its tail once it succeeds', () => {
+  expectErrors(/flush/);
+  const harness = createHarness({ flushMessages: 1 });
+  const pair = divergeAndLoseEpochs(harness);
+  const leader = pair.becomeLeader();
+  const pathPrefix = pair.followerLog.path;
+  const freeSpace = harness.disk.faults.add({ pathPrefix, operation: 'flushDirectory', code: 'ENOSPC' });
+  for (const to of ['leader', 'follower'] as const) append(pair, to, [2, LEADER_EPOCH - 1], [`c=${to}`]);
+  const follower = pair.becomeFollower();
+  follower.prepare((errorCode) => assert.equal(errorCode, ErrorCode.KAFKA_STORAGE_ERROR));
+  assert.ok(harness.clock.runUntilTrue(() => follower.isReady));
+  freeSpace();
+  pair.catchUp(leader, 700, follower);
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+});
+
+test("a mirror's follower finds a divergence after an uncommitted gap", () => {
+  const pair = new ReplicaPair(createHarness({ mirror: 'm' }));
+  for (const offset of [0, 3]) append(pair, 'both', [offset, 1], ['a=1']);
+  for (const to of ['leader', 'follower'] as const) append(pair, to, [4, 1], [`b=${to}`]);
+  pair.followerLog.highWatermark = 1;
+  pair.catchUp(pair.becomeLeader(2));
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+test('a follower reports a corrupt batch that stops its check, and awaits the repair', () => {
+  const pair = new ReplicaPair();
+  const { harness, followerLog } = pair;
+  for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+  followerLog.segments[0]?.file.write(BatchField.crc, Buffer.alloc(4));
+  const offsets: number[] = [];
+  harness.manager?.onCorruption(({ offset }) => offsets.push(offset));
+  const follower = pair.becomeFollower();
+  pair.checkTail(pair.becomeLeader(), follower);
+  assert.deepEqual([offsets, follower.needsTailCheck], [[0], true]);
+});
+
+test('a follower finds a divergence before a last batch that it has repaired', () => {
+  const pair = new ReplicaPair();
+  pair.write('both', 1, 300);
+  for (let i = 0; i < 2; i++) for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+  const leader = pair.becomeLeader();
+  const follower = pair.startRepair(2);
+  pair.catchUp(leader, 700, follower);
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+});
+
+test('a follower rejoins a leader that keeps failing to read its tail', () => {
+  expectErrors(/log.read_failed/);
+  const pair = new ReplicaPair();
+  pair.write('both', 1, 300);
+  const leader = pair.becomeLeader();
+  pair.harness.disk.evict();
+  pair.harness.disk.faults.add({ operation: 'read', pathPrefix: pair.leaderLog.path });
+  pair.catchUp(leader);
+  assert.equal(pair.followerLog.highWatermark, 1);
 });
 
 for (const policy of ['delete', 'compact'] as const)

@@ -1,11 +1,14 @@
 // A follower that returns after several leader changes compares its uncommitted records with the leader's.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { BatchField } from '../../src/records/batch.ts';
 import { Follower } from '../../src/replication/follower.ts';
+import { failRead } from '../../src/replication/partition-read.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 /** Broker 1 has crashed with four records, of which its checkpoint covers one. Broker 2 leads alone. */
 async function failOver({ replicatesLast }: { replicatesLast: boolean }) {
@@ -129,6 +132,56 @@ test("a follower drops a diverged record whose header has the leader's epoch", a
   assert.deepEqual(valuesOf(1), ['acknowledged']);
   await cluster.stop();
 });
+
+for (const isInterrupted of [false, true])
+  test(`a follower drops a hidden record after it repairs an earlier one: interrupted ${isInterrupted}`, async (t) => {
+    expectErrors(/replica.corrupt|log.records_missing/);
+    const { cluster, logOf, send, restartLeader, valuesOf, waitForIsr } = await failOver({
+      replicatesLast: false,
+    });
+    await send('acknowledged');
+    await restartLeader({ isLate: true });
+    const path = `${logOf(2).path}/${'0'.repeat(20)}.log`;
+    const { disk } = cluster.node(1);
+    const file = disk.open(path, 'read-write');
+    file.write(disk.readFile(path).indexOf('checkpointed') + 13 + BatchField.crc, Buffer.alloc(4));
+    file.close();
+    const checkTail = Reflect.get(Follower.prototype, 'checkTail');
+    const check = t.mock.method(Follower.prototype, 'checkTail', function (this: Follower, ...args) {
+      if (isInterrupted && this.log.corruption.repairCount > 0) cluster.internet.block('n1', 'n2');
+      checkTail.apply(this, args);
+    } as Follower['checkTail']);
+    await cluster.startNode(1);
+    await cluster.waitUntil('broker 1 is repaired', () => logOf(1).corruption.repairCount > 0);
+    await cluster.runFor(1000);
+    check.mock.restore();
+    if (isInterrupted) await restartLeader({ isLate: false });
+    cluster.internet.dropConnections('n1', 'n2');
+    cluster.internet.heal();
+    await waitForIsr();
+    assert.deepEqual(valuesOf(1), ['acknowledged']);
+    await cluster.stop();
+  });
+
+for (const error of ['UNKNOWN_LEADER_EPOCH', 'KAFKA_STORAGE_ERROR'] as const)
+  for (const onCall of [0, 1])
+    test(`a follower repeats a check whose fetch ${onCall + 1} fails with ${error}`, async (t) => {
+      const { cluster, logOf, send, restartLeader, valuesOf, waitForIsr } = await failOver({
+        replicatesLast: false,
+      });
+      await send('acknowledged');
+      await restartLeader({ isLate: true });
+      logOf(2).advanceLogStart(2);
+      const read = t.mock.method(cluster.broker(2).partition('t', 0) ?? assert.fail(), 'read');
+      read.mock.mockImplementationOnce(
+        (_offset, _options, result) => failRead(result, ErrorCode[error]),
+        onCall,
+      );
+      await cluster.startNode(1);
+      await waitForIsr();
+      assert.deepEqual(valuesOf(1), ['acknowledged']);
+      await cluster.stop();
+    });
 
 test('a broker checks only some of its tails at a time', async (t) => {
   const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9] });

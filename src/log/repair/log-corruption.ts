@@ -7,7 +7,7 @@ import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segm
 import { verifyBatches } from './fetch-verification.ts';
 import type { UnrecoverableRanges } from './corruption-report.ts';
 import { LogRepair, type RepairContext } from './log-repair.ts';
-import { findDivergence, type Tail } from './tail-check.ts';
+import { type Comparison, findDivergence, type Tail } from './tail-comparison.ts';
 
 /** Empty file in the directory of a log that replaces a missing one. */
 const RECREATED_MARKER_FILE = 'log-recreated';
@@ -213,7 +213,7 @@ export class LogCorruption {
   }
 
   /** See `findDivergence`. */
-  findDivergence(tail: Tail, done: (offset: number | null) => void): void {
+  findDivergence(tail: Tail, done: (result: Comparison) => void): void {
     findDivergence(this.#core, tail, done);
   }
 }

@@ -102,8 +102,7 @@ export class ReplicaPair {
   }
 
   /** Fetches until the follower has caught up, and returns the number of fetches. */
-  catchUp(leader: Partition, maxBytes = 700): number {
-    const follower = this.becomeFollower();
+  catchUp(leader: Partition, maxBytes = 700, follower = this.becomeFollower()): number {
     for (let fetches = 1; ; fetches++) {
       assert.ok(fetches < 500, 'the follower did not catch up');
       this.lookUpEpochs(follower);
@@ -141,7 +140,9 @@ export class ReplicaPair {
       (errorCode) => (outcome = errorCode),
     );
     assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
-    assert.equal(outcome, ErrorCode.NONE);
+    assert.ok(
+      outcome === ErrorCode.NONE || (outcome === ErrorCode.CORRUPT_MESSAGE && follower.needsTailCheck),
+    );
   }
 }
 

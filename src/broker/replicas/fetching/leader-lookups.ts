@@ -6,7 +6,7 @@ import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { EpochEnd } from '../../../log/read/read-types.ts';
-import type { FetchBatches, LeaderBatches } from '../../../log/repair/tail-check.ts';
+import type { FetchBatches, LeaderBatches } from '../../../log/repair/tail-comparison.ts';
 import type { FollowerCallback } from '../../../replication/fetched-records.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { RestoreFollower, TieredLeader } from '../../../replication/follower-restore.ts';

@@ -20,6 +20,7 @@ import { hasValidCrc } from './valid-batches.ts';
 const READ_BYTES = 1 << 20;
 /** Batches or records per step. */
 const STEP_SIZE = 1024;
+const READ_ERRORS: ReadonlySet<number> = new Set([ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.CORRUPT_MESSAGE]);
 
 export interface LeaderBatches {
   readonly errorCode: number;
@@ -40,76 +41,94 @@ export interface Tail {
   readonly fetchBatches: FetchBatches;
 }
 
-/** Passes `done` the offset within the tail to truncate to, or null. */
-export function findDivergence(core: LogCore, tail: Tail, done: (offset: number | null) => void): void {
-  runSteps(core.resources.environment.clock, check(core, tail), (error, offset = null) => {
-    const isUnreadable = [DiskError, UncleanableLogError, ComputeError].some((type) => error instanceof type);
-    if (error !== null && !isUnreadable) core.tasks.contain('repair', error);
-    done(offset !== null && offset >= tail.startOffset ? offset : null);
+/**
+ * The offset within the tail to truncate to, or null if there is none. It is `inconclusive` if corruption or
+ * a read error in either log has stopped the comparison.
+ */
+export type Comparison = number | null | 'inconclusive';
+
+export function findDivergence(core: LogCore, tail: Tail, done: (result: Comparison) => void): void {
+  runSteps(core.resources.environment.clock, compare(core, tail), (error, result = null) => {
+    if (error instanceof DiskError) return done('inconclusive');
+    const isUndecodable = error instanceof UncleanableLogError || error instanceof ComputeError;
+    if (error !== null && !isUndecodable) core.tasks.contain('repair', error);
+    return done(typeof result === 'number' && result < tail.startOffset ? null : result);
   });
 }
 
 /** @throws DiskError, UncleanableLogError, ComputeError */
-function* check(core: LogCore, tail: Tail): Steps<number | null> {
+function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   const { startOffset, endOffset, fetchBatches } = tail;
-  const [ours] = yield* readBatches(core, endOffset - 1, 1);
+  const local = yield* readBatches(core, endOffset - 1, 1);
+  if (local === null) return 'inconclusive';
+  const [ours] = local;
   if (ours === undefined || ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
-  const { compute } = core.resources.environment;
   // A truncation within the batch would leave a gap in place of the leader's records.
-  if (ours.endOffset > endOffset) return isValid(ours, compute) ? ours.baseOffset : null;
+  if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
   let leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
   // The leader's log may start within the batch. Otherwise, such a fetch could move its high watermark there.
   if (leader.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
     leader = yield* awaitResult((done) => fetchBatches(endOffset - 1, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
-  // The same batch at the same offset and epoch implies the same prefix.
+  // The same batch at the same offset and epoch implies the same prefix, unless a repair has copied it.
   const mayMatch =
+    core.repairCount === 0 &&
     theirs?.baseOffset === ours.baseOffset &&
     theirs.endOffset === ours.endOffset &&
     theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
-  if (mayMatch && !(yield* differ(ours, theirs, compute))) return null;
-  return yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
+  if (mayMatch && !(yield* differ(ours, theirs, core.compute))) return null;
+  const result = yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
+  return result ?? (READ_ERRORS.has(leader.errorCode) ? 'inconclusive' : null);
 }
 
-/** Compares all batches of the tail. Gives up at any sign of corruption in either log. */
-function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): Steps<number | null> {
-  const { compute } = core.resources.environment;
-  let local: BatchView[] = [];
+/** Compares all batches of the tail. Stops at any sign of corruption in either log. */
+function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): Steps<Comparison> {
+  const { compute } = core;
+  let local: BatchView[] | null = [];
   let index = 0;
   for (let nextOffset = startOffset; nextOffset < endOffset; ) {
     const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
+    if (leader.records.length === 0) return READ_ERRORS.has(leader.errorCode) ? 'inconclusive' : null;
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
     const [first] = fetched;
-    if (first === undefined || first.endOffset <= nextOffset) return null;
-    // Above the high watermark, a gap is not from compaction, and the leader may not have checked it.
-    if (first.baseOffset > Math.max(nextOffset, leader.highWatermark)) return null;
+    if (first === undefined || first.endOffset <= nextOffset) return 'inconclusive';
+    // Above the high watermark, only a mirror has gaps, and only its leader checks them.
+    if (core.config.mirror === null && first.baseOffset > Math.max(nextOffset, leader.highWatermark))
+      return 'inconclusive';
     for (const theirs of fetched) {
       const from = Math.max(theirs.baseOffset, nextOffset);
       if (from >= endOffset) return null;
       nextOffset = theirs.endOffset;
       while ((local[index]?.endOffset ?? Infinity) <= from) index++;
       if (index === local.length) [local, index] = [yield* readBatches(core, from, READ_BYTES), 0];
+      if (local === null) return 'inconclusive';
       const ours = local[index];
       if (ours === undefined) return null;
       if (ours.baseOffset >= theirs.endOffset) continue;
       if (ours.baseOffset !== theirs.baseOffset && (theirs.baseOffset < from || ours.crc === theirs.crc))
-        return null;
+        return 'inconclusive';
       // A batch that extends beyond the tail could not be appended to it.
       if (theirs.endOffset <= endOffset && !(yield* differ(ours, theirs, compute))) continue;
-      const areValid = isValid(ours, compute) && isValid(theirs, compute);
-      return areValid ? Math.min(ours.baseOffset, theirs.baseOffset) : null;
+      const areValid = verify(core, ours) && hasValidCrc(compute, theirs, theirs.sizeBytes);
+      return areValid ? Math.min(ours.baseOffset, theirs.baseOffset) : 'inconclusive';
     }
   }
   return null;
 }
 
-function isValid(batch: BatchView, compute: Compute): boolean {
-  return hasValidCrc(compute, batch, batch.sizeBytes);
+/** Reports a local batch if it is corrupt, so that the comparison is repeated after a repair. */
+function verify(core: LogCore, batch: BatchView): boolean {
+  const isValid = hasValidCrc(core.compute, batch, batch.sizeBytes);
+  if (!isValid) core.reportCorruption(batch.baseOffset, 'a batch has an invalid CRC');
+  return isValid;
 }
 
-/** @throws DiskError */
-function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<BatchView[]> {
-  const { range } = yield* warmRead((nonBlocking) =>
+/**
+ * Returns null if the batches are unreadable.
+ * @throws DiskError
+ */
+function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<BatchView[] | null> {
+  const { errorCode, range } = yield* warmRead((nonBlocking) =>
     checkedRead(core, offset, {
       maxBytes,
       upperBoundOffset: core.offsets.end,
@@ -117,7 +136,9 @@ function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<Ba
       nonBlocking,
     }),
   );
-  return range === null ? [] : yield* orderedBatches(yield* consumeLease(range));
+  if (range === null) return errorCode === ErrorCode.NONE ? [] : null;
+  const batches = yield* orderedBatches(yield* consumeLease(range));
+  return batches.length > 0 ? batches : null;
 }
 
 /** The complete batches before any malformed or legacy one. None if their offsets overlap. */
