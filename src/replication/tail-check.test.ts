@@ -11,6 +11,7 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchField } from '../records/batch.ts';
 import { replaceBlock } from '../records/builder.ts';
+import { legacyMessage } from '../records/testing/legacy-message.ts';
 import { createHarness, LEADER_EPOCH, ReplicaPair } from './testing/replica-pair.ts';
 
 const FETCH_SIZES = [1, 700, 1 << 20];
@@ -123,16 +124,48 @@ test('a follower finds a divergence before a gap that covers its last batch', ()
   }
 });
 
-test("a follower finds a divergence if the leader's log starts within its last batch", () => {
-  const pair = new ReplicaPair();
-  append(pair, 'both', [0, 1], ['a=1']);
-  append(pair, 'follower', [1, 1], ['b=diverged', 'c=diverged', 'd=diverged']);
-  append(pair, 'leader', [1, 1], ['b=1', 'c=1', 'd=1']);
-  const leader = pair.becomeLeader();
-  pair.leaderLog.advanceLogStart(2);
-  pair.catchUp(leader);
-  assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog));
+test("a follower finds a divergence if the leader's log starts within a batch", () => {
+  for (const baseOffset of [1, 2]) {
+    const pair = new ReplicaPair();
+    append(pair, 'both', [0, 1], ['a=1']);
+    if (baseOffset === 2) append(pair, 'follower', [1, 1], ['b=diverged']);
+    append(
+      pair,
+      'follower',
+      [baseOffset, 1],
+      ['b=diverged', 'c=diverged', 'd=diverged'].slice(baseOffset - 1),
+    );
+    append(pair, 'leader', [1, 1], ['b=1', 'c=1', 'd=1']);
+    const leader = pair.becomeLeader();
+    pair.leaderLog.advanceLogStart(2);
+    pair.catchUp(leader);
+    assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog));
+  }
 });
+
+test('a follower that repairs its log finds a divergence before the records of the preceding epoch', () => {
+  const pair = new ReplicaPair();
+  pair.write('both', 1, 300);
+  for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+  pair.write('follower', LEADER_EPOCH - 1, 300);
+  pair.catchUp(pair.becomeLeader(), 300, pair.startRepair(0));
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+for (const shape of ['a legacy last entry', 'a legacy entry', 'an uncommitted gap'])
+  test(`a follower does not repeat a check that ends at ${shape}`, () => {
+    const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+    const { harness, leaderLog, followerLog } = pair;
+    append(pair, 'both', [0, 1], ['a=1']);
+    if (shape !== 'an uncommitted gap')
+      for (const log of [leaderLog, followerLog])
+        harness.produce(log, legacyMessage(1, 1), { origin: 'replica', leaderEpoch: -1 });
+    if (shape !== 'a legacy last entry') append(pair, 'follower', [followerLog.logEndOffset, 1], ['b=1']);
+    append(pair, 'leader', [followerLog.logEndOffset, 2], ['b=2']);
+    const follower = pair.becomeFollower();
+    pair.checkTail(pair.becomeLeader(2), follower, 1);
+    assert.equal(follower.needsTailCheck, false);
+  });
 
 test('a follower stays online if a batch is too large to compare', () => {
   const pair = new ReplicaPair();

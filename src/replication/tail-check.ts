@@ -7,7 +7,7 @@ const MAX_RETRIES = 10;
 /**
  * Tracks whether a follower's uncommitted records have yet to be compared with its leader's (ADR 57). Until
  * then, the follower must keep what triggers the check, so that another epoch or a restart repeats it: its
- * high watermark, its latest epoch and the marker of rebuilt epochs.
+ * high watermark and the marker of rebuilt epochs.
  */
 export class TailCheck {
   readonly #log: PartitionLog;
@@ -22,13 +22,16 @@ export class TailCheck {
   }
 
   /**
-   * The end of the preceding epoch needs no check, because the leader assigned it itself, unless this log
-   * took its epochs from headers that may be corrupt.
+   * Records of the preceding epoch need no check, because the leader assigned its end itself, unless this log
+   * took its epochs from headers that may be corrupt. Neither do those that this leader has added to.
    */
   get isDue(): boolean {
-    const { latestEpoch, logEndOffset, corruption } = this.#log;
-    if (latestEpoch + 1 >= this.#leaderEpoch && !corruption.hasRebuiltEpochs) return false;
-    return this.#startOffset < logEndOffset && logEndOffset !== this.#checkedEndOffset;
+    const log = this.#log;
+    if (this.#startOffset >= log.logEndOffset || log.logEndOffset === this.#checkedEndOffset) return false;
+    if (log.corruption.hasRebuiltEpochs) return true;
+    return (
+      log.latestEpoch < this.#leaderEpoch && log.epochOfOffset(this.#startOffset) + 1 < this.#leaderEpoch
+    );
   }
 
   get #startOffset(): number {

@@ -7,7 +7,7 @@ import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
 import { type Compute, ComputeError } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import { consumeLease } from '../../io/disk-steps.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { decompressRecords } from '../cleaner/batch-filter.ts';
@@ -89,12 +89,13 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
   for (let nextOffset = startOffset; nextOffset < endOffset; ) {
     const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
     if (leader.records.length === 0) return READ_ERRORS.has(leader.errorCode) ? 'inconclusive' : null;
+    if (startsWithLegacyEntry(leader.records)) return null;
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
     const [first] = fetched;
     if (first === undefined || first.endOffset <= nextOffset) return 'inconclusive';
-    // Above the high watermark, only a mirror has gaps, and only its leader checks them.
+    // Above its high watermark, which may be outdated, only the leader of a mirror checks gaps.
     if (core.config.mirror === null && first.baseOffset > Math.max(nextOffset, leader.highWatermark))
-      return 'inconclusive';
+      return core.expectsGaps ? null : 'inconclusive';
     for (const theirs of fetched) {
       const from = Math.max(theirs.baseOffset, nextOffset);
       if (from >= endOffset) return null;
@@ -105,8 +106,8 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
       const ours = local[index];
       if (ours === undefined) return null;
       if (ours.baseOffset >= theirs.endOffset) continue;
-      if (ours.baseOffset !== theirs.baseOffset && (theirs.baseOffset < from || ours.crc === theirs.crc))
-        return 'inconclusive';
+      const hasMoved = (theirs.baseOffset < from && from > leader.logStartOffset) || ours.crc === theirs.crc;
+      if (ours.baseOffset !== theirs.baseOffset && hasMoved) return 'inconclusive';
       // A batch that extends beyond the tail could not be appended to it.
       if (theirs.endOffset <= endOffset && !(yield* differ(ours, theirs, compute))) continue;
       const areValid = verify(core, ours) && hasValidCrc(compute, theirs, theirs.sizeBytes);
@@ -137,8 +138,13 @@ function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<Ba
     }),
   );
   if (range === null) return errorCode === ErrorCode.NONE ? [] : null;
-  const batches = yield* orderedBatches(yield* consumeLease(range));
-  return batches.length > 0 ? batches : null;
+  const records = yield* consumeLease(range);
+  const batches = yield* orderedBatches(records);
+  return batches.length > 0 || startsWithLegacyEntry(records) ? batches : null;
+}
+
+function startsWithLegacyEntry(records: Buffer): boolean {
+  return (records[BatchField.magic] ?? CURRENT_MAGIC) < CURRENT_MAGIC;
 }
 
 /** The complete batches before any malformed or legacy one. None if their offsets overlap. */
