@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
-import { ErrorCode } from '../base/errors.ts';
+import { ErrorCode, errorName } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
 import { compressSync } from '../io/node/compression.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../log/cleaner/log-cleaner.ts';
@@ -150,6 +150,25 @@ test('a follower that repairs its log finds a divergence before the records of t
   pair.write('follower', LEADER_EPOCH - 1, 300);
   pair.catchUp(pair.becomeLeader(), 300, pair.startRepair(0));
   assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+test('a follower repeats a check that ends at a corrupt magic byte or a throttle', () => {
+  for (const isThrottled of [false, true]) {
+    const pair = new ReplicaPair();
+    for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+    const records = bytesOf(pair, 'leaderLog').subarray(0, isThrottled ? 0 : undefined);
+    records[BatchField.magic] = 0;
+    const batches = { errorCode: ErrorCode.NONE, records, logStartOffset: 0, highWatermark: 0 };
+    const follower = pair.becomeFollower();
+    const results: string[] = [];
+    follower.checkTail(
+      { epoch: 1, endOffset: 1 },
+      (_offset, _maxBytes, done) => done(batches),
+      (errorCode) => results.push(errorName(errorCode)),
+    );
+    pair.harness.clock.runFor(100);
+    assert.deepEqual([results, follower.needsTailCheck], [['CORRUPT_MESSAGE'], true]);
+  }
 });
 
 for (const shape of ['a legacy last entry', 'a legacy entry', 'an uncommitted gap'])

@@ -7,7 +7,7 @@ import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
 import { type Compute, ComputeError } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import { consumeLease } from '../../io/disk-steps.ts';
-import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import { decompressRecords } from '../cleaner/batch-filter.ts';
@@ -15,12 +15,11 @@ import { UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { checkedRead } from '../read/checked-read.ts';
 import { warmRead } from '../read/warm-read.ts';
-import { hasValidCrc } from './valid-batches.ts';
+import { hasValidCrc, MIN_ENTRY_BYTES } from './valid-batches.ts';
 
 const READ_BYTES = 1 << 20;
 /** Batches or records per step. */
 const STEP_SIZE = 1024;
-const READ_ERRORS: ReadonlySet<number> = new Set([ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.CORRUPT_MESSAGE]);
 
 export interface LeaderBatches {
   readonly errorCode: number;
@@ -42,8 +41,8 @@ export interface Tail {
 }
 
 /**
- * The offset within the tail to truncate to, or null if there is none. It is `inconclusive` if corruption or
- * a read error in either log has stopped the comparison.
+ * The offset within the tail to truncate to, or null if there is none. It is `inconclusive` if corruption, a
+ * read error or a throttle has stopped the comparison.
  */
 export type Comparison = number | null | 'inconclusive';
 
@@ -78,7 +77,7 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
     theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
   if (mayMatch && !(yield* differ(ours, theirs, core.compute))) return null;
   const result = yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
-  return result ?? (READ_ERRORS.has(leader.errorCode) ? 'inconclusive' : null);
+  return result ?? (isWithheld(leader) ? 'inconclusive' : null);
 }
 
 /** Compares all batches of the tail. Stops at any sign of corruption in either log. */
@@ -88,8 +87,8 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
   let index = 0;
   for (let nextOffset = startOffset; nextOffset < endOffset; ) {
     const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
-    if (leader.records.length === 0) return READ_ERRORS.has(leader.errorCode) ? 'inconclusive' : null;
-    if (startsWithLegacyEntry(leader.records)) return null;
+    if (leader.records.length === 0) return isWithheld(leader) ? 'inconclusive' : null;
+    if (startsWithLegacyEntry(leader.records, compute)) return null;
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
     const [first] = fetched;
     if (first === undefined || first.endOffset <= nextOffset) return 'inconclusive';
@@ -117,6 +116,12 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
   return null;
 }
 
+/** Whether a later fetch may succeed. A throttle withholds records without an error. */
+function isWithheld({ errorCode, records }: LeaderBatches): boolean {
+  if (errorCode === ErrorCode.NONE) return records.length === 0;
+  return errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.CORRUPT_MESSAGE;
+}
+
 /** Reports a local batch if it is corrupt, so that the comparison is repeated after a repair. */
 function verify(core: LogCore, batch: BatchView): boolean {
   const isValid = hasValidCrc(core.compute, batch, batch.sizeBytes);
@@ -140,11 +145,15 @@ function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<Ba
   if (range === null) return errorCode === ErrorCode.NONE ? [] : null;
   const records = yield* consumeLease(range);
   const batches = yield* orderedBatches(records);
-  return batches.length > 0 || startsWithLegacyEntry(records) ? batches : null;
+  return batches.length > 0 || startsWithLegacyEntry(records, core.compute) ? batches : null;
 }
 
-function startsWithLegacyEntry(records: Buffer): boolean {
-  return (records[BatchField.magic] ?? CURRENT_MAGIC) < CURRENT_MAGIC;
+/** No CRC covers the magic of a v2 batch, so the entry must be valid. */
+function startsWithLegacyEntry(records: Buffer, compute: Compute): boolean {
+  if (records.length < MIN_ENTRY_BYTES) return false;
+  const entry = new BatchView().moveTo(records, 0);
+  const { magic, sizeBytes } = entry;
+  return magic < CURRENT_MAGIC && sizeBytes <= records.length && hasValidCrc(compute, entry, sizeBytes);
 }
 
 /** The complete batches before any malformed or legacy one. None if their offsets overlap. */
