@@ -28,8 +28,8 @@ const SETTINGS = {
   'odradek.balancer.settle.delay.ms': String(SETTLE_MS),
 };
 
-/** The 40 keys make the partitions uneven. */
-const line = (number: number): string => `key-${number % 40}:${String(number).padEnd(1000, '.')}\n`;
+/** The keys make the partitions uneven. With 32, no placement has a spread close to the tolerance of 10%. */
+const line = (number: number): string => `key-${number % 32}:${String(number).padEnd(1000, '.')}\n`;
 
 /** Writes 60 MB, and then 500 records per second. The result stops the load and returns the record count. */
 function startLoad(t: TestContext, kcat: string, bootstrap: string): () => Promise<number> {
