@@ -15,6 +15,7 @@ import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
 import { History } from '../chaos/history.ts';
 import { MIXED, parseSizedValue } from '../harness/data/sized-records.ts';
 import { TIMEOUT_FACTOR, sleep } from '../harness/wait.ts';
+import { TransactionWindow } from './transaction-window.ts';
 import { TransactionWorker } from './transaction-worker.ts';
 
 /** The topic that the transactions write to. */
@@ -33,6 +34,7 @@ export interface ConsumedRecord {
 /** Runs transactional producers and a read_committed consumer, and records their history. */
 export class TransactionLoad {
   readonly history: History;
+  readonly window = new TransactionWindow();
   /** The committed records of each partition, filled in by `finish`. */
   readonly audited: (readonly ConsumedRecord[])[] = [];
   readonly #ports: ClientPorts;
@@ -74,6 +76,7 @@ export class TransactionLoad {
       partitions,
       maxRecordsPerTransaction,
       history: this.history,
+      window: this.window,
     };
     const producer = new TransactionWorker(context, transactionalId, this.#random.fork());
     this.#producers.push(producer);

@@ -7,6 +7,7 @@ import { Producer } from '../../src/client/producer/producer.ts';
 import type { History } from '../chaos/history.ts';
 import { MIXED, sizedValue } from '../harness/data/sized-records.ts';
 import { sleep } from '../harness/wait.ts';
+import type { TransactionWindow } from './transaction-window.ts';
 
 /** Longer than any run, so that a permanently failed record indicates a bug. */
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
@@ -27,6 +28,7 @@ export interface TransactionContext {
   readonly maxRecordsPerTransaction: number;
   /** A history that contains only transactional events. */
   readonly history: History;
+  readonly window: TransactionWindow;
 }
 
 /**
@@ -80,7 +82,7 @@ export class TransactionWorker {
   async #run(): Promise<void> {
     while (!this.#isStopped) {
       try {
-        await this.#runTransaction();
+        await this.#context.window.run(() => this.#runTransaction());
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         if (error.reason === 'CLOSED') return;
