@@ -77,6 +77,7 @@ test("a repair adopts the leader's offsets up to the divergence, since a fetch s
   for (let i = 0; i < 3; i++) pair.write('both', 1, 300);
   pair.write('leader', 2, 300);
   pair.write('follower', 1, 300);
+  const leader = pair.becomeLeader();
   const follower = pair.startRepair(1);
   const options = { maxBytes: 1000, upperBoundOffset: 4, minOneBatch: true };
   const records = Buffer.concat(readBatches(pair.leaderLog, 1, options));
@@ -84,6 +85,8 @@ test("a repair adopts the leader's offsets up to the divergence, since a fetch s
   const response = { records, highWatermark: 4, logStartOffset: 1, divergingEpoch: null };
   follower.processResponse(response, 0, (errorCode) => (outcome = errorCode));
   assert.ok(pair.harness.clock.runUntilTrue(() => outcome !== null));
+  assert.deepEqual([follower.needsTailCheck, follower.log.highWatermark], [true, 0]);
+  pair.checkTail(leader, follower);
   const { highWatermark, logStartOffset } = follower.log;
   assert.deepEqual(
     [outcome, follower.isRepairing, highWatermark, logStartOffset],
