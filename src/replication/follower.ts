@@ -9,6 +9,7 @@ import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
 import type { FetchBatches } from '../log/repair/tail-comparison.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
+import { corruptEpochOffset, divergingOffset } from './diverging-offset.ts';
 import { EpochHistory } from './epoch-history.ts';
 import type {
   FetchedRecords,
@@ -161,7 +162,8 @@ export class Follower {
       return this.#maybeRaiseEpochs();
     }
     if (this.#repair.divergingOffset !== null) return this.#repair.epochHistory.processEpochEnd(end);
-    const offset = end.endOffset < 0 ? this.#corruptEpochOffset() : this.#truncationOffset(end);
+    const offset =
+      end.endOffset < 0 ? corruptEpochOffset(this.#log, this.leaderEpoch) : divergingOffset(this.#log, end);
     if (offset !== null && offset < this.#commonOffset) this.#maxCommonOffset = offset;
     else this.#repair.divergingOffset = this.#commonOffset;
   }
@@ -180,30 +182,33 @@ export class Follower {
     log.corruption.raiseRebuiltEpochs(copy);
   }
 
-  /** Whether `checkTail` must precede the next fetch. */
+  /**
+   * Whether `checkTail` must precede the next fetch. A repair needs none, because it fetches below the
+   * divergence, and thus before the leader's epoch.
+   */
   get needsTailCheck(): boolean {
-    return this.#hasUncheckedTail && !this.isRepairing && this.#refetchOffset === null;
+    return !this.#hasMatched && !this.isRepairing && this.#tailCheck?.isDue(this.fetchOffset) === true;
   }
 
   get #hasUncheckedTail(): boolean {
-    return !this.#hasMatched && this.#tailCheck?.isDue === true;
+    return !this.#hasMatched && this.#tailCheck?.isDue(this.#log.logEndOffset) === true;
   }
 
   /**
-   * Truncates uncommitted records that the leader's epochs accept but its records contradict. The fetches
-   * stay below `end`, so they cannot admit a replica to the ISR that a fetch at the log end would not.
-   * @param end the leader's end offset for the log's latest epoch
+   * Truncates uncommitted records that the leader's epochs accept but its records contradict.
+   * @param end the leader's end offset for `position.lastFetchedEpoch`
    */
   checkTail(end: EpochEnd, fetchBatches: FetchBatches, done: FollowerCallback): void {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    return (this.#tailCheck as TailCheck).run(this.#truncationOffset(end), fetchBatches, (result) => {
+    const offsets = { fetchOffset: this.fetchOffset, divergingOffset: divergingOffset(this.#log, end) };
+    return (this.#tailCheck as TailCheck).run(offsets, fetchBatches, (result) => {
       if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
       const finish = this.#beginOperation(done);
       if (result === null) return finish(ErrorCode.NONE, null);
       if (result === 'inconclusive')
         return finish(
-          ErrorCode.CORRUPT_MESSAGE,
-          "the uncommitted records cannot be compared with the leader's",
+          ErrorCode.REPLICA_NOT_AVAILABLE,
+          "corruption, a read error or a throttle prevents comparing the uncommitted records with the leader's",
         );
       return this.#log.truncateTo(result, this.#afterTruncation(finish), () => this.#ended);
     });
@@ -275,7 +280,7 @@ export class Follower {
       return this.#log.truncateTo(unconfirmedOffset, this.#afterTruncation(finish));
     if (fetched.divergingEpoch !== null)
       return this.#log.truncateTo(
-        this.#truncationOffset(fetched.divergingEpoch),
+        divergingOffset(this.#log, fetched.divergingEpoch),
         this.#afterTruncation(finish),
         // The next leader reports any divergence again.
         () => this.#ended,
@@ -286,7 +291,7 @@ export class Follower {
     if (this.isRepairing) {
       const highWatermark = Math.min(fetched.highWatermark, this.#repair?.divergingOffset ?? 0);
       this.#deferredOffsets = { highWatermark, logStartOffset: fetched.logStartOffset };
-      return this.#repair?.processResponse(fetched, finish);
+      return this.#repairFrom(fetched.records, finish);
     }
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (this.#stalledOffset !== null) return this.#applyLeaderOffsets(fetched, () => this.#flush(finish));
@@ -299,6 +304,12 @@ export class Follower {
       return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
     this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
+  }
+
+  #repairFrom(records: Buffer, done: FollowerCallback): void {
+    // A copied batch has the leader's epoch and records, even if those before it have diverged.
+    if (this.#hasUncheckedTail) this.#log.corruption.setRebuiltEpochs(true);
+    (this.#repair as FollowerRepair).processResponse({ records }, done);
   }
 
   /**
@@ -378,7 +389,7 @@ export class Follower {
     if (leader.startOffset > logEndOffset) return this.#restartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
     if (this.isRepairing || (isRefetching && fetchOffset < leader.startOffset)) return onTruncated(null);
-    const corruptOffset = this.#log.unconfirmedOffset ?? this.#corruptEpochOffset();
+    const corruptOffset = this.#log.unconfirmedOffset ?? corruptEpochOffset(this.#log, this.leaderEpoch);
     if (corruptOffset !== null) return this.#log.truncateTo(corruptOffset, onTruncated);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
@@ -389,8 +400,7 @@ export class Follower {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     if (restoration === 'corrupt') return this.processCorruptLeader(done);
     const finish = this.#beginOperation(done);
-    if (Buffer.isBuffer(restoration))
-      return (this.#repair as FollowerRepair).processResponse({ records: restoration }, finish);
+    if (Buffer.isBuffer(restoration)) return this.#repairFrom(restoration, finish);
     const onTruncated = this.#afterTruncation(finish);
     if (restoration === null) return onTruncated(null);
     this.#repair?.onLogDiscarded();
@@ -402,28 +412,6 @@ export class Follower {
     // If it is elected while it is empty, the replica must continue after the remote records.
     if (this.#log.config.tiering !== null) this.#log.corruption.setRecreated(true);
     this.#log.truncateFullyAndStartAt(offset, done);
-  }
-
-  /**
-   * The offset of the last batch if it alone has an epoch that has not begun yet. No CRC covers the epoch.
-   * Several such batches indicate an imported log instead, which must be kept.
-   */
-  #corruptEpochOffset(): number | null {
-    const log = this.#log;
-    if (log.latestEpoch <= this.leaderEpoch) return null;
-    const fetchOffset = log.endOffsetForEpoch(this.leaderEpoch)?.endOffset ?? log.logEndOffset;
-    const upperBoundOffset = log.logEndOffset;
-    const { range } = log.read(fetchOffset, { maxBytes: 1, upperBoundOffset, minOneBatch: true });
-    if (range === null) return null;
-    const headers = log.batchHeaders({
-      fetchOffset,
-      range,
-      upperBoundOffset,
-      untilOffset: upperBoundOffset,
-      nonBlocking: false,
-    });
-    range.release();
-    return Array.isArray(headers) && headers[0]?.endOffset === upperBoundOffset ? fetchOffset : null;
   }
 
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
@@ -453,15 +441,6 @@ export class Follower {
       for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
     return finish;
-  }
-
-  /**
-   * Returns an upper bound for the common prefix of both logs: the lower of their end offsets for `epoch`,
-   * which is the leader's latest epoch that is not above the follower's.
-   */
-  #truncationOffset({ epoch, endOffset }: EpochEnd): number {
-    const localEnd = this.#log.endOffsetForEpoch(epoch);
-    return Math.min(endOffset, localEnd?.endOffset ?? endOffset, this.#log.logEndOffset);
   }
 
   /**

@@ -167,7 +167,7 @@ test('a follower repeats a check that ends at a corrupt magic byte or a throttle
       (errorCode) => results.push(errorName(errorCode)),
     );
     pair.harness.clock.runFor(100);
-    assert.deepEqual([results, follower.needsTailCheck], [['CORRUPT_MESSAGE'], true]);
+    assert.deepEqual([results, follower.needsTailCheck], [['REPLICA_NOT_AVAILABLE'], true]);
   }
 });
 
@@ -318,6 +318,61 @@ test('a follower finds a divergence before a last batch that it has repaired', (
   pair.catchUp(leader, 700, follower);
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
 });
+
+test('a follower finds a divergence before a last batch that it repaired before a restart', () => {
+  const harness = createHarness();
+  let pair = new ReplicaPair(harness);
+  pair.write('both', 1, 300);
+  for (let i = 0; i < 2; i++) for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+  const leader = pair.becomeLeader();
+  const follower = pair.startRepair(2);
+  while (follower.isRepairing) pair.fetch(leader, follower);
+  harness.close();
+  pair = new ReplicaPair(harness.open());
+  assert.deepEqual(readAll(pair.followerLog, 2), readAll(pair.leaderLog, 2));
+  pair.catchUp(pair.becomeLeader());
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+});
+
+for (const [epoch, hasLostEpochs] of [
+  [3, false],
+  [LEADER_EPOCH + 1, false],
+  [LEADER_EPOCH, true],
+] as const)
+  test(`a follower checks its tail before it fetches a last batch whose epoch is corrupted to ${epoch}`, () => {
+    const harness = createHarness();
+    let pair = new ReplicaPair(harness);
+    pair.write('both', 1, 300);
+    for (const to of ['leader', 'follower', 'follower'] as const) pair.write(to, 1, 300);
+    const { path } = pair.followerLog;
+    if (hasLostEpochs) harness.close();
+    else harness.crash('process');
+    const file = harness.disk.open(`${path}/${'0'.repeat(20)}.log`, 'read-write');
+    file.write(600 + BatchField.partitionLeaderEpoch + 2, Buffer.of(epoch >> 8, epoch & 0xff));
+    file.close();
+    if (hasLostEpochs) {
+      harness.disk.remove(`${path}/leader-epoch-checkpoint`);
+      harness.removeEvidence(path);
+    }
+    pair = new ReplicaPair(harness.open());
+    if (hasLostEpochs) assert.equal(pair.followerLog.latestEpoch, epoch);
+    else assert.equal(pair.followerLog.unconfirmedOffset, 2);
+    const { followerLog, leaderLog, host } = pair;
+    // A fetch at offset 2 admits the follower to the ISR, because the leader cannot commit its new record.
+    const leader = pair.becomeLeader(2);
+    pair.write('leader', LEADER_EPOCH, 300);
+    const truncateTo = followerLog.truncateTo.bind(followerLog);
+    followerLog.truncateTo = (offset, ...rest) => {
+      assert.ok(
+        host.proposals.length === 0 || offset >= 2,
+        'the follower was admitted with a diverged record',
+      );
+      truncateTo(offset, ...rest);
+    };
+    pair.catchUp(leader);
+    assert.equal(host.proposals.length, 1);
+    assert.deepEqual(readAll(followerLog), readAll(leaderLog));
+  });
 
 test('a follower rejoins a leader that keeps failing to read its tail', () => {
   expectErrors(/log.read_failed/);

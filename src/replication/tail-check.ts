@@ -12,8 +12,8 @@ const MAX_RETRIES = 10;
 export class TailCheck {
   readonly #log: PartitionLog;
   readonly #leaderEpoch: number;
-  /** The log end offset at the last comparison. */
-  #checkedEndOffset = -1;
+  /** The fetch offset that the last comparison has cleared. */
+  #checkedOffset = -1;
   #retries = 0;
 
   constructor(log: PartitionLog, leaderEpoch: number) {
@@ -22,15 +22,17 @@ export class TailCheck {
   }
 
   /**
-   * Records of the preceding epoch need no check, because the leader assigned its end itself, unless this log
-   * took its epochs from headers that may be corrupt. Neither do those that this leader has added to.
+   * Whether the records below `fetchOffset` must be compared before a fetch acknowledges them. The epochs
+   * suffice if they are trusted and the records either begin in the preceding epoch, whose end the leader
+   * assigned itself, or end in the current one.
    */
-  get isDue(): boolean {
+  isDue(fetchOffset: number): boolean {
     const log = this.#log;
-    if (this.#startOffset >= log.logEndOffset || log.logEndOffset === this.#checkedEndOffset) return false;
+    if (this.#startOffset >= fetchOffset || fetchOffset === this.#checkedOffset) return false;
     if (log.corruption.hasRebuiltEpochs) return true;
     return (
-      log.latestEpoch < this.#leaderEpoch && log.epochOfOffset(this.#startOffset) + 1 < this.#leaderEpoch
+      log.epochOfOffset(fetchOffset - 1) < this.#leaderEpoch &&
+      log.epochOfOffset(this.#startOffset) + 1 < this.#leaderEpoch
     );
   }
 
@@ -38,15 +40,23 @@ export class TailCheck {
     return Math.max(this.#log.highWatermark, this.#log.localStartOffset);
   }
 
-  /** Compares the records below `endOffset`. The check remains due unless the result is null. */
-  run(endOffset: number, fetchBatches: FetchBatches, done: (result: Comparison) => void): void {
+  /**
+   * Compares the records below `fetchOffset`. The check remains due unless the result is null.
+   * @param divergingOffset where the logs diverge according to the leader's epochs
+   */
+  run(
+    { fetchOffset, divergingOffset }: { readonly fetchOffset: number; readonly divergingOffset: number },
+    fetchBatches: FetchBatches,
+    done: (result: Comparison) => void,
+  ): void {
     const finish = (result: Comparison): void => {
       if (typeof result === 'number' || (result !== null && this.#retries++ < MAX_RETRIES))
         return done(result);
-      this.#checkedEndOffset = this.#log.logEndOffset;
+      this.#checkedOffset = fetchOffset;
       return done(null);
     };
     const startOffset = this.#startOffset;
+    const endOffset = Math.min(fetchOffset, divergingOffset);
     if (startOffset >= endOffset) finish(null);
     else this.#log.corruption.findDivergence({ startOffset, endOffset, fetchBatches }, finish);
   }

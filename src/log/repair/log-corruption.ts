@@ -78,7 +78,10 @@ export class LogCorruption {
     return `${this.#core.location.path}/${RECREATED_MARKER_FILE}`;
   }
 
-  /** Whether the epochs were rebuilt from batch headers and not compared with a leader's since. */
+  /**
+   * Whether the epochs cannot vouch for the records until the log is compared with a leader's: they were
+   * rebuilt from batch headers, or a repair has copied batches into a log that may have diverged.
+   */
   get hasRebuiltEpochs(): boolean {
     return this.#core.hasRebuiltEpochs;
   }

@@ -25,6 +25,7 @@ export interface LeaderBatches {
   readonly errorCode: number;
   /** Empty if the leader cannot supply them. */
   readonly records: Buffer;
+  /** Also set with OFFSET_OUT_OF_RANGE. */
   readonly logStartOffset: number;
   readonly highWatermark: number;
 }
@@ -35,7 +36,7 @@ export type FetchBatches = (offset: number, maxBytes: number, done: (batches: Le
 export interface Tail {
   /** Earlier records are committed, and are never truncated. */
   readonly startOffset: number;
-  /** Where the logs diverge according to the leader's epochs, or the log end offset. */
+  /** The next fetch offset, or where the logs diverge according to the leader's epochs if that is lower. */
   readonly endOffset: number;
   readonly fetchBatches: FetchBatches;
 }
@@ -64,29 +65,33 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   if (ours === undefined || ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
-  let leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
-  // The leader's log may start within the batch. Otherwise, such a fetch could move its high watermark there.
-  if (leader.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
-    leader = yield* awaitResult((done) => fetchBatches(endOffset - 1, 1, done));
+  // Such a log may reach into the leader's epoch, where a fetch would admit it to the ISR.
+  if (core.hasRebuiltEpochs) return yield* scan(core, tail);
+  const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
-  // The same batch at the same offset and epoch implies the same prefix, unless a repair has copied it.
+  // The same batch at the same offset and epoch implies the same prefix.
   const mayMatch =
-    core.repairCount === 0 &&
     theirs?.baseOffset === ours.baseOffset &&
     theirs.endOffset === ours.endOffset &&
     theirs.partitionLeaderEpoch === ours.partitionLeaderEpoch;
   if (mayMatch && !(yield* differ(ours, theirs, core.compute))) return null;
-  const result = yield* scan(core, { ...tail, startOffset: Math.max(startOffset, leader.logStartOffset) });
-  return result ?? (isWithheld(leader) ? 'inconclusive' : null);
+  return (yield* scan(core, tail)) ?? (isWithheld(leader) ? 'inconclusive' : null);
 }
 
-/** Compares all batches of the tail. Stops at any sign of corruption in either log. */
+/**
+ * Compares all batches of the tail in order, so that no fetch acknowledges an unchecked one. Stops at any
+ * sign of corruption in either log.
+ */
 function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): Steps<Comparison> {
   const { compute } = core;
   let local: BatchView[] | null = [];
   let index = 0;
   for (let nextOffset = startOffset; nextOffset < endOffset; ) {
     const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
+    if (leader.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && leader.logStartOffset > nextOffset) {
+      nextOffset = leader.logStartOffset;
+      continue;
+    }
     if (leader.records.length === 0) return isWithheld(leader) ? 'inconclusive' : null;
     if (startsWithLegacyEntry(leader.records, compute)) return null;
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
@@ -137,7 +142,7 @@ function* readBatches(core: LogCore, offset: number, maxBytes: number): Steps<Ba
   const { errorCode, range } = yield* warmRead((nonBlocking) =>
     checkedRead(core, offset, {
       maxBytes,
-      upperBoundOffset: core.offsets.end,
+      upperBoundOffset: core.headers.unconfirmedOffset ?? core.offsets.end,
       minOneBatch: true,
       nonBlocking,
     }),

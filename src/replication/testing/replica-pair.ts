@@ -64,13 +64,25 @@ export class ReplicaPair {
   }
 
   lookUpEpochs(follower: Follower): void {
-    for (let epoch = follower.epochToConfirm; epoch !== null; epoch = follower.epochToConfirm)
+    for (
+      let epoch = follower.epochToConfirm;
+      follower.isReady && epoch !== null;
+      epoch = follower.epochToConfirm
+    )
       follower.processEpochEnd(this.leaderLog.endOffsetForEpoch(epoch) ?? { epoch: -1, endOffset: -1 });
+  }
+
+  #prepare(follower: Follower): void {
+    if (follower.isReady) return;
+    let outcome: ErrorCode | null = null;
+    follower.prepare((errorCode) => (outcome = errorCode));
+    assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
+    assert.equal(outcome, ErrorCode.NONE);
   }
 
   /** Starts a repair of the batch at `corruptOffset` and runs it up to its first fetch. */
   startRepair(corruptOffset: number): Follower {
-    const { followerLog, leaderLog, harness } = this;
+    const { followerLog, leaderLog } = this;
     const follower = this.becomeFollower();
     leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
     const batchBytes = followerLog.sizeBytes / followerLog.logEndOffset;
@@ -88,15 +100,8 @@ export class ReplicaPair {
     });
     for (let steps = 0; !follower.isReady || follower.epochToConfirm !== null; steps++) {
       assert.ok(steps < 20, 'the follower never fetches');
-      let outcome: ErrorCode | null = null;
-      if (follower.isReady) {
-        const end = leaderLog.endOffsetForEpoch(follower.epochToConfirm ?? assert.fail());
-        follower.processEpochEnd(end ?? { epoch: -1, endOffset: -1 });
-        continue;
-      }
-      follower.prepare((errorCode) => (outcome = errorCode));
-      assert.ok(harness.clock.runUntilTrue(() => outcome !== null));
-      assert.equal(outcome, ErrorCode.NONE);
+      this.#prepare(follower);
+      this.lookUpEpochs(follower);
     }
     return follower;
   }
@@ -105,43 +110,53 @@ export class ReplicaPair {
   catchUp(leader: Partition, maxBytes = 700, follower = this.becomeFollower()): number {
     for (let fetches = 1; ; fetches++) {
       assert.ok(fetches < 500, 'the follower did not catch up');
-      this.lookUpEpochs(follower);
-      while (follower.needsTailCheck) this.checkTail(leader, follower, maxBytes);
-      const { result, records } = fetchFrom(leader, follower.position, maxBytes);
-      let outcome: ErrorCode | null = null;
-      const done = (errorCode: ErrorCode): void => {
-        outcome = errorCode;
-      };
-      if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
-        follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
-      } else {
-        assert.equal(errorName(result.errorCode), 'NONE');
-        const isCaughtUp = records.length === 0 && result.divergingEpoch === null;
-        follower.processResponse({ ...result, records }, 0, done);
-        if (isCaughtUp) return fetches;
-      }
-      assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
-      assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
-      this.followerLog.checkInvariants();
+      if (this.fetch(leader, follower, maxBytes)) return fetches;
     }
   }
 
+  /** Returns whether the follower had caught up already. */
+  fetch(leader: Partition, follower: Follower, maxBytes = 700): boolean {
+    do {
+      this.#prepare(follower);
+      this.lookUpEpochs(follower);
+      if (follower.needsTailCheck) this.checkTail(leader, follower, maxBytes);
+    } while (follower.needsTailCheck || !follower.isReady);
+    const { result, records } = fetchFrom(leader, follower.position, maxBytes);
+    let outcome: ErrorCode | null = null;
+    const done = (errorCode: ErrorCode): void => {
+      outcome = errorCode;
+    };
+    if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      const { logStartOffset: startOffset, logEndOffset: endOffset } = this.leaderLog;
+      follower.handleOffsetOutOfRange({ startOffset, startEpoch: -1, endOffset }, done);
+    } else {
+      assert.equal(errorName(result.errorCode), 'NONE');
+      const isCaughtUp =
+        records.length === 0 && result.divergingEpoch === null && this.followerLog.unconfirmedOffset === null;
+      follower.processResponse({ ...result, records }, 0, done);
+      if (isCaughtUp) return true;
+    }
+    assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
+    assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
+    this.followerLog.checkInvariants();
+    return false;
+  }
+
   checkTail(leader: Partition, follower: Follower, limitBytes = 700): void {
-    const end = this.leaderLog.endOffsetForEpoch(this.followerLog.latestEpoch);
+    const end = this.leaderLog.endOffsetForEpoch(follower.position.lastFetchedEpoch);
     let outcome: ErrorCode | null = null;
     follower.checkTail(
       end ?? { epoch: -1, endOffset: -1 },
       (fetchOffset, maxBytes, done) => {
         const position = { ...follower.position, fetchOffset, lastFetchedEpoch: -1 };
         const { result, records } = fetchFrom(leader, position, Math.min(maxBytes, limitBytes));
-        done({ ...result, records });
+        done({ ...result, records, logStartOffset: this.leaderLog.logStartOffset });
       },
       (errorCode) => (outcome = errorCode),
     );
     assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
     assert.ok(
-      outcome === ErrorCode.NONE || (outcome === ErrorCode.CORRUPT_MESSAGE && follower.needsTailCheck),
+      outcome === ErrorCode.NONE || (outcome === ErrorCode.REPLICA_NOT_AVAILABLE && follower.needsTailCheck),
     );
   }
 }

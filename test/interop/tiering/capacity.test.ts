@@ -91,7 +91,7 @@ test('three nodes ingest ten times their capacity while brokers and the store fa
     maxRecordsPerTransaction: 600,
   });
   const { testbed } = cluster;
-  // An open transaction holds back uploads. If others filled the volumes meanwhile, it could only time out.
+  // An open transaction holds back uploads, so the other producers must not fill the volumes meanwhile.
   cluster.load.window.size = 12;
 
   for (const [description, inject] of Object.entries(FAULTS)) {

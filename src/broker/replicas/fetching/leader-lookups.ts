@@ -87,7 +87,7 @@ export class LeaderLookups {
 
   /** See `Follower.needsTailCheck`. */
   checkTail(follower: Follower, done: FollowerCallback): void {
-    this.#findEpochEnd(follower, follower.log.latestEpoch, done, (end) =>
+    this.#findEpochEnd(follower, follower.position.lastFetchedEpoch, done, (end) =>
       this.#tailChecks.run((release) => {
         this.#pendingSerialLookups++;
         const finish: FollowerCallback = (errorCode, errorMessage) => {
@@ -140,7 +140,11 @@ export class LeaderLookups {
       const { errorCode } = data ?? outcome;
       if (TRANSIENT_ERRORS.has(errorCode)) return onError(errorCode, null);
       const { records, logStartOffset = -1, highWatermark = -1 } = data ?? {};
-      return onFetched({ errorCode, records: records ?? Buffer.alloc(0), logStartOffset, highWatermark });
+      const batches = { errorCode, records: records ?? Buffer.alloc(0), logStartOffset, highWatermark };
+      if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return onFetched(batches);
+      return this.#listOffset(follower, EARLIEST_TIMESTAMP, onError, (offset) =>
+        onFetched({ ...batches, logStartOffset: offset }),
+      );
     });
   }
 
