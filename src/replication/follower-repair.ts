@@ -78,10 +78,15 @@ export class FollowerRepair {
     };
   }
 
-  /** The diverging offset, once the repair has reached it. */
+  /**
+   * The diverging offset, once the repair has reached it. At the log end, only stray bytes are left to drop,
+   * and a fetch could admit the replica to the ISR before its tail is checked.
+   */
   get #truncationOffset(): number | null {
     const offset = this.divergingOffset ?? Infinity;
-    return offset <= this.#repair.fetchOffset && offset < this.#log.logEndOffset ? offset : null;
+    const { localStartOffset, logEndOffset } = this.#log;
+    if (Math.min(offset, localStartOffset) >= logEndOffset) return null;
+    return offset <= this.#repair.fetchOffset ? offset : null;
   }
 
   /**

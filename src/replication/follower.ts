@@ -69,7 +69,7 @@ export class Follower {
   /** Null unless the log's epochs were rebuilt, or an epoch may start in a gap, which no header shows. */
   #epochHistory: EpochHistory | null = null;
   /** Whether the log's rebuilt epochs have yet to be compared with the leader's in this epoch. */
-  #mustRaiseEpochs: boolean;
+  #mustRaiseEpochs = false;
   /** An upper bound for the common prefix of both logs, which `processEpochEnd` lowers. */
   #maxCommonOffset = Infinity;
   /**
@@ -97,8 +97,13 @@ export class Follower {
     this.leaderId = leader.leaderId;
     this.leaderEpoch = leader.leaderEpoch;
     this.beganInSync = leader.beganInSync;
-    this.#mustRaiseEpochs = log.corruption.hasRebuiltEpochs;
-    if (this.#mustRaiseEpochs) this.#epochHistory = new EpochHistory(this.leaderEpoch);
+    if (log.corruption.hasRebuiltEpochs) this.#distrustEpochs();
+  }
+
+  #distrustEpochs(): void {
+    this.#mustRaiseEpochs = true;
+    this.#epochHistory ??= new EpochHistory(this.leaderEpoch);
+    this.#log.corruption.setRebuiltEpochs(true);
   }
 
   /** Whether a new leader epoch has begun or the replica was removed. */
@@ -183,15 +188,16 @@ export class Follower {
   }
 
   /**
-   * Whether `checkTail` must precede the next fetch. A repair needs none, because it fetches below the
-   * divergence, and thus before the leader's epoch.
+   * Whether `checkTail` must precede the next fetch. A repair fetches only below the divergence, which
+   * cannot admit the replica to the ISR unless its log has the leader's epoch.
    */
   get needsTailCheck(): boolean {
     return !this.#hasMatched && !this.isRepairing && this.#tailCheck?.isDue(this.fetchOffset) === true;
   }
 
   get #hasUncheckedTail(): boolean {
-    return !this.#hasMatched && this.#tailCheck?.isDue(this.#log.logEndOffset) === true;
+    const endOffset = (this.isRepairing ? this.#repair?.divergingOffset : null) ?? Infinity;
+    return !this.#hasMatched && this.#tailCheck?.isDue(Math.min(endOffset, this.#log.logEndOffset)) === true;
   }
 
   /**
@@ -201,6 +207,8 @@ export class Follower {
   checkTail(end: EpochEnd, fetchBatches: FetchBatches, done: FollowerCallback): void {
     if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     const offsets = { fetchOffset: this.fetchOffset, divergingOffset: divergingOffset(this.#log, end) };
+    // The last batch has a corrupt epoch, but a repair is about to commit the records before it.
+    if (end.endOffset < 0) offsets.divergingOffset = this.#repair?.divergingOffset ?? -1;
     return (this.#tailCheck as TailCheck).run(offsets, fetchBatches, (result) => {
       if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
       const finish = this.#beginOperation(done);
@@ -308,7 +316,7 @@ export class Follower {
 
   #repairFrom(records: Buffer, done: FollowerCallback): void {
     // A copied batch has the leader's epoch and records, even if those before it have diverged.
-    if (this.#hasUncheckedTail) this.#log.corruption.setRebuiltEpochs(true);
+    if (this.#hasUncheckedTail) this.#distrustEpochs();
     (this.#repair as FollowerRepair).processResponse({ records }, done);
   }
 

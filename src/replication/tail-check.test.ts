@@ -288,14 +288,15 @@ test('a follower whose flush has failed checks its tail once it succeeds', () =>
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
 });
 
-test("a mirror's follower finds a divergence after an uncommitted gap", () => {
-  const pair = new ReplicaPair(createHarness({ mirror: 'm' }));
-  for (const offset of [0, 3]) append(pair, 'both', [offset, 1], ['a=1']);
-  for (const to of ['leader', 'follower'] as const) append(pair, to, [4, 1], [`b=${to}`]);
-  pair.followerLog.highWatermark = 1;
-  pair.catchUp(pair.becomeLeader(2));
-  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-});
+for (const config of [{ mirror: 'm' }, { cleanupPolicy: ['compact'] }] as const)
+  test(`a follower finds a divergence after an uncommitted gap: ${JSON.stringify(config)}`, () => {
+    const pair = new ReplicaPair(createHarness(config));
+    for (const offset of [0, 3]) append(pair, 'both', [offset, 1], ['a=1']);
+    for (const to of ['leader', 'follower'] as const) append(pair, to, [4, 1], [`b=${to}`]);
+    pair.followerLog.highWatermark = 1;
+    pair.catchUp(pair.becomeLeader(2));
+    assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+  });
 
 test('a follower reports a corrupt batch that stops its check, and awaits the repair', () => {
   const pair = new ReplicaPair();
@@ -317,6 +318,56 @@ test('a follower finds a divergence before a last batch that it has repaired', (
   const follower = pair.startRepair(2);
   pair.catchUp(leader, 700, follower);
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+  pair.harness.clock.runFor(1000);
+  assert.equal(pair.followerLog.corruption.hasRebuiltEpochs, false);
+});
+
+for (const epoch of [LEADER_EPOCH, LEADER_EPOCH + 1])
+  test(`a repair below a last batch of the false epoch ${epoch} commits no diverged record`, () => {
+    const pair = new ReplicaPair();
+    pair.write('both', 1, 300);
+    for (let i = 0; i < 2; i++) for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+    pair.write('follower', epoch, 300);
+    pair.catchUp(pair.becomeLeader(), 700, pair.startRepair(2));
+    assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+  });
+
+test('a repair of stray bytes after the last batch does not admit a diverged follower to the ISR', () => {
+  const harness = createHarness({ segmentBytes: 1024 });
+  let pair = new ReplicaPair(harness);
+  pair.write('both', 1, 300);
+  for (const to of ['leader', 'follower'] as const) pair.write(to, 1, 300);
+  // Recovery would truncate the bytes in the active segment.
+  pair.write('follower', 1, 900);
+  pair.followerLog.truncateTo(2, assert.ifError);
+  harness.clock.runFor(100);
+  const path = pair.followerLog.segments[0]?.file.path ?? assert.fail();
+  harness.close();
+  const file = harness.disk.open(path, 'read-write');
+  file.truncate(700);
+  file.close();
+  pair = new ReplicaPair(harness.open());
+  assert.equal(pair.followerLog.sizeBytes, 700);
+  pair.fetch(pair.becomeLeader(), pair.startRepair());
+  assert.deepEqual(pair.host.proposals, []);
+  assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
+});
+
+test('a follower does not repeat its check for each step that verifies its gaps', (t) => {
+  const harness = createHarness({ cleanupPolicy: ['compact'] });
+  let pair = new ReplicaPair(harness);
+  const write = (to: 'leader' | 'follower'): void => {
+    for (let i = 0; i < 20; i++) append(pair, to, [2 * i + 1, 1], [`k=${i}`]);
+  };
+  write('leader');
+  harness.clock.runFor(2000);
+  write('follower');
+  harness.crash('process');
+  pair = new ReplicaPair(harness.open());
+  assert.notEqual(pair.followerLog.unverifiedGaps, null);
+  const checkTail = t.mock.method(pair, 'checkTail');
+  assert.ok(pair.catchUp(pair.becomeLeader(), 1) > 10);
+  assert.equal(checkTail.mock.callCount(), 2);
 });
 
 test('a follower finds a divergence before a last batch that it repaired before a restart', () => {

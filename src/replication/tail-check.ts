@@ -12,8 +12,8 @@ const MAX_RETRIES = 10;
 export class TailCheck {
   readonly #log: PartitionLog;
   readonly #leaderEpoch: number;
-  /** The fetch offset that the last comparison has cleared. */
-  #checkedOffset = -1;
+  /** The fetch offset that the last comparison has cleared, or infinity. */
+  #checkedOffset = Infinity;
   #retries = 0;
 
   constructor(log: PartitionLog, leaderEpoch: number) {
@@ -29,6 +29,8 @@ export class TailCheck {
   isDue(fetchOffset: number): boolean {
     const log = this.#log;
     if (this.#startOffset >= fetchOffset || fetchOffset === this.#checkedOffset) return false;
+    // A refetch compares the batches that it passes.
+    if (this.#checkedOffset < fetchOffset && fetchOffset < log.logEndOffset) return false;
     if (log.corruption.hasRebuiltEpochs) return true;
     return (
       log.epochOfOffset(fetchOffset - 1) < this.#leaderEpoch &&

@@ -65,7 +65,7 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   if (ours === undefined || ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
-  // Such a log may reach into the leader's epoch, where a fetch would admit it to the ISR.
+  // The last batch may be a repair's copy, or claim the leader's epoch so that its fetch admits the replica.
   if (core.hasRebuiltEpochs) return yield* scan(core, tail);
   const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
@@ -98,8 +98,10 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
     const [first] = fetched;
     if (first === undefined || first.endOffset <= nextOffset) return 'inconclusive';
     // Above its high watermark, which may be outdated, only the leader of a mirror checks gaps.
-    if (core.config.mirror === null && first.baseOffset > Math.max(nextOffset, leader.highWatermark))
-      return core.expectsGaps ? null : 'inconclusive';
+    if (core.config.mirror === null && first.baseOffset > Math.max(nextOffset, leader.highWatermark)) {
+      if (!core.expectsGaps) return 'inconclusive';
+      if ((yield* readBatches(core, nextOffset, 1))?.[0]?.baseOffset !== first.baseOffset) return null;
+    }
     for (const theirs of fetched) {
       const from = Math.max(theirs.baseOffset, nextOffset);
       if (from >= endOffset) return null;

@@ -80,16 +80,17 @@ export class ReplicaPair {
     assert.equal(outcome, ErrorCode.NONE);
   }
 
-  /** Starts a repair of the batch at `corruptOffset` and runs it up to its first fetch. */
-  startRepair(corruptOffset: number): Follower {
+  /** Corrupts the batch at `corruptOffset`, if any, and runs a repair up to its first fetch. */
+  startRepair(corruptOffset?: number): Follower {
     const { followerLog, leaderLog } = this;
     const follower = this.becomeFollower();
     leaderLog.assignEpoch(LEADER_EPOCH, leaderLog.logEndOffset);
     const batchBytes = followerLog.sizeBytes / followerLog.logEndOffset;
-    followerLog.segments[0]?.file.write(
-      corruptOffset * batchBytes + BATCH_HEADER_BYTES,
-      Buffer.alloc(8, 0xee),
-    );
+    if (corruptOffset !== undefined)
+      followerLog.segments[0]?.file.write(
+        corruptOffset * batchBytes + BATCH_HEADER_BYTES,
+        Buffer.alloc(8, 0xee),
+      );
     follower.setRepairTask({
       verifiedOffset: 0,
       isComplete: false,
