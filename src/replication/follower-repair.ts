@@ -119,7 +119,7 @@ export class FollowerRepair {
   }
 
   #truncateTo(offset: number, done: FollowerCallback): void {
-    this.#task.mayLackRecords = true;
+    this.#task.mayLackRecords ||= offset < this.#log.logEndOffset;
     this.#repair.truncateTo(offset, (errorCode, message) => this.#completeStep(errorCode, message, done));
   }
 

@@ -353,6 +353,40 @@ test('a repair of stray bytes after the last batch does not admit a diverged fol
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
 });
 
+test('a repair that truncates within a diverged batch leaves no gap', () => {
+  const pair = new ReplicaPair();
+  append(pair, 'both', [0, 1], ['a=1']);
+  append(pair, 'leader', [1, 1], ['b=1']);
+  append(pair, 'leader', [2, 2], ['c=1']);
+  append(pair, 'follower', [1, 1], ['b=diverged', 'c=diverged']);
+  append(pair, 'follower', [3, 1], ['d=diverged']);
+  corruptLastByte(pair.followerLog);
+  pair.catchUp(pair.becomeLeader(), 700, pair.startRepair());
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+for (const hasRolled of [false, true])
+  test(`a repair drops a diverged batch that the leader's batch spans: rolled ${hasRolled}`, () => {
+    const pair = new ReplicaPair(createHarness({ segmentBytes: 1024 }));
+    pair.write('both', 1, hasRolled ? 900 : 300);
+    append(pair, 'leader', [1, 1], ['b=1', 'c=1', 'd=1']);
+    append(pair, 'follower', [1, 1], ['b=diverged']);
+    if (hasRolled) append(pair, 'follower', [2, 1], ['c=diverged']);
+    assert.equal(pair.followerLog.segments.at(-1)?.baseOffset, hasRolled ? 2 : 0);
+    corruptLastByte(pair.followerLog);
+    pair.catchUp(pair.becomeLeader(), 700, pair.startRepair());
+    assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+  });
+
+test('a repair does not keep a batch that has moved onto the last one, right after a corrupt batch', () => {
+  const pair = new ReplicaPair();
+  for (let i = 0; i < 3; i++) pair.write('both', 1, 300);
+  pair.followerLog.highWatermark = 3;
+  pair.followerLog.segments[0]?.file.write(300 + BatchField.baseOffset + 7, Buffer.of(2));
+  pair.catchUp(pair.becomeLeader(), 700, pair.startRepair(0));
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
 test('a follower does not repeat its check for each step that verifies its gaps', (t) => {
   const harness = createHarness({ cleanupPolicy: ['compact'] });
   let pair = new ReplicaPair(harness);
@@ -482,6 +516,11 @@ function appendCompressed(harness: LogHarness, log: PartitionLog): void {
   const compressed = replaceBlock(batch, 0, block, 1, harness.compute);
   assignOffsetAndEpoch(compressed, 0, 0, 1);
   harness.produce(log, compressed, { origin: 'replica', leaderEpoch: -1 });
+}
+
+function corruptLastByte({ segments }: PartitionLog): void {
+  const { file, sizeBytes } = segments.at(-1) ?? assert.fail();
+  file.write(sizeBytes - 1, Buffer.of(0xee));
 }
 
 function bytesOf(pair: ReplicaPair, side: 'leaderLog' | 'followerLog'): Buffer {

@@ -318,6 +318,8 @@ export class LogRepair {
       position < source.sizeBytes
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
+    // The batch after an earlier corrupt range may have moved onto the offsets of this one.
+    if (rewrite.replacedBytes > 0 && resume.offset <= nextOffset && this.#replaceAll(rewrite)) return false;
     const isBelowStart = resume.offset <= this.#core.offsets.localStart;
     // Kept in place, a corrupt header would fail the lookups that scan past it.
     if (isBelowStart && this.#replaceAll(rewrite)) return false;
@@ -394,7 +396,6 @@ export class LogRepair {
     const { compute } = this.#core.resources.environment;
     const view = new BatchView();
     const startOffset = rewrite.nextOffset;
-    const divergingOffset = this.divergingOffset ?? Infinity;
     let isRangeReplaced = false;
     let isCorrupt = false;
     for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length; ) {
@@ -410,6 +411,9 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
+      if (overlaps || (baseOffset < resumeOffset && endOffset > rewrite.endOffset))
+        this.#divergeAt(baseOffset);
+      const divergingOffset = this.divergingOffset ?? Infinity;
       if (Math.min(endOffset, resumeOffset) > divergingOffset) {
         this.fetchOffset = Math.max(this.fetchOffset, divergingOffset);
         break;
@@ -435,6 +439,13 @@ export class LogRepair {
     if (isRangeReplaced) this.#resumeCopying(rewrite, Math.max(rewrite.nextOffset, resumeOffset));
     else this.fetchOffset = Math.max(rewrite.nextOffset, this.fetchOffset);
     return yield* this.#advance();
+  }
+
+  /** An uncommitted batch with other boundaries on the leader reveals a divergence that the epochs hide. */
+  #divergeAt(offset: number): void {
+    const { highWatermark, localStart } = this.#core.offsets;
+    if (offset >= Math.max(highWatermark, localStart))
+      this.divergingOffset = Math.min(this.divergingOffset ?? Infinity, offset);
   }
 
   *#finishRewrite(rewrite: Rewrite): Steps<void> {

@@ -62,7 +62,9 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   const local = yield* readBatches(core, endOffset - 1, 1);
   if (local === null) return 'inconclusive';
   const [ours] = local;
-  if (ours === undefined || ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
+  // A truncation within a batch leaves a gap at the log end.
+  if (ours === undefined) return yield* scan(core, tail);
+  if (ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
   // The last batch may be a repair's copy, or claim the leader's epoch so that its fetch admits the replica.
@@ -110,7 +112,9 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
       if (index === local.length) [local, index] = [yield* readBatches(core, from, READ_BYTES), 0];
       if (local === null) return 'inconclusive';
       const ours = local[index];
-      if (ours === undefined) return null;
+      // Truncating a gap at the log end removes no record.
+      if (ours === undefined)
+        return theirs.baseOffset >= core.gaps.tailGapStart(core.offsets.end) ? theirs.baseOffset : null;
       if (ours.baseOffset >= theirs.endOffset) continue;
       const hasMoved = (theirs.baseOffset < from && from > leader.logStartOffset) || ours.crc === theirs.crc;
       if (ours.baseOffset !== theirs.baseOffset && hasMoved) return 'inconclusive';
