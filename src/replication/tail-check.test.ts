@@ -387,6 +387,22 @@ test('a repair does not keep a batch that has moved onto the last one, right aft
   assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
 });
 
+test("a repair keeps its copy of a batch that overlaps its predecessor in the leader's log", () => {
+  const pair = new ReplicaPair();
+  const { leaderLog, followerLog } = pair;
+  for (const offset of [0, 2, 4, 6]) append(pair, 'both', [offset, 1], ['a=1', 'b=1']);
+  const expected = readAll(followerLog, 2);
+  const leader = pair.becomeLeader();
+  leaderLog.segments[0]?.file.write(leaderLog.sizeBytes / 2 + BatchField.baseOffset + 7, Buffer.of(3));
+  // A corrupt batch below the log start offset makes the repair replace the whole segment.
+  for (const log of [leaderLog, followerLog]) {
+    log.highWatermark = Math.max(log.highWatermark, 2);
+    log.advanceLogStart(2);
+  }
+  pair.catchUp(leader, 700, pair.startRepair(0));
+  assert.deepEqual(readAll(followerLog, 2), expected);
+});
+
 test('a follower does not repeat its check for each step that verifies its gaps', (t) => {
   const harness = createHarness({ cleanupPolicy: ['compact'] });
   let pair = new ReplicaPair(harness);

@@ -27,12 +27,12 @@ import {
 import { ValidBatchReader } from './valid-batch-reader.ts';
 import {
   findNextValidBatch,
-  hasValidBatchAt,
   hasValidCrc,
   mayFollowMovedBatch,
   MIN_ENTRY_BYTES,
   offsetsOf,
   type ResumePoint,
+  validBaseOffsetAt,
 } from './valid-batches.ts';
 
 /** How often to check whether the cleaner has finished with the log. */
@@ -319,7 +319,11 @@ export class LogRepair {
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
     // The batch after an earlier corrupt range may have moved onto the offsets of this one.
-    if (rewrite.replacedBytes > 0 && resume.offset <= nextOffset && this.#replaceAll(rewrite)) return false;
+    const isDisplaced =
+      rewrite.replacedBytes > 0 &&
+      resume.offset <= nextOffset &&
+      validBaseOffsetAt(this.#core, source, position, resume) !== null;
+    if (isDisplaced && this.#replaceAll(rewrite)) return false;
     const isBelowStart = resume.offset <= this.#core.offsets.localStart;
     // Kept in place, a corrupt header would fail the lookups that scan past it.
     if (isBelowStart && this.#replaceAll(rewrite)) return false;
@@ -345,7 +349,10 @@ export class LogRepair {
       const { source, nextOffset, corruptOffset, resumePoint, replacedBytes } = rewrite;
       // A corrupt length hides the batches up to the next index entry, but the leader's copies locate them.
       const hidden = { position: rewrite.position + replacedBytes, offset: nextOffset };
-      if (replacedBytes > 0 && hasValidBatchAt(this.#core, source, hidden, resumePoint)) {
+      if (
+        replacedBytes > 0 &&
+        validBaseOffsetAt(this.#core, source, hidden.position, resumePoint) === nextOffset
+      ) {
         rewrite.resumePoint = hidden;
         this.#resumeCopying(rewrite, nextOffset);
         return yield* this.#advance();
@@ -411,7 +418,10 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
-      if (overlaps || (baseOffset < resumeOffset && endOffset > rewrite.endOffset))
+      // With no local batch to blame, it is the leader's that is misplaced.
+      isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
+      if (isCorrupt) break;
+      if (baseOffset === rewrite.nextOffset && baseOffset < resumeOffset && endOffset > rewrite.endOffset)
         this.#divergeAt(baseOffset);
       const divergingOffset = this.divergingOffset ?? Infinity;
       if (Math.min(endOffset, resumeOffset) > divergingOffset) {
@@ -441,7 +451,7 @@ export class LogRepair {
     return yield* this.#advance();
   }
 
-  /** An uncommitted batch with other boundaries on the leader reveals a divergence that the epochs hide. */
+  /** A leader's batch that extends beyond the segment reveals a divergence that the epochs hide. */
   #divergeAt(offset: number): void {
     const { highWatermark, localStart } = this.#core.offsets;
     if (offset >= Math.max(highWatermark, localStart))

@@ -60,7 +60,7 @@ export function findDivergence(core: LogCore, tail: Tail, done: (result: Compari
 function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   const { startOffset, endOffset, fetchBatches } = tail;
   const local = yield* readBatches(core, endOffset - 1, 1);
-  if (local === null) return 'inconclusive';
+  if (local === null) return (yield* scan(core, tail)) ?? 'inconclusive';
   const [ours] = local;
   // A truncation within a batch leaves a gap at the log end.
   if (ours === undefined) return yield* scan(core, tail);

@@ -175,23 +175,21 @@ export function findNextValidBatch(
 }
 
 /**
- * Whether a valid batch starts exactly at `start` and ends by `end`. An unreadable one is not valid.
+ * Returns the base offset of the batch at `position` if it is readable, valid and ends by `end`, or null.
  * @throws DiskError
  */
-export function hasValidBatchAt(
+export function validBaseOffsetAt(
   core: LogCore,
   { file }: Segment,
-  start: ResumePoint,
+  position: number,
   end: ResumePoint,
-): boolean {
+): number | null {
   try {
-    const scanner = newScanner().over(file, start.position, end.position);
-    if (start.position >= end.position || !scanner.next() || scanner.magic !== CURRENT_MAGIC) return false;
-    return (
-      scanner.baseOffset === start.offset && scanner.lastOffset < end.offset && scanner.isValid(core.compute)
-    );
+    const scanner = newScanner().over(file, position, end.position);
+    if (position >= end.position || !scanner.next() || scanner.magic !== CURRENT_MAGIC) return null;
+    return scanner.lastOffset < end.offset && scanner.isValid(core.compute) ? scanner.baseOffset : null;
   } catch (error) {
     if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
-    return false;
+    return null;
   }
 }

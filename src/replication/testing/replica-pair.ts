@@ -138,7 +138,9 @@ export class ReplicaPair {
       if (isCaughtUp) return true;
     }
     assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
-    assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
+    // A repair fetches a corrupt batch several times before it gives up.
+    if (!follower.isRepairing || outcome !== ErrorCode.CORRUPT_MESSAGE)
+      assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
     this.followerLog.checkInvariants();
     return false;
   }
