@@ -1,6 +1,8 @@
 // A follower builds its epoch cache from the headers that it fetches, and no CRC covers their epochs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
+import { errorName } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
@@ -198,6 +200,27 @@ test('a follower catches up above the high watermark although an earlier batch h
   corrupt(pair, 1, BatchField.baseOffset + 7, 3);
   pair.catchUp(leader);
   assert.equal(pair.followerLog.logEndOffset, pair.leaderLog.logEndOffset);
+});
+
+test('a leader with a stale high watermark replicates no batch that has moved within a gap', () => {
+  expectErrors('log.records_missing_in_segment');
+  for (const segmentBytes of [4 * BATCH_BYTES, 1 << 20])
+    for (const fetchOffset of [0, 1, 3]) {
+      const pair = withGaps(segmentBytes);
+      pair.harness.clock.runFor(2000);
+      const leader = pair.becomeLeader(2);
+      assert.equal(leader.highWatermark, 0);
+      corrupt(pair, 2, BatchField.baseOffset + 7, 8);
+      const result = {} as PartitionRead;
+      const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset: 0 };
+      leader.read(
+        fetchOffset,
+        { ...FETCH_OPTIONS, maxBytes: 1 << 20, lastFetchedEpoch: -1, follower },
+        result,
+      );
+      result.range?.release();
+      assert.equal(errorName(result.errorCode), 'CORRUPT_MESSAGE');
+    }
 });
 
 test('a leader corrects the epoch of the batch that contains the log start offset', () => {

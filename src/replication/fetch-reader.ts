@@ -140,14 +140,18 @@ export class FetchReader {
     result.lengthBytes = remote.range.lengthBytes;
   }
 
-  /** A follower refetches a gap, unless it is below the high watermark of a compacted log or in a mirror. */
+  /**
+   * Above the high watermark, a follower detects a moved batch by the gap that it leaves. That fails where
+   * gaps are legal: in a mirror, and in compacted data above a stale high watermark.
+   */
   #offsetCheck(
     log: PartitionLog,
     fetchOffset: number,
     isolation: ReadIsolation,
   ): ReadOptions['checkOffsets'] {
     if (isolation !== 'log-end') return 'untrusted';
-    if (fetchOffset >= this.#bounds.highWatermark) return log.config.mirror === null ? undefined : 'first';
+    if (fetchOffset >= this.#bounds.highWatermark)
+      return log.config.mirror !== null || log.mayBeSparse(fetchOffset) ? 'first' : undefined;
     return log.expectsGaps ? 'first' : 'untrusted';
   }
 

@@ -138,6 +138,11 @@ export abstract class ReadableLog {
     return this.#core.expectsGaps;
   }
 
+  /** Whether a legal gap may follow `offset`. */
+  mayBeSparse(offset: number): boolean {
+    return this.#core.gaps.mayBeSparse(offset);
+  }
+
   /** Reads one byte range at `fetchOffset`. The caller must release its lease. */
   read(fetchOffset: number, options: ReadOptions): ReadResult {
     return checkedRead(this.#core, fetchOffset, options);

@@ -79,7 +79,7 @@ export class LogCorruption {
   }
 
   /**
-   * Whether the epochs cannot vouch for the records until the log is compared with a leader's: they were
+   * Whether the epochs may hide a divergence until the log is compared with a leader's: they were
    * rebuilt from batch headers, or a repair has copied batches into a log that may have diverged.
    */
   get hasRebuiltEpochs(): boolean {

@@ -319,11 +319,11 @@ export class LogRepair {
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
     // The batch after an earlier corrupt range may have moved onto the offsets of this one.
-    const isDisplaced =
+    const isOverlapped =
       rewrite.replacedBytes > 0 &&
       resume.offset <= nextOffset &&
       validBaseOffsetAt(this.#core, source, position, resume) !== null;
-    if (isDisplaced && this.#replaceAll(rewrite)) return false;
+    if (isOverlapped && this.#replaceAll(rewrite)) return false;
     const isBelowStart = resume.offset <= this.#core.offsets.localStart;
     // Kept in place, a corrupt header would fail the lookups that scan past it.
     if (isBelowStart && this.#replaceAll(rewrite)) return false;
@@ -418,7 +418,7 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
-      // With no local batch to blame, it is the leader's that is misplaced.
+      // If the overlap remains without any local batches, the leader's batch is misplaced.
       isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
       if (isCorrupt) break;
       if (baseOffset === rewrite.nextOffset && baseOffset < resumeOffset && endOffset > rewrite.endOffset)

@@ -67,7 +67,8 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   if (ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
   // A truncation within the batch would leave a gap in place of the leader's records.
   if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
-  // The last batch may be a repair's copy, or claim the leader's epoch so that its fetch admits the replica.
+  // The last batch proves nothing if a repair copied it. If its epoch is corrupt, fetching it could also add
+  // the replica to the ISR.
   if (core.hasRebuiltEpochs) return yield* scan(core, tail);
   const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(ours.baseOffset, 1, done));
   const [theirs] = yield* orderedBatches(leader.records);
