@@ -1,7 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import { printable } from '../base/printable.ts';
 import { Admin } from '../client/admin/admin.ts';
-import { AuthenticationUnavailableError, ClientError } from '../client/client-error.ts';
+import {
+  AuthenticationInterruptedError,
+  AuthenticationUnavailableError,
+  ClientError,
+} from '../client/client-error.ts';
 import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
@@ -136,7 +140,7 @@ async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags
 function withConnectionHint(error: unknown, origin: string, security: PeerSecurity): unknown {
   if (!(error instanceof ClientError) || error instanceof AuthenticationUnavailableError) return error;
   const { reason, errorCode, message } = error;
-  if (CERTIFICATE_PROBLEM.test(message)) return error;
+  if (error instanceof AuthenticationInterruptedError || CERTIFICATE_PROBLEM.test(message)) return error;
   if (reason === 'CONNECT_FAILED') {
     const source = origin === '' ? '' : ` (address taken from ${origin})`;
     const hint = message.includes('TLS')

@@ -69,6 +69,16 @@ export class AuthenticationUnavailableError extends ClientError {
   }
 }
 
+/** The broker disconnected during SASL authentication, as Kafka does while it renews its Kerberos login. */
+export class AuthenticationInterruptedError extends ClientError {
+  constructor(address: string, explanation: string) {
+    super(
+      'CONNECTION_CLOSED',
+      `the connection to ${address} was closed during authentication: ${explanation}`,
+    );
+  }
+}
+
 /** A record's delivery failed, but the broker may have appended it. */
 export class UnknownOutcomeError extends ClientError {
   constructor(error: ClientError) {

@@ -62,3 +62,40 @@ test('controller requests wait for and follow the controller of a ZooKeeper clus
   network.setHost(2, null);
   assert.equal(await run(tryListReassignments, 0), null);
 });
+
+test('a probe retries a disconnect during authentication for a few seconds, but no other disconnect', async () => {
+  const createSaslClient = () => ({
+    mechanism: 'GSSAPI',
+    initialResponse: () => Buffer.from('ticket'),
+    evaluateChallenge: (_: Buffer, done: (next: null) => void) => done(null),
+  });
+  const responses: Record<number, object> = {
+    [ApiKey.METADATA]: { brokers: BROKERS, clusterId: 'c', controllerId: 1, topics: [] },
+    [ApiKey.SASL_HANDSHAKE]: { errorCode: 0, mechanisms: ['GSSAPI'] },
+    [ApiKey.SASL_AUTHENTICATE]: { errorCode: 0, errorMessage: null, authBytes: Buffer.alloc(0) },
+  };
+  const apiKeys = Object.keys(responses).map((key) => ({
+    apiKey: Number(key),
+    minVersion: 0,
+    maxVersion: 9,
+  }));
+  responses[ApiKey.API_VERSIONS] = { errorCode: 0, apiKeys };
+  const probe = (droppedKey: number, outageMs: number): Promise<void> => {
+    const { clock, network, ports } = createClientFixture();
+    const endMs = clock.monotonicMs() + outageMs;
+    network.setHost(1, ({ frame }) => {
+      const { apiKey, apiVersion, correlationId } = decodeRequestHeader(frame, 0, frame.length);
+      if (apiKey === droppedKey && clock.monotonicMs() < endMs) return 'disconnect';
+      const body = responses[apiKey] ?? assert.fail();
+      const parts = encodeResponse(apiByKey(apiKey) ?? assert.fail(), apiVersion, correlationId, body);
+      return Buffer.concat(parts as Buffer[]).subarray(4);
+    });
+    const admin = new Admin(ports, { bootstrap: ['model:1'], security: { tls: null, createSaslClient } });
+    return clock.drive(admin.probe().finally(() => admin.close()));
+  };
+  for (const apiKey of [ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE]) {
+    await probe(apiKey, 2000);
+    await assert.rejects(probe(apiKey, 10_000), /model:1 was closed during authentication/);
+  }
+  await assert.rejects(probe(ApiKey.API_VERSIONS, 50), /model:1 was closed: disconnected by the peer/);
+});

@@ -12,7 +12,7 @@ import {
 } from '../apis.ts';
 import type { SendOptions } from '../connection/connection.ts';
 import type { Call } from '../call.ts';
-import { responseError, ClientError, type Done, toPromise } from '../client-error.ts';
+import { AuthenticationInterruptedError, responseError, ClientError, type Done } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
 import type { ApiVersionRange } from '../connection/api-version-table.ts';
 import { deleteRecords, type DeleteRecordsResult, type RecordDeletion } from './delete-records.ts';
@@ -80,6 +80,7 @@ export interface TopicConfigValue {
 const TOPIC_RESOURCE = 2;
 const TOPIC_CONFIG_SOURCE = 1;
 
+const PROBE_RETRY_MS = 5_000;
 const NO_CONTROLLER = 'no controller is active';
 
 export interface ClusterInfo {
@@ -299,11 +300,17 @@ export class Admin {
   }
 
   /**
-   * Checks that a broker is reachable, without retrying.
+   * Checks that a broker is reachable. Retries only an interrupted authentication, and only briefly.
    * @throws ClientError
    */
   async probe(): Promise<void> {
-    await toPromise((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
+    const timeoutMs = Math.min(this.#timeoutMs, PROBE_RETRY_MS);
+    const { error } = await withRetries<{ error: ClientError | null }>(this.#cluster, timeoutMs, (done) =>
+      this.#cluster.refresh([], false, (error) =>
+        done(error instanceof AuthenticationInterruptedError ? error : { error }),
+      ),
+    );
+    if (error !== null) throw error;
   }
 
   /** The brokers in the latest metadata response. */

@@ -31,7 +31,13 @@ import type { ApiVersionsResponse } from '../../protocol/messages/api-versions.t
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { API_VERSIONS } from '../apis.ts';
 import type { Call } from '../call.ts';
-import { responseError, ClientError, type Done, NotReadyError } from '../client-error.ts';
+import {
+  AuthenticationInterruptedError,
+  responseError,
+  ClientError,
+  type Done,
+  NotReadyError,
+} from '../client-error.ts';
 import { ApiVersionTable } from './api-version-table.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { authenticateWithSasl } from './sasl-exchange.ts';
@@ -497,14 +503,14 @@ export class Connection {
     if (this.#state === 'closed') return;
     const cause = reason === 'peer' ? 'disconnected by the peer' : reason;
     const explanation = detail === '' ? cause : reason === 'connect' ? detail : `${cause}, ${detail}`;
-    this.#finish(
-      this.#state === 'connecting'
-        ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${explanation}`)
-        : new ClientError(
-            'CONNECTION_CLOSED',
-            `the connection to ${this.address} was closed: ${explanation}`,
-          ),
-    );
+    if (this.#state === 'connecting')
+      this.#finish(new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${explanation}`));
+    else if (this.#state === 'authenticating')
+      this.#finish(new AuthenticationInterruptedError(this.address, explanation));
+    else
+      this.#finish(
+        new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} was closed: ${explanation}`),
+      );
   }
 
   #finish(error: ClientError): void {
