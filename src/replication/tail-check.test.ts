@@ -374,6 +374,7 @@ for (const hasRolled of [false, true])
     if (hasRolled) append(pair, 'follower', [2, 1], ['c=diverged']);
     assert.equal(pair.followerLog.segments.at(-1)?.baseOffset, hasRolled ? 2 : 0);
     corruptLastByte(pair.followerLog);
+    pair.allowsRejectedBatches = hasRolled;
     pair.catchUp(pair.becomeLeader(), 700, pair.startRepair());
     assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
   });
@@ -399,8 +400,51 @@ test("a repair keeps its copy of a batch that overlaps its predecessor in the le
     log.highWatermark = Math.max(log.highWatermark, 2);
     log.advanceLogStart(2);
   }
+  pair.allowsRejectedBatches = true;
   pair.catchUp(leader, 700, pair.startRepair(0));
   assert.deepEqual(readAll(followerLog, 2), expected);
+});
+
+/** Enough to start a segment of 1,024 bytes, even after a small batch. */
+const LARGE_BATCH = ['a', 'b', 'c'].map((key) => `${key}=${'x'.repeat(290)}`);
+
+test("a follower finds a divergence before a corrupt segment that starts within a leader's batch", () => {
+  const pair = new ReplicaPair(createHarness({ segmentBytes: 1024 }));
+  append(pair, 'both', [0, 1], ['a=1', 'b=1']);
+  append(pair, 'leader', [2, 1], ['a=2', 'b=2', 'c=2']);
+  append(pair, 'leader', [5, 1], ['a=3']);
+  for (const offset of [2, 3]) append(pair, 'follower', [offset, 1], ['a=diverged']);
+  append(pair, 'follower', [4, 1], LARGE_BATCH);
+  corruptLastByte(pair.followerLog);
+  pair.followerLog.highWatermark = 2;
+  pair.allowsRejectedBatches = true;
+  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+test("a repair truncates at a leader's batch that follows a gap and extends beyond the segment", () => {
+  const pair = new ReplicaPair(createHarness({ segmentBytes: 1024, cleanupPolicy: ['compact'] }));
+  append(pair, 'both', [0, 1], ['a=1', 'b=1']);
+  append(pair, 'leader', [4, 1], ['a=2', 'b=2', 'c=2']);
+  append(pair, 'follower', [2, 1], LARGE_BATCH);
+  corruptLastByte(pair.followerLog);
+  append(pair, 'follower', [5, 1], LARGE_BATCH);
+  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});
+
+test('a repair does not keep a batch that has moved onto a corrupt one that the leader has compacted away', () => {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  const { followerLog, leaderLog } = pair;
+  append(pair, 'both', [0, 1], ['a=1']);
+  append(pair, 'follower', [1, 1], ['b=1', 'b=2']);
+  corruptLastByte(followerLog);
+  const position = followerLog.sizeBytes;
+  append(pair, 'both', [3, 1], ['b=3']);
+  followerLog.highWatermark = 4;
+  followerLog.segments[0]?.file.write(position + BatchField.baseOffset + 7, Buffer.of(2));
+  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
+  assert.deepEqual(readAll(followerLog), readAll(leaderLog));
 });
 
 test('a follower does not repeat its check for each step that verifies its gaps', (t) => {

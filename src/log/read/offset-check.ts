@@ -63,7 +63,7 @@ function checkedLength(
   const run = <T>(read: () => T): T => (options.nonBlocking === true ? disk.nonBlocking(read) : read());
   const lengthBytes = run(() => cappedLength(core, segment, range));
   if (options.checkOffsets === undefined) {
-    // The follower checks these offsets itself. It must catch up even if an earlier batch has moved.
+    // The follower checks these offsets itself, so an earlier batch that has moved need not stall it.
     scanRange(core, segment, { position, lengthBytes }, options);
     return lengthBytes;
   }

@@ -418,16 +418,19 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
-      // If the overlap remains without any local batches, the leader's batch is misplaced.
+      // The leader's batch is misplaced, or the logs diverge earlier, which the tail check then finds.
       isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
       if (isCorrupt) break;
-      if (baseOffset === rewrite.nextOffset && baseOffset < resumeOffset && endOffset > rewrite.endOffset)
+      const crossesEnd = baseOffset < resumeOffset && endOffset > rewrite.endOffset;
+      if (crossesEnd && (baseOffset === rewrite.nextOffset || this.#core.expectsGaps))
         this.#divergeAt(baseOffset);
       const divergingOffset = this.divergingOffset ?? Infinity;
       if (Math.min(endOffset, resumeOffset) > divergingOffset) {
         this.fetchOffset = Math.max(this.fetchOffset, divergingOffset);
         break;
       }
+      isCorrupt = crossesEnd;
+      if (isCorrupt) break;
       if (baseOffset > rewrite.nextOffset) rewrite.sparseEndOffset = Math.min(baseOffset, resumeOffset);
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.

@@ -66,7 +66,8 @@ function* compare(core: LogCore, tail: Tail): Steps<Comparison> {
   if (ours === undefined) return yield* scan(core, tail);
   if (ours.baseOffset < startOffset || ours.baseOffset >= endOffset) return null;
   // A truncation within the batch would leave a gap in place of the leader's records.
-  if (ours.endOffset > endOffset) return verify(core, ours) ? ours.baseOffset : 'inconclusive';
+  if (ours.endOffset > endOffset)
+    return verify(core, ours) ? ours.baseOffset : ((yield* scan(core, tail)) ?? 'inconclusive');
   // The last batch proves nothing if a repair copied it. If its epoch is corrupt, fetching it could also add
   // the replica to the ISR.
   if (core.hasRebuiltEpochs) return yield* scan(core, tail);

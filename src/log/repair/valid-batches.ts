@@ -157,9 +157,12 @@ export function findNextValidBatch(
     if (!scanner.over(segment.file, position, segment.sizeBytes).next()) return null;
     const { baseOffset, lastOffset, endPosition } = scanner;
     const found = validBatchAt(endPosition);
-    const mayFollowGap =
-      baseOffset > bounds.nextOffset && core.gaps.explainsInnerGap(bounds.nextOffset, baseOffset);
-    if (found === null || found.offset > lastOffset || !mayFollowGap) return found;
+    // If the leader has compacted this batch away, it cannot show that the next one has moved onto it.
+    const mayBeInPlace =
+      baseOffset === bounds.nextOffset
+        ? core.expectsGaps
+        : baseOffset > bounds.nextOffset && core.gaps.explainsInnerGap(bounds.nextOffset, baseOffset);
+    if (found === null || found.offset > lastOffset || !mayBeInPlace) return found;
     // Either of the two overlapping batches may have the corrupt base offset, so replace both.
     readableFrom = endPosition + 1;
     return validBatchAt(scanner.endPosition);

@@ -31,6 +31,8 @@ export class ReplicaPair {
   readonly leaderLog: PartitionLog;
   readonly followerLog: PartitionLog;
   readonly host = new FakeReplicaHost();
+  /** Set it if a repair must reject a batch of the leader, which it fetches several times first. */
+  allowsRejectedBatches = false;
 
   constructor(harness = createHarness(), leader = 'leader', follower = 'follower') {
     this.harness = harness;
@@ -138,8 +140,7 @@ export class ReplicaPair {
       if (isCaughtUp) return true;
     }
     assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
-    // A repair fetches a corrupt batch several times before it gives up.
-    if (!follower.isRepairing || outcome !== ErrorCode.CORRUPT_MESSAGE)
+    if (!this.allowsRejectedBatches || outcome !== ErrorCode.CORRUPT_MESSAGE)
       assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
     this.followerLog.checkInvariants();
     return false;
