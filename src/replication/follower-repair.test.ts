@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorCode } from '../base/errors.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
 import { LogHarness, readBatches } from '../log/testing/log-harness.ts';
+import { assignOffsetAndEpoch, BatchField } from '../records/batch.ts';
 import type { FollowerCallback } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+import { createHarness, ReplicaPair } from './testing/replica-pair.ts';
 
 const BATCH_BYTES = 200;
 const BATCHES = 5;
@@ -72,4 +75,47 @@ test("the log is truncated at a corrupt batch only if the leader's log ends ther
   assert.deepEqual([log.logEndOffset, task.isComplete, task.mayLackRecords], [BATCHES, false, false]);
   reportLeaderEnd(2);
   assert.deepEqual([log.logEndOffset, task.isComplete, task.mayLackRecords], [2, true, true]);
+});
+
+function append(harness: LogHarness, logs: PartitionLog[], offset: number, recordCount: number): Buffer {
+  const batch = harness.batch(recordCount);
+  assignOffsetAndEpoch(batch, 0, offset, 1);
+  for (const log of logs) harness.produce(log, Buffer.from(batch), { origin: 'replica', leaderEpoch: -1 });
+  return batch;
+}
+
+/** Repairs the committed log of a follower that cannot use one of the leader's batches. */
+function repairCommitted(pair: ReplicaPair): Buffer {
+  const { harness, followerLog } = pair;
+  followerLog.highWatermark = followerLog.logEndOffset;
+  pair.allowsRejectedBatches = true;
+  const leader = pair.becomeLeader();
+  const follower = pair.startRepair();
+  for (let fetches = 0; follower.isRepairing; fetches++) {
+    assert.ok(fetches < 4 * ATTEMPTS);
+    pair.fetch(leader, follower);
+  }
+  return harness.disk.readFile((followerLog.segments[0] ?? assert.fail()).file.path);
+}
+
+test('a corrupt last offset delta does not cost the only valid copy of the next batch', () => {
+  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
+  const { harness, leaderLog, followerLog } = pair;
+  append(harness, [followerLog], 0, 2);
+  const [batch = assert.fail()] = [2, 3, 4].map((offset) =>
+    append(harness, [leaderLog, followerLog], offset, 1),
+  );
+  followerLog.segments[0]?.file.write(BatchField.lastOffsetDelta + 3, Buffer.of(2));
+  leaderLog.segments[0]?.file.write(batch.length - 1, Buffer.of(0xee));
+  assert.ok(repairCommitted(pair).includes(batch));
+});
+
+test("a repair adds no leader's batch that extends beyond the segment", () => {
+  const pair = new ReplicaPair();
+  const { harness, leaderLog, followerLog } = pair;
+  append(harness, [leaderLog, followerLog], 0, 1);
+  append(harness, [followerLog], 1, 1);
+  const longer = append(harness, [leaderLog], 1, 3);
+  followerLog.segments[0]?.file.write(followerLog.sizeBytes - 1, Buffer.of(0xee));
+  assert.ok(!repairCommitted(pair).includes(longer));
 });

@@ -418,7 +418,7 @@ export class LogRepair {
       // A local batch must not outlive a marker that the leader has deleted.
       const skipsDeleted = rewrite.nextOffset < Math.min(baseOffset, this.#core.offsets.localStart);
       if ((overlaps || skipsDeleted) && this.#replaceAll(rewrite)) return;
-      // The leader's batch is misplaced, or the logs diverge earlier, which the tail check then finds.
+      // The leader's batch is misplaced, or the logs diverge earlier, which the tail check may find.
       isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
       if (isCorrupt) break;
       const crossesEnd = baseOffset < resumeOffset && endOffset > rewrite.endOffset;

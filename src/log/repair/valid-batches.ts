@@ -156,11 +156,14 @@ export function findNextValidBatch(
   const next = attempt(position, () => {
     if (!scanner.over(segment.file, position, segment.sizeBytes).next()) return null;
     const { baseOffset, lastOffset, endPosition } = scanner;
+    // The CRC has failed, so only the record count can confirm the last offset.
+    const isDense =
+      scanner.magic === CURRENT_MAGIC && scanner.view.recordCount === lastOffset - baseOffset + 1;
     const found = validBatchAt(endPosition);
-    // If the leader has compacted this batch away, it cannot show that the next one has moved onto it.
+    // A leader that has compacted this batch away cannot reveal that the next batch overlaps it.
     const mayBeInPlace =
       baseOffset === bounds.nextOffset
-        ? core.expectsGaps
+        ? isDense && core.expectsGaps
         : baseOffset > bounds.nextOffset && core.gaps.explainsInnerGap(bounds.nextOffset, baseOffset);
     if (found === null || found.offset > lastOffset || !mayBeInPlace) return found;
     // Either of the two overlapping batches may have the corrupt base offset, so replace both.

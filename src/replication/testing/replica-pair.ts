@@ -31,7 +31,7 @@ export class ReplicaPair {
   readonly leaderLog: PartitionLog;
   readonly followerLog: PartitionLog;
   readonly host = new FakeReplicaHost();
-  /** Set it if a repair must reject a batch of the leader, which it fetches several times first. */
+  /** Whether a repair may reject a leader's batch, which it first fetches several times. */
   allowsRejectedBatches = false;
 
   constructor(harness = createHarness(), leader = 'leader', follower = 'follower') {
