@@ -26,7 +26,8 @@ import { assertSameRecords, mirrorWithLoss, SourceLoad, TOPICS } from './source-
 /** In a crash, Kafka loses a log start offset that it has not checkpointed. */
 const KAFKA_SETTINGS = {
   'log.flush.start.offset.checkpoint.interval.ms': '200',
-  'log.initial.task.delay.ms': '0',
+  // Kafka's retention task logs an error if its first run overlaps the creation of the log cleaner.
+  'log.initial.task.delay.ms': '3000',
 };
 
 async function assertCompacts(kafka: Reachable): Promise<void> {
