@@ -121,7 +121,7 @@ async function exitOnError(error: Error | null): Promise<void> {
   await exitAfterOutput(EXIT_FAILURE);
 }
 
-/** Fails immediately instead of retrying until `--timeout`, unless `waitsForBroker` is set. */
+/** Fails with the probe instead of retrying until `--timeout`, unless `waitsForBroker` is set. */
 async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags): Promise<void> {
   try {
     await admin.probe();

@@ -12,33 +12,10 @@ import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchField } from '../records/batch.ts';
 import { replaceBlock } from '../records/builder.ts';
 import { legacyMessage } from '../records/testing/legacy-message.ts';
+import { append, corruptLastByte, LARGE_BATCH } from './testing/replica-batches.ts';
 import { createHarness, LEADER_EPOCH, ReplicaPair } from './testing/replica-pair.ts';
 
 const FETCH_SIZES = [1, 700, 1 << 20];
-
-/** Appends a batch as a replica would. Each record is written as `key=value@timestamp#header`. */
-function append(
-  { harness, leaderLog, followerLog }: ReplicaPair,
-  to: 'both' | 'leader' | 'follower',
-  [offset, epoch]: [number, number],
-  records: string[],
-  overrides = {},
-): void {
-  const inputs = records.map((record) => {
-    const [key = '', value = '', timestamp = 1, header] = record.split(/[=@#]/);
-    return {
-      key: Buffer.from(key),
-      value: value === '' ? null : Buffer.from(value),
-      timestampMs: Number(timestamp),
-      headers: header === undefined ? [] : [{ key: header, value: null }],
-    };
-  });
-  const batch = harness.batch(inputs, overrides);
-  assignOffsetAndEpoch(batch, 0, offset, epoch);
-  const options = { origin: 'replica', leaderEpoch: -1 } as const;
-  if (to !== 'follower') harness.produce(leaderLog, Buffer.from(batch), options);
-  if (to !== 'leader') harness.produce(followerLog, Buffer.from(batch), options);
-}
 
 const producer = (producerId: number) => ({ producerId, producerEpoch: 0, baseSequence: 0 });
 
@@ -353,61 +330,6 @@ test('a repair of stray bytes after the last batch does not admit a diverged fol
   assert.deepEqual(bytesOf(pair, 'followerLog'), bytesOf(pair, 'leaderLog'));
 });
 
-test('a repair that truncates within a diverged batch leaves no gap', () => {
-  const pair = new ReplicaPair();
-  append(pair, 'both', [0, 1], ['a=1']);
-  append(pair, 'leader', [1, 1], ['b=1']);
-  append(pair, 'leader', [2, 2], ['c=1']);
-  append(pair, 'follower', [1, 1], ['b=diverged', 'c=diverged']);
-  append(pair, 'follower', [3, 1], ['d=diverged']);
-  corruptLastByte(pair.followerLog);
-  pair.catchUp(pair.becomeLeader(), 700, pair.startRepair());
-  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-});
-
-for (const hasRolled of [false, true])
-  test(`a repair drops a diverged batch that the leader's batch spans: rolled ${hasRolled}`, () => {
-    const pair = new ReplicaPair(createHarness({ segmentBytes: 1024 }));
-    pair.write('both', 1, hasRolled ? 900 : 300);
-    append(pair, 'leader', [1, 1], ['b=1', 'c=1', 'd=1']);
-    append(pair, 'follower', [1, 1], ['b=diverged']);
-    if (hasRolled) append(pair, 'follower', [2, 1], ['c=diverged']);
-    assert.equal(pair.followerLog.segments.at(-1)?.baseOffset, hasRolled ? 2 : 0);
-    corruptLastByte(pair.followerLog);
-    pair.allowsRejectedBatches = hasRolled;
-    pair.catchUp(pair.becomeLeader(), 700, pair.startRepair());
-    assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-  });
-
-test('a repair does not keep a batch that has moved onto the last one, right after a corrupt batch', () => {
-  const pair = new ReplicaPair();
-  for (let i = 0; i < 3; i++) pair.write('both', 1, 300);
-  pair.followerLog.highWatermark = 3;
-  pair.followerLog.segments[0]?.file.write(300 + BatchField.baseOffset + 7, Buffer.of(2));
-  pair.catchUp(pair.becomeLeader(), 700, pair.startRepair(0));
-  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-});
-
-test("a repair keeps its copy of a batch that overlaps its predecessor in the leader's log", () => {
-  const pair = new ReplicaPair();
-  const { leaderLog, followerLog } = pair;
-  for (const offset of [0, 2, 4, 6]) append(pair, 'both', [offset, 1], ['a=1', 'b=1']);
-  const expected = readAll(followerLog, 2);
-  const leader = pair.becomeLeader();
-  leaderLog.segments[0]?.file.write(leaderLog.sizeBytes / 2 + BatchField.baseOffset + 7, Buffer.of(3));
-  // A corrupt batch below the log start offset makes the repair replace the whole segment.
-  for (const log of [leaderLog, followerLog]) {
-    log.highWatermark = Math.max(log.highWatermark, 2);
-    log.advanceLogStart(2);
-  }
-  pair.allowsRejectedBatches = true;
-  pair.catchUp(leader, 700, pair.startRepair(0));
-  assert.deepEqual(readAll(followerLog, 2), expected);
-});
-
-/** Enough to start a segment of 1,024 bytes, even after a small batch. */
-const LARGE_BATCH = ['a', 'b', 'c'].map((key) => `${key}=${'x'.repeat(290)}`);
-
 test("a follower finds a divergence before a corrupt segment that starts within a leader's batch", () => {
   const pair = new ReplicaPair(createHarness({ segmentBytes: 1024 }));
   append(pair, 'both', [0, 1], ['a=1', 'b=1']);
@@ -420,31 +342,6 @@ test("a follower finds a divergence before a corrupt segment that starts within 
   pair.allowsRejectedBatches = true;
   pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
   assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-});
-
-test("a repair truncates at a leader's batch that follows a gap and extends beyond the segment", () => {
-  const pair = new ReplicaPair(createHarness({ segmentBytes: 1024, cleanupPolicy: ['compact'] }));
-  append(pair, 'both', [0, 1], ['a=1', 'b=1']);
-  append(pair, 'leader', [4, 1], ['a=2', 'b=2', 'c=2']);
-  append(pair, 'follower', [2, 1], LARGE_BATCH);
-  corruptLastByte(pair.followerLog);
-  append(pair, 'follower', [5, 1], LARGE_BATCH);
-  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
-  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
-});
-
-test('a repair does not keep a batch that has moved onto a corrupt one that the leader has compacted away', () => {
-  const pair = new ReplicaPair(createHarness({ cleanupPolicy: ['compact'] }));
-  const { followerLog, leaderLog } = pair;
-  append(pair, 'both', [0, 1], ['a=1']);
-  append(pair, 'follower', [1, 1], ['b=1', 'b=2']);
-  corruptLastByte(followerLog);
-  const position = followerLog.sizeBytes;
-  append(pair, 'both', [3, 1], ['b=3']);
-  followerLog.highWatermark = 4;
-  followerLog.segments[0]?.file.write(position + BatchField.baseOffset + 7, Buffer.of(2));
-  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
-  assert.deepEqual(readAll(followerLog), readAll(leaderLog));
 });
 
 test('a follower does not repeat its check for each step that verifies its gaps', (t) => {
@@ -576,11 +473,6 @@ function appendCompressed(harness: LogHarness, log: PartitionLog): void {
   const compressed = replaceBlock(batch, 0, block, 1, harness.compute);
   assignOffsetAndEpoch(compressed, 0, 0, 1);
   harness.produce(log, compressed, { origin: 'replica', leaderEpoch: -1 });
-}
-
-function corruptLastByte({ segments }: PartitionLog): void {
-  const { file, sizeBytes } = segments.at(-1) ?? assert.fail();
-  file.write(sizeBytes - 1, Buffer.of(0xee));
 }
 
 function bytesOf(pair: ReplicaPair, side: 'leaderLog' | 'followerLog'): Buffer {

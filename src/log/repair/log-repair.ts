@@ -18,6 +18,7 @@ import {
   addBatch,
   addLeaderBatch,
   findLocalBatch,
+  isLeaderBatchInPlace,
   newRewrite,
   restoreEpoch,
   type Rewrite,
@@ -422,8 +423,7 @@ export class LogRepair {
       isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
       if (isCorrupt) break;
       const crossesEnd = baseOffset < resumeOffset && endOffset > rewrite.endOffset;
-      if (crossesEnd && (baseOffset === rewrite.nextOffset || this.#core.expectsGaps))
-        this.#divergeAt(baseOffset);
+      if (crossesEnd && isLeaderBatchInPlace(this.#core, rewrite, view)) this.#divergeAt(baseOffset);
       const divergingOffset = this.divergingOffset ?? Infinity;
       if (Math.min(endOffset, resumeOffset) > divergingOffset) {
         this.fetchOffset = Math.max(this.fetchOffset, divergingOffset);

@@ -101,7 +101,7 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
     const fetched = yield* orderedBatches(confirmedBatches(leader.records, core.expectsGaps));
     const [first] = fetched;
     if (first === undefined || first.endOffset <= nextOffset) return 'inconclusive';
-    // Above its high watermark, which may be outdated, only the leader of a mirror checks gaps.
+    // Above its high watermark, which may be outdated, only the leader of a mirror always checks gaps.
     if (core.config.mirror === null && first.baseOffset > Math.max(nextOffset, leader.highWatermark)) {
       if (!core.expectsGaps) return 'inconclusive';
       if ((yield* readBatches(core, nextOffset, 1))?.[0]?.baseOffset !== first.baseOffset) return null;
