@@ -188,27 +188,35 @@ test('a repair does not keep a batch that has moved onto a corrupt one that the 
   assert.deepEqual(readAll(followerLog), readAll(leaderLog));
 });
 
-for (const evidence of ['the local header', 'the next batch'] as const)
-  test(`a repair does not truncate at a leader's batch that has moved, according to ${evidence}`, () => {
-    const pair = new ReplicaPair(createHarness({ segmentBytes: 1024, cleanupPolicy: ['compact'] }));
-    const { harness, followerLog } = pair;
-    append(pair, 'both', [0, 1], ['a=1', 'b=1']);
-    const moved = append(pair, 'both', [2, 1], LARGE_BATCH);
-    if (evidence === 'the local header') corruptLastByte(followerLog);
-    else followerLog.segments[1]?.file.write(0, Buffer.alloc(512));
-    const next = append(pair, 'both', [5, 1], LARGE_BATCH);
-    const expected = readAll(pair.leaderLog, 5);
-    // Kafka and earlier releases serve a batch with a corrupt base offset.
-    assignOffsetAndEpoch(moved, 0, 3, 1);
-    const records = evidence === 'the local header' ? moved : Buffer.concat([moved, next]);
-    const response = { highWatermark: 8, logStartOffset: 0, divergingEpoch: null, records };
-    const follower = pair.startRepair();
-    for (let i = 0; i < ATTEMPTS; i++) {
-      assert.equal(follower.position.fetchOffset, 2);
-      runStep(harness, (done) => follower.processResponse(response, 0, done));
-      if (!follower.isReady) runStep(harness, (done) => follower.prepare(done));
-      assert.equal(followerLog.logEndOffset, 8);
-    }
-    assert.equal(follower.isRepairing, false);
-    assert.deepEqual(readAll(followerLog, 5), expected);
-  });
+test("a repair does not truncate at a leader's batch that has moved onto its successor", () => {
+  const pair = new ReplicaPair(createHarness({ segmentBytes: 1024, cleanupPolicy: ['compact'] }));
+  const { harness, followerLog } = pair;
+  append(pair, 'both', [0, 1], ['a=1', 'b=1']);
+  const moved = append(pair, 'both', [2, 1], LARGE_BATCH);
+  corruptLastByte(followerLog);
+  const next = append(pair, 'both', [5, 1], LARGE_BATCH);
+  // Kafka and earlier releases serve a batch with a corrupt base offset.
+  assignOffsetAndEpoch(moved, 0, 3, 1);
+  const records = Buffer.concat([moved, next]);
+  const response = { highWatermark: 8, logStartOffset: 0, divergingEpoch: null, records };
+  const follower = pair.startRepair();
+  for (let i = 0; i < ATTEMPTS; i++) {
+    runStep(harness, (done) => follower.processResponse(response, 0, done));
+    if (!follower.isReady) runStep(harness, (done) => follower.prepare(done));
+    assert.equal(followerLog.logEndOffset, 8);
+  }
+  assert.equal(follower.isRepairing, false);
+  assert.deepEqual(readAll(followerLog, 5), readAll(pair.leaderLog, 5));
+});
+
+test('a repair truncates at a batch that its producer retried on the leader, after a gap', () => {
+  const pair = new ReplicaPair(createHarness({ segmentBytes: 1024, cleanupPolicy: ['compact'] }));
+  append(pair, 'both', [0, 1], ['a=1', 'b=1']);
+  append(pair, 'follower', [2, 1], LARGE_BATCH);
+  corruptLastByte(pair.followerLog);
+  append(pair, 'follower', [5, 1], LARGE_BATCH);
+  append(pair, 'leader', [4, 1], LARGE_BATCH);
+  append(pair, 'leader', [7, 1], ['a=2', 'b=2']);
+  pair.catchUp(pair.becomeLeader(), 1 << 20, pair.startRepair());
+  assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
+});

@@ -18,7 +18,6 @@ import {
   addBatch,
   addLeaderBatch,
   findLocalBatch,
-  isLeaderBatchInPlace,
   newRewrite,
   restoreEpoch,
   type Rewrite,
@@ -29,6 +28,7 @@ import { ValidBatchReader } from './valid-batch-reader.ts';
 import {
   findNextValidBatch,
   hasValidCrc,
+  mayFollowGap,
   mayFollowMovedBatch,
   MIN_ENTRY_BYTES,
   offsetsOf,
@@ -423,7 +423,8 @@ export class LogRepair {
       isCorrupt = overlaps || (rewrite.nextOffset > startOffset && baseOffset < rewrite.nextOffset);
       if (isCorrupt) break;
       const crossesEnd = baseOffset < resumeOffset && endOffset > rewrite.endOffset;
-      if (crossesEnd && isLeaderBatchInPlace(this.#core, rewrite, view)) this.#divergeAt(baseOffset);
+      if (crossesEnd && (baseOffset === rewrite.nextOffset || mayFollowGap(this.#core, view)))
+        this.#divergeAt(baseOffset);
       const divergingOffset = this.divergingOffset ?? Infinity;
       if (Math.min(endOffset, resumeOffset) > divergingOffset) {
         this.fetchOffset = Math.max(this.fetchOffset, divergingOffset);

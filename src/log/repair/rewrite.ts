@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
@@ -11,7 +11,7 @@ import { addGap, digestsOfSegment, EMPTY_GAP_DIGEST } from '../segment/gap-diges
 import type { OffsetRange } from '../segment/gap-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
-import { offsetsOf, type ResumePoint } from './valid-batches.ts';
+import type { ResumePoint } from './valid-batches.ts';
 
 /** The state of a segment that is being rewritten. */
 export interface Rewrite {
@@ -125,11 +125,9 @@ export function addLeaderBatch(core: LogCore, rewrite: Rewrite, view: BatchView)
   const localPosition = rewrite.position + rewrite.replacedBytes;
   rewrite.replacedBytes += view.sizeBytes;
   if (view.magic !== CURRENT_MAGIC) return;
-  const { baseOffset, lastOffset, producerId, isControl, isTransactional } = view;
+  const { baseOffset, lastOffset, isControl, isTransactional } = view;
   rewrite.hasNewMarkers ||= isControl;
-  if (!isTransactional || isControl) return;
-  const local = readHeader(core, rewrite.source, localPosition);
-  if (local?.baseOffset === baseOffset && local.producerId === producerId) return;
+  if (!isTransactional || isControl || hasLocalCopy(core, rewrite.source, localPosition, view)) return;
   const { restoredTransactions, corruptOffset } = rewrite;
   const [firstOffset = baseOffset] = restoredTransactions.get(corruptOffset) ?? [];
   restoredTransactions.set(corruptOffset, [firstOffset, lastOffset]);
@@ -147,33 +145,20 @@ export function restoreEpoch(core: LogCore, leaderEpochs: LeaderEpochCache, view
   if (core.epochs.restore(epoch, Math.max(view.baseOffset, core.offsets.start))) core.resetHeaderEvidence();
 }
 
-/**
- * Whether the base offset of the leader's batch at `view` is plausible. Kafka and earlier releases serve a
- * batch that has moved, so neither its successor nor the local header may contradict a gap before it.
- * @throws DiskError
- */
-export function isLeaderBatchInPlace(core: LogCore, rewrite: Rewrite, view: BatchView): boolean {
-  const { baseOffset, endOffset } = offsetsOf(view);
-  if (baseOffset === rewrite.nextOffset) return true;
-  if (!core.expectsGaps) return false;
-  const { buffer, start, sizeBytes } = view;
-  const hasSuccessor = start + sizeBytes + BATCH_OVERHEAD_BYTES <= buffer.length;
-  if (hasSuccessor && new BatchView().moveTo(buffer, start + sizeBytes).baseOffset < endOffset) return false;
-  const local = readHeader(core, rewrite.source, rewrite.position + rewrite.replacedBytes);
-  return view.magic !== CURRENT_MAGIC || local?.crc !== view.crc || local.baseOffset === baseOffset;
-}
-
-/**
- * Returns the header at `position`, or null if it is unreadable. It is valid until the log's next scan.
- * @throws DiskError
- */
-function readHeader({ scanner }: LogCore, { file, sizeBytes }: Segment, position: number): BatchView | null {
+/** Whether the corrupt segment has a batch with the same offset and producer at `position`. */
+function hasLocalCopy(
+  { scanner }: LogCore,
+  source: Segment,
+  position: number,
+  { baseOffset, producerId }: BatchView,
+): boolean {
   try {
-    scanner.over(file, position, sizeBytes, BATCH_HEADER_BYTES);
-    return position < sizeBytes && scanner.next() && scanner.magic === CURRENT_MAGIC ? scanner.view : null;
+    scanner.over(source.file, position, source.sizeBytes, BATCH_HEADER_BYTES);
+    if (position >= source.sizeBytes || !scanner.next() || scanner.magic !== CURRENT_MAGIC) return false;
+    return scanner.baseOffset === baseOffset && scanner.view.producerId === producerId;
   } catch (error) {
     if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
-    return null;
+    return false;
   }
 }
 

@@ -9,6 +9,7 @@ import {
   isCrcValid,
   NONE,
 } from '../../records/batch.ts';
+import { readInt64 } from '../../records/int64.ts';
 import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
 import type { LogCore } from '../log-core.ts';
 import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
@@ -97,6 +98,16 @@ export function fitsAfterGap(
 }
 
 /**
+ * Like `fitsAfterGap`, for a fetched v2 batch. Kafka and earlier releases serve one that has moved onto its
+ * successor.
+ */
+export function mayFollowGap(core: LogCore, { buffer, start, sizeBytes, endOffset }: BatchView): boolean {
+  const next = start + sizeBytes;
+  if (!core.expectsGaps) return false;
+  return next + BATCH_OVERHEAD_BYTES > buffer.length || readInt64(buffer, next) >= endOffset;
+}
+
+/**
  * Whether only the unexplained gap before it discredits the batch at `position`. In a sparse segment, the
  * previous batch may then have moved down into a legal gap.
  * @throws DiskError
@@ -156,7 +167,7 @@ export function findNextValidBatch(
   const next = attempt(position, () => {
     if (!scanner.over(segment.file, position, segment.sizeBytes).next()) return null;
     const { baseOffset, lastOffset, endPosition } = scanner;
-    // The CRC has failed, so only the record count can confirm the last offset.
+    // The CRC may have failed, so only the record count can confirm the last offset.
     const isDense =
       scanner.magic === CURRENT_MAGIC && scanner.view.recordCount === lastOffset - baseOffset + 1;
     const found = validBatchAt(endPosition);
