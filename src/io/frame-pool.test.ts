@@ -41,6 +41,15 @@ test('does not pool very small or very large frames, and keeps at most 32 MiB', 
   assert.equal(reacquired.filter(({ buffer }) => known.has(buffer)).length, 32);
 });
 
+test('never reuses memory that it did not allocate', () => {
+  const pool = new FramePool(new VirtualClock());
+  for (const extraBytes of [0, 32, 64]) {
+    const foreign = Buffer.allocUnsafeSlow(8192 + extraBytes);
+    pool.release(foreign.subarray(0, 100));
+    assert.notEqual(pool.acquire(8192).buffer, foreign.buffer);
+  }
+});
+
 test('does not free a chunk that shares its memory', () => {
   const slab = Buffer.alloc(65_536, 1);
   new FramePool(new VirtualClock()).freeChunk(slab.subarray(0, 1000));

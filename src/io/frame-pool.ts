@@ -19,8 +19,6 @@ export const UNPOOLED_ALLOCATOR: FrameAllocator = {
 
 const MIN_BUFFER_BYTES = 4 * 1024;
 const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
-/** Added to each allocation size so that buffers from this pool can be recognized by their length. */
-const MARKER_BYTES = 32;
 /** Maximum bytes kept for reuse; enough for the in-flight requests of a few producers. */
 const MAX_POOLED_BYTES = 32 * 1024 * 1024;
 /** The pool is emptied when no buffer has been returned to it for this long. */
@@ -36,6 +34,8 @@ export class FramePool implements FrameAllocator {
   readonly #clock: Clock;
   /** Free buffers by length. */
   readonly #free = new Map<number, Buffer[]>();
+  /** A length cannot identify them, because Node's shared pool may have any size. */
+  readonly #allocations = new WeakSet<ArrayBufferLike>();
   #pooledBytes = 0;
   #lastUsedMs = 0;
   #timer: TimerHandle | null = null;
@@ -48,16 +48,18 @@ export class FramePool implements FrameAllocator {
     if (minBytes < MIN_BUFFER_BYTES || minBytes > MAX_BUFFER_BYTES) return Buffer.allocUnsafeSlow(minBytes);
     const lengthBytes = 2 ** Math.ceil(Math.log2(minBytes));
     const pooled = this.#free.get(lengthBytes)?.pop();
-    if (pooled === undefined)
-      return Buffer.allocUnsafeSlow(lengthBytes + MARKER_BYTES).subarray(0, lengthBytes);
+    if (pooled === undefined) {
+      const allocated = Buffer.allocUnsafeSlow(lengthBytes);
+      this.#allocations.add(allocated.buffer);
+      return allocated;
+    }
     this.#pooledBytes -= lengthBytes;
     return pooled;
   }
 
   release(part: Buffer): void {
-    const lengthBytes = part.buffer.byteLength - MARKER_BYTES;
-    const isPoolBuffer = lengthBytes >= MIN_BUFFER_BYTES && Number.isInteger(Math.log2(lengthBytes));
-    if (!isPoolBuffer) return;
+    if (!this.#allocations.has(part.buffer)) return;
+    const lengthBytes = part.buffer.byteLength;
     if (this.#pooledBytes + lengthBytes > MAX_POOLED_BYTES) return free(part.buffer);
     const freeList = this.#free.get(lengthBytes);
     const memory = Buffer.from(part.buffer, 0, lengthBytes);

@@ -25,7 +25,8 @@ test('reuses released buffers and leaves unreleased ones intact', () => {
 
 test('ignores buffers that did not come from the pool', () => {
   const pool = new FrameCopyPool();
-  for (const length of [100, 4096, 8192, 65_536])
+  // Node adds 64 bytes to the slabs of its shared pool.
+  for (const length of [100, 4096, 8192, 8192 + 64, 65_536, 65_536 + 64])
     assert.equal(pool.release(Buffer.allocUnsafeSlow(length)), false);
   assert.equal(
     pool.release(pool.copy(source, 0, 100)),
@@ -41,5 +42,5 @@ test('limits the number of idle buffers', () => {
   const allocations = new Set(firstRound.map((copy) => copy.buffer));
   const secondRound = Array.from({ length: 100 }, () => pool.copy(source, 0, 60_000));
   const reused = secondRound.filter((copy) => allocations.has(copy.buffer)).length;
-  assert.equal(reused, 7, 'only seven 64 KiB buffers and their markers fit in 512 KiB');
+  assert.equal(reused, 8, 'only eight 64 KiB buffers fit in 512 KiB');
 });

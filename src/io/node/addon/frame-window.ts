@@ -83,6 +83,7 @@ export class FrameWindow implements FrameTable {
   #detachBuffer(i: number, bufferId: number): Buffer {
     const buffer = this.#memory.pool[bufferId - 1] as Buffer;
     this.#memory.pool[bufferId - 1] = undefined;
+    this.#memory.detached.add(buffer.buffer);
     this.#memory.frames[(this.#first + i) * FRAME_FIELDS + BUFFER_ID] = -bufferId;
     return buffer;
   }

@@ -80,6 +80,8 @@ export interface SharedMemory {
   readonly parts: Buffer[];
   /** Buffers for large frames, added by the native side. */
   readonly pool: (Buffer | undefined)[];
+  /** The memory of retained large frames, which alone may return to `pool`. The native side ignores it. */
+  readonly detached: WeakSet<ArrayBufferLike>;
 }
 
 export function createSharedMemory(): SharedMemory {
@@ -93,5 +95,6 @@ export function createSharedMemory(): SharedMemory {
     budgets: [],
     parts: [],
     pool: [],
+    detached: new WeakSet(),
   };
 }

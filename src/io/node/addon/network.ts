@@ -44,8 +44,6 @@ import { ConnectionTable } from '../connection-table.ts';
 const LISTEN_BACKLOG = 511;
 /** Includes an allowance for the buffers of handshakes. */
 const TLS_SESSION_BYTES = 29 * 1024;
-/** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
-const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
 /** The IDs of connections on Node's TLS stack start here, far above any ID that the addon will assign. */
 const FIRST_TLS_ID = 2 ** 48;
 /** In tests, this byte overwrites frames that are no longer valid. */
@@ -276,7 +274,7 @@ export class AddonNetwork implements Network {
 
   /** Returns a large frame's buffer to the native pool. Returns false if the pool does not accept it. */
   #adopt(frame: Buffer): boolean {
-    if (frame.buffer.byteLength < LARGE_FRAME_BUFFER_BYTES) return false;
+    if (!this.#memory.detached.delete(frame.buffer)) return false;
     const memory = Buffer.from(frame.buffer);
     const poolIndex = this.#binding.networkAdopt(this.#handle, memory);
     if (poolIndex >= 0) this.#memory.pool[poolIndex] = memory;
@@ -391,7 +389,7 @@ export class AddonNetwork implements Network {
    * earlier callback closed.
    */
   #deliverFrames(frames: number): void {
-    for (let first = 0; first < frames && !this.#isShutDown; ) {
+    for (let first = 0; first < frames && !this.#isShutDown;) {
       const connection = this.#rowConnection(first);
       if (connection === undefined) {
         first++;
