@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
 import {
   compressed,
@@ -42,10 +42,10 @@ function crcSuite(name: string, createEnv: () => ComputeEnv): void {
     assert.equal(crc(Buffer.alloc(0)), '0');
   });
 
-  test(`${name} compute: CRC-32C of any range matches the reference, in one call or incrementally`, () => {
+  test(`${name} compute: CRC-32C of any range matches the reference, in one call or incrementally`, async () => {
     const { compute } = createEnv();
     const bytes = fc.uint8Array({ maxLength: 600 }).map((array) => Buffer.from(array));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.nat(20), fc.nat(600), (data, offset, split) => {
         const buffer = Buffer.concat([Buffer.alloc(offset, 7), data, Buffer.alloc(3, 9)]);
         const end = offset + data.length;
@@ -128,6 +128,15 @@ function outputLimitSuite(name: string, createEnv: () => ComputeEnv): void {
     assert.equal((result as ComputeError).reason, 'limit-exceeded');
     const few = Buffer.concat(Array.from({ length: 20 }, () => frame));
     assert.equal(String(await decompressed(env, ZSTD, few, 20)), 'x'.repeat(20));
+  });
+
+  test(`${name} compute: zstd input that ends within a frame is corrupt`, async () => {
+    const env = createEnv();
+    const frame = await compressed(env, ZSTD, mixedBytes(100), null);
+    for (let end = 1; end < frame.length; end++) {
+      const result = await decompressed(env, ZSTD, Buffer.concat([frame, frame.subarray(0, end)]), 1000);
+      assert.equal((result as ComputeError).reason, 'corrupt', `${end} bytes of the second frame`);
+    }
   });
 
   test(`${name} compute: an unknown codec is unsupported`, async () => {

@@ -26,7 +26,7 @@ export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSt
   const search = new MatchSearch(uncompressed, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
   const out = new SequenceWriter(uncompressed);
   const matchStartLimit = uncompressed.length - MATCH_LIMIT_BYTES;
-  for (let position = 0; position < matchStartLimit; ) {
+  for (let position = 0; position < matchStartLimit;) {
     if (search.candidatesTried >= CANDIDATES_PER_STEP) {
       search.candidatesTried = 0;
       yield;

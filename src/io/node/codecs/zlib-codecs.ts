@@ -4,6 +4,7 @@ import { type ComputeCallback, ComputeError } from '../../compute.ts';
 import { findDeflateData, GZIP_TRAILER_BYTES } from './gzip-members.ts';
 import { ChunkedOutput } from './chunked-output.ts';
 import { asComputeError, type CodecSteps, runIncrementally, tooLarge } from './steps.ts';
+import { zstdFrameBytes } from './zstd-frames.ts';
 
 /**
  * With `info: true`, `node:zlib` also reports how much input it consumed. Its type declarations omit this.
@@ -112,17 +113,20 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   }
 }
 
-/** Decompresses frame by frame, because a zlib call stops at the end of the first zstd frame. */
+/**
+ * Decompresses frame by frame. Runtimes differ in whether a zlib call continues after the first frame, and in
+ * which incomplete frames it accepts.
+ */
 function* unzstd(input: Buffer, job: Job): CodecSteps {
   const output = new ChunkedOutput(job.maxOutputBytes);
   let rest = input;
   for (let count = 0; count === 0 || rest.length > 0; count++) {
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
-    const { buffer, engine } = yield* inflate('zstd', rest, job, output.remainingBytes);
+    const frameBytes = zstdFrameBytes(rest);
+    if (frameBytes === null) throw new ComputeError('corrupt', 'a zstd frame is invalid or truncated');
+    const { buffer } = yield* inflate('zstd', rest.subarray(0, frameBytes), job, output.remainingBytes);
     output.add(buffer);
-    // Avoid an infinite loop if no input was consumed.
-    if (engine.bytesWritten === 0) break;
-    rest = rest.subarray(engine.bytesWritten);
+    rest = rest.subarray(frameBytes);
   }
   return output.toBuffer();
 }
