@@ -1,13 +1,13 @@
 # docker build -t odradek . && docker run -p 9092:9092 -v odradek:/var/lib/odradek odradek
 # See docs/getting-started/containers.md. "npm run release" builds the image from deploy/image/ too, and takes
 # its configuration from the last stage of this file.
-FROM node:24-bookworm-slim AS build
+FROM node:26-trixie-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
 WORKDIR /build
 COPY . .
 RUN npm ci && npm pack --ignore-scripts --pack-destination /tmp
 
-FROM node:24-bookworm-slim
+FROM node:26-trixie-slim
 COPY deploy/image /tmp/build/deploy/image
 RUN apt-get update \
   && apt-get install -y --no-install-recommends $(sed 's/#.*//' /tmp/build/deploy/image/packages.txt) \

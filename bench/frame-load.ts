@@ -57,7 +57,7 @@ function frameCounter(onFrame: (sizeBytes: number) => void): (chunk: Buffer, len
   let sizeBytes = 0;
   let receivedBytes = 0;
   return (chunk, length) => {
-    for (let position = 0; position < length; ) {
+    for (let position = 0; position < length;) {
       if (prefixBytes < SIZE_PREFIX_BYTES) {
         sizeBytes = sizeBytes * 256 + chunk.readUInt8(position++);
         prefixBytes++;

@@ -20,6 +20,7 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { nodeOf } from '../test/harness/environment.ts';
 import { createInterface } from 'node:readline';
 import { profilerArguments, recordNative } from './profiling.ts';
 import { apiVersionsFrame, framed } from './requests.ts';
@@ -112,7 +113,7 @@ export function bareProgram(name: string): string {
   const modifiedMs = [...sources, ...headers].map((path) => statSync(path).mtimeMs);
   if (!existsSync(binary) || statSync(binary).mtimeMs < Math.max(...modifiedMs)) {
     mkdirSync(join(ROOT, '.build/bench'), { recursive: true });
-    const flags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', ...(EXTRA_FLAGS[name] ?? [])];
+    const flags = ['-std=c23', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', ...(EXTRA_FLAGS[name] ?? [])];
     execFileSync('cc', [...flags, '-o', binary, ...sources, '-pthread'], { stdio: 'inherit' });
   }
   return binary;
@@ -181,7 +182,7 @@ export async function startBroker(
     ...settings,
   ];
   const started = performance.now();
-  const child = spawn(process.execPath, args, {
+  const child = spawn(nodeOf(checkout), args, {
     env: { ...process.env, ...env },
     stdio: [
       'ignore',

@@ -27,7 +27,7 @@ NAPI_MODULE_INIT() {
   for (size_t i = 0; i < COUNT_OF(subsystems); i++) {
     if (subsystems[i](env, exports)) continue;
     addon_throw(env, "failed to initialize the addon");
-    return NULL;
+    return nullptr;
   }
   return exports;
 }

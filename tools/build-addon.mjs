@@ -7,12 +7,15 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, w
 import { join } from 'node:path';
 
 const compilers = ['cc', 'gcc', 'clang'];
-/** The architectures included in a release, and the cross compiler for each. */
-export const crossCompilers = { x64: 'x86_64-linux-gnu-gcc', arm64: 'aarch64-linux-gnu-gcc' };
+/** The architectures included in a release, and the cross compilers for each: conda-forge's and Debian's. */
+export const crossCompilers = {
+  x64: ['x86_64-conda-linux-gnu-gcc', 'x86_64-linux-gnu-gcc'],
+  arm64: ['aarch64-conda-linux-gnu-gcc', 'aarch64-linux-gnu-gcc'],
+};
 // The node binary provides libc and libuv, so only libgcc is linked and one binary works with any version of
 // glibc or musl. For musl, the addon must avoid glibc-only symbols such as fortified and `*64` calls.
 const flags = [
-  '-std=c11',
+  '-std=c23',
   '-O2',
   '-g1',
   '-D_GNU_SOURCE',
@@ -56,7 +59,7 @@ function hashOf(root, files, arch) {
  */
 function compile({ root, headers, sources, output, arch }) {
   const local = process.env.CC ? [process.env.CC] : compilers;
-  const candidates = arch === process.arch ? local : [crossCompilers[arch]];
+  const candidates = arch === process.arch ? local : crossCompilers[arch];
   let problem = `${candidates.join(', ')}: not found`;
   for (const compiler of candidates) {
     const args = [...flagsFor(root, arch), '-I', headers, ...sources, '-o', output, ...linkFlags];

@@ -24,6 +24,6 @@ test('a missing cross compiler is reported only when packaging', {
     });
   const otherArch = process.arch === 'x64' ? 'arm64' : 'x64';
   assert.equal(warnings('ci', otherArch), '');
-  assert.match(warnings('pack', otherArch), /^cannot cross-compile the addon for \w+: \S+-gcc: not found/);
+  assert.match(warnings('pack', otherArch), /^cannot cross-compile the addon for \w+: .+-gcc: not found/);
   assert.match(warnings('ci', process.arch), /the portable implementation will be used/);
 });

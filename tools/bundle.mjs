@@ -151,14 +151,10 @@ function bundledComponents(root, built) {
   return [...new Set(paths)].map((path) => npmComponent(join(root, path)));
 }
 
-/**
- * Returns code that throws on import if Node is older than `minVersion` (such as `22.18`), rather than
- * failing later on a missing API.
- */
+/** Returns code that throws on import if Node is too old, rather than failing later on a missing API. */
 function nodeVersionGuard(minVersion) {
-  const [major, minor] = minVersion.split('.').map(Number);
   const message = `odradek requires Node ${minVersion} or newer, but this is `;
-  return `{ const [major, minor] = process.versions.node.split('.').map(Number); if (major < ${major} || (major === ${major} && minor < ${minor})) throw new Error('${message}' + process.version + ' (' + process.execPath + ')'); }`;
+  return `if (parseInt(process.versions.node, 10) < ${minVersion}) throw new Error('${message}' + process.version + ' (' + process.execPath + ')');`;
 }
 
 function commonOptions(root) {
@@ -168,7 +164,7 @@ function commonOptions(root) {
     metafile: true,
     absWorkingDir: root,
     platform: 'node',
-    target: 'node22',
+    target: 'node26',
     external,
     plugins: [lazyModules],
     minifySyntax: true,
@@ -308,7 +304,7 @@ export async function bundle({ root, release = false, addons = [] }) {
   const stamps = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];
   if (stamps.includes(release ? released : hash)) return;
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const minVersion = engines.node.replace('>=', '');
+  const minVersion = Number(engines.node.replace('>=', ''));
   const { build } = await import('esbuild');
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });

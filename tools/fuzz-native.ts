@@ -1,6 +1,6 @@
 /**
  * Builds the libFuzzer targets in native/fuzz/ and runs them under AddressSanitizer and
- * UndefinedBehaviorSanitizer. Requires clang with its runtime, and the zlib, zstd, LZ4 and Snappy libraries.
+ * UndefinedBehaviorSanitizer. Requires clang-22 and its runtime, and zlib, zstd, LZ4 and Snappy.
  *
  *     node tools/fuzz-native.ts [--seconds N] [--seed N] [TARGET...]
  *
@@ -56,7 +56,7 @@ const TARGETS: Readonly<Record<string, Target>> = {
 };
 const SAMPLES = 100;
 const FLAGS = [
-  '-std=c11',
+  '-std=c23',
   '-O1',
   '-g',
   '-D_GNU_SOURCE',
@@ -89,7 +89,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(TARGETS)) 
   const random = new Random(Number(values.seed));
   for (let i = 0; i < SAMPLES; i++) writeFileSync(join(corpus, `sample-${i}`), target.sample(random));
   const sources = [`fuzz/${name}.c`, ...target.sources].map((file) => `native/${file}`);
-  execFileSync('clang', [...FLAGS, ...sources, '-o', executable], { cwd: ROOT, stdio: 'inherit' });
+  execFileSync('clang-22', [...FLAGS, ...sources, '-o', executable], { cwd: ROOT, stdio: 'inherit' });
   const options = [
     `-max_total_time=${values.seconds}`,
     `-seed=${values.seed}`,

@@ -9,13 +9,12 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-const [major, minor] = process.versions.node.split('.').map(Number);
 
-if (major < 22 || (major === 22 && minor < 18)) {
+if (Number.parseInt(process.versions.node, 10) < 26) {
   console.error(
-    `odradek requires Node 22.18 or newer, but this is ${process.version} (${process.execPath}).\n` +
-      'On Linux x64, "npm ci" in this checkout installs Node 24 for the npm scripts. ' +
-      'Elsewhere, install Node 22.18 or newer and try again.',
+    `odradek requires Node 26 or newer, but this is ${process.version} (${process.execPath}).\n` +
+      'On Linux x64, "npm ci" in this checkout installs Node 26 for the npm scripts. ' +
+      'Elsewhere, install Node 26 or newer and try again.',
   );
   process.exit(1);
 }

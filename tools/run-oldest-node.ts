@@ -7,7 +7,7 @@ import { ROOT } from './tidy/source.ts';
 
 const prefix = join(ROOT, '.build/oldest-node');
 const name = `node-${process.platform}-${process.arch}`;
-const version = `${manifest.engines.node.replace('>=', '')}.0`;
+const version = `${manifest.engines.node.replace('>=', '')}.0.0`;
 
 execFileSync('npm', ['install', '--silent', '--no-save', '--prefix', prefix, `${name}@${version}`], {
   stdio: 'inherit',

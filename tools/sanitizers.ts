@@ -6,7 +6,7 @@ import process from 'node:process';
 import { listFiles, ROOT } from './tidy/source.ts';
 
 const FLAGS = [
-  '-std=c11',
+  '-std=c23',
   '-O1',
   '-g',
   '-D_GNU_SOURCE',

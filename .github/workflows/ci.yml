@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 90
     # The scripts install Debian packages, and the tests create namespaces and mount file systems.
     container:
-      image: node:24-bookworm
+      image: node:26-trixie
       options: --privileged --init
       # The image tests mount overlays, whose upper layer cannot be on the container's own overlay.
       volumes: [/tmp]
@@ -32,9 +32,17 @@ jobs:
           persist-credentials: false
       - name: Take ownership of the checkout, because Git rejects another user's repository
         run: chown -R root:root .
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: packages/go/go.mod
+          cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install Python, Java and Maven
+        run: |
+          micromamba create --yes --prefix /opt/toolchains --channel conda-forge python=3.15 openjdk=25 maven
+          echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - name: Build the release
         if: inputs.release
         run: |

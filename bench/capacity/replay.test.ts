@@ -36,7 +36,12 @@ test(
             assert.equal(records, responses * SHAPE.batchesPerSend * SHAPE.recordsPerBatch);
           }
           let boundaries = 0;
-          await replay.run({ ...SATURATED, onBoundary: () => void boundaries++ });
+          await replay.run({
+            ...SATURATED,
+            onBoundary: () => {
+              boundaries++;
+            },
+          });
           assert.equal(boundaries, 2);
           const oversized = await KafkaReplay.open(admin, {
             ...SHAPE,

@@ -1,8 +1,8 @@
 #include "clients.h"
 
-#include "../../native/records/checksum.h"
-
 #include <stdarg.h>
+
+#include "../../native/records/checksum.h"
 
 #define FETCH_API_KEY 1
 #define UUID_BYTES 16
@@ -51,7 +51,7 @@ struct client_totals client_totals;
 static crc_function crc;
 static double wall_clock_offset_us;
 
-__attribute__((format(printf, 1, 2))) static _Noreturn void fail(const char *format, ...) {
+[[noreturn, gnu::format(printf, 1, 2)]] static void fail(const char *format, ...) {
   va_list arguments;
   va_start(arguments, format);
   vfprintf(stderr, format, arguments);
@@ -193,7 +193,8 @@ static unsigned char *next_fetch(struct client *client, uint32_t epoch) {
   if (changed_count > 0) {
     out = put_length(mempcpy(out, session->topic_id, UUID_BYTES), changed_count);
     for (size_t i = 0; i < session->partition_count; i++)
-      if (session->is_changed[i]) out = mempcpy(out, session->partitions + i * PARTITION_BYTES, PARTITION_BYTES);
+      if (session->is_changed[i])
+        out = mempcpy(out, session->partitions + i * PARTITION_BYTES, PARTITION_BYTES);
     *out++ = 0;  // the topic's tagged fields
   }
   const unsigned char *after_topic = session->partitions + session->partition_count * PARTITION_BYTES + 1;
@@ -218,7 +219,8 @@ static void consume_batches(struct session *session, uint32_t index, struct curs
     if (length > (size_t)(batches.end - batches.position)) return;
     const unsigned char *batch = take(&batches, length);
     unsigned long long offset = read_u64(batch), expected = read_u64(fetch_offset);
-    if (offset != expected) fail("Fetch returned offset %llu of partition %u, not %llu", offset, index, expected);
+    if (offset != expected)
+      fail("Fetch returned offset %llu of partition %u, not %llu", offset, index, expected);
     uint32_t records = read_u32(batch + BATCH_RECORD_COUNT);
     write_u64(fetch_offset, offset + records);
     session->is_changed[slot] = true;
@@ -256,7 +258,8 @@ static int exchange(int port, const unsigned char *request) {
   int fd = connect_to(port);
   unsigned char prefix[4];
   if (write(fd, request, 4 + read_u32(request)) < 0) die("write");
-  if (recv(fd, prefix, 4, MSG_WAITALL) != 4 || recv(fd, NULL, read_u32(prefix), MSG_WAITALL | MSG_TRUNC) <= 0)
+  if (recv(fd, prefix, 4, MSG_WAITALL) != 4 ||
+      recv(fd, nullptr, read_u32(prefix), MSG_WAITALL | MSG_TRUNC) <= 0)
     fail("the server closed a connection");
   return fd;
 }
@@ -294,7 +297,7 @@ void client_receive(struct client *client, const unsigned char *bytes, size_t le
   if (required > client->response_capacity) {
     client->response_capacity = 2 * required;
     client->response = realloc(client->response, client->response_capacity);
-    if (client->response == NULL) die("realloc");
+    if (client->response == nullptr) die("realloc");
   }
   memcpy(client->response + client->response_length, bytes, length);
   client->response_length = required;

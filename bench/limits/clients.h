@@ -7,8 +7,6 @@
 #include "frames.h"
 #include "latencies.h"
 
-#include <stdbool.h>
-
 struct client;
 
 // A size-prefixed request, valid until the client's next call.

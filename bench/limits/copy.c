@@ -5,7 +5,6 @@
 //
 // The first call creates FILE, which proves that the replacement is in effect.
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -14,7 +13,7 @@
 #define CHUNK_BYTES (256 << 10)
 
 ssize_t sendfile(int socket, int file, off_t *position, size_t length) {
-  static _Thread_local char *chunk;
+  static thread_local char *chunk;
   if (!chunk) {
     if (!(chunk = malloc(CHUNK_BYTES))) return -1;
     const char *marker = getenv("COPY_MARKER");
@@ -22,9 +21,11 @@ ssize_t sendfile(int socket, int file, off_t *position, size_t length) {
   }
   size_t total = 0;
   while (total < length) {
-    ssize_t count = pread(file, chunk, length - total < CHUNK_BYTES ? length - total : CHUNK_BYTES, *position);
+    ssize_t count =
+        pread(file, chunk, length - total < CHUNK_BYTES ? length - total : CHUNK_BYTES, *position);
     bool more = count > 0 && total + (size_t)count < length;
-    ssize_t sent = count > 0 ? send(socket, chunk, (size_t)count, MSG_NOSIGNAL | (more ? MSG_MORE : 0)) : count;
+    ssize_t sent =
+        count > 0 ? send(socket, chunk, (size_t)count, MSG_NOSIGNAL | (more ? MSG_MORE : 0)) : count;
     if (sent <= 0) return total > 0 ? (ssize_t)total : sent;
     total += (size_t)sent;
     *position += sent;

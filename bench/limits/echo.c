@@ -43,7 +43,7 @@ static void serve(int fd) {
 
 static void accept_all(int listener, int epoll) {
   int fd;
-  while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK)) >= 0) {
+  while ((fd = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK)) >= 0) {
     if (fd >= MAX_FD) {
       close(fd);
       continue;

@@ -80,7 +80,7 @@ static inline void watch(int epoll, int fd, uint32_t events) {
   if (epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) < 0) die("epoll_ctl");
 }
 
-// Returns the value of the option `name=...`, or `fallback`. The option is required if `fallback` is NULL.
+// Returns the value of the option `name=...`, or `fallback`. The option is required if `fallback` is null.
 static inline const char *option(int argc, char **argv, const char *name, const char *fallback) {
   size_t length = strlen(name);
   for (int i = 1; i < argc; i++)

@@ -38,11 +38,13 @@ static void await_responses(int count, double *first_us, double *last_us) {
 }
 
 int main(int argc, char **argv) {
-  int port = atoi(option(argc, argv, "port", NULL)), count = atoi(option(argc, argv, "connections", NULL));
-  int await_initial = atoi(option(argc, argv, "responses", NULL));
+  int port = atoi(option(argc, argv, "port", nullptr)),
+      count = atoi(option(argc, argv, "connections", nullptr));
+  int await_initial = atoi(option(argc, argv, "responses", nullptr));
   double first_us = 0, last_us = 0;
-  if (count < 1 || count > MAX_CONNECTIONS) return fprintf(stderr, "connections must be 1 to %d\n", MAX_CONNECTIONS), 2;
-  frames = read_frames(option(argc, argv, "frames", NULL));
+  if (count < 1 || count > MAX_CONNECTIONS)
+    return fprintf(stderr, "connections must be 1 to %d\n", MAX_CONNECTIONS), 2;
+  frames = read_frames(option(argc, argv, "frames", nullptr));
   responded = calloc(MAX_FD, 1);
   epoll = epoll_create1(0);
   watch(epoll, STDIN_FILENO, EPOLLIN);

@@ -2,9 +2,8 @@
 // CRC-32C, appends it to a file without syncing, and responds. Each connection gets its own file.
 //
 // Usage: ingest DIRECTORY (prints its port, then serves until killed)
-#include "frames.h"
-
 #include "../../native/records/checksum.h"
+#include "frames.h"
 
 #define MAX_FD 4096
 #define MAX_FRAME_BYTES (4 << 20)
@@ -64,7 +63,7 @@ static void serve(int fd) {
 
 static void accept_all(int listener, int epoll) {
   int fd;
-  while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK)) >= 0) {
+  while ((fd = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK)) >= 0) {
     char path[4096];
     if (fd >= MAX_FD) die("too many connections");
     // Always use a new file, so that page cache allocation costs the same as for a growing log.

@@ -22,11 +22,11 @@
 // With a rate, sends are scheduled at fixed intervals and latency is measured from the scheduled time, which
 // avoids coordinated omission. Without idle= or cpu=, the client then runs at real-time priority if
 // permitted, since a client on a separate machine would not compete with the server for a CPU.
-#include "clients.h"
-
 #include <poll.h>
 #include <sched.h>
 #include <sys/prctl.h>
+
+#include "clients.h"
 
 #define MAX_CONNECTIONS 4096
 #define MAX_DEPTH 64
@@ -38,7 +38,7 @@
 
 struct connection {
   int fd, port;
-  struct client *client;    // NULL if the frames are sent unchanged
+  struct client *client;    // nullptr if the frames are sent unchanged
   uint32_t remaining;       // bytes remaining in the current response
   unsigned char prefix[4];  // partially received size prefix
   int prefix_bytes;
@@ -61,13 +61,14 @@ static bool discard_enabled, is_pinned;
 static double end_us, idle_us, longest_tick_us;
 
 static bool is_consumer(const struct connection *conn) {
-  return conn->client != NULL && client_is_consumer(conn->client);
+  return conn->client != nullptr && client_is_consumer(conn->client);
 }
 
 static struct request next_request(struct connection *conn, double due_us) {
-  if (conn->client != NULL) return client_next_request(conn->client, due_us);
+  if (conn->client != nullptr) return client_next_request(conn->client, due_us);
   size_t index = conn->next_frame++ % frames.count;
-  return (struct request){frames.bytes + frames.starts[index], frames.starts[index + 1] - frames.starts[index]};
+  return (struct request){frames.bytes + frames.starts[index],
+                          frames.starts[index + 1] - frames.starts[index]};
 }
 
 static void write_request(struct connection *conn, double due_us) {
@@ -93,7 +94,7 @@ static void on_response(struct connection *conn) {
   if (size > largest) largest = size;
   received_bytes += size + 4.0;
   double now = now_us();
-  if (conn->client != NULL) client_on_response(conn->client, now);
+  if (conn->client != nullptr) client_on_response(conn->client, now);
   if (is_consumer(conn)) return write_request(conn, now);
   add_latency(&latencies, now - conn->sent_us[conn->oldest]);
   responses++;
@@ -110,7 +111,7 @@ static void consume(struct connection *conn, const unsigned char *bytes, size_t 
       if (conn->prefix_bytes == 4) conn->remaining = read_u32(conn->prefix);
     } else {
       size_t step = conn->remaining < length - position ? conn->remaining : length - position;
-      if (conn->client != NULL) client_receive(conn->client, bytes + position, step);
+      if (conn->client != nullptr) client_receive(conn->client, bytes + position, step);
       conn->remaining -= (uint32_t)step;
       position += step;
     }
@@ -125,7 +126,7 @@ static void consume(struct connection *conn, const unsigned char *bytes, size_t 
 // Returns whether any bytes were discarded.
 static int discard_body(struct connection *conn) {
   if (conn->prefix_bytes < 4 || conn->remaining <= TAIL_BYTES) return 0;
-  ssize_t received = recv(conn->fd, NULL, conn->remaining - TAIL_BYTES, MSG_TRUNC | MSG_DONTWAIT);
+  ssize_t received = recv(conn->fd, nullptr, conn->remaining - TAIL_BYTES, MSG_TRUNC | MSG_DONTWAIT);
   if (received > 0) conn->remaining -= (uint32_t)received;
   return received > 0;
 }
@@ -173,7 +174,7 @@ static void await_tick(void) {
   static double previous_us;
   double now = now_us(), wait_us = previous_us + TICK_US - now;
   if (wait_us > 0) {
-    nanosleep(&(struct timespec){.tv_nsec = (long)(wait_us * 1000)}, NULL);
+    nanosleep(&(struct timespec){.tv_nsec = (long)(wait_us * 1000)}, nullptr);
     idle_us += wait_us;
     now = now_us();
   }
@@ -185,7 +186,7 @@ static void poll_connections(double wait_us) {
   // Wait with ppoll, because the millisecond timeout of epoll_wait is too coarse for the send schedule.
   struct pollfd poll = {.fd = epoll, .events = POLLIN};
   if (is_pinned) await_tick();
-  else if (ppoll(&poll, 1, &(struct timespec){.tv_nsec = (long)(wait_us * 1000)}, NULL) <= 0) return;
+  else if (ppoll(&poll, 1, &(struct timespec){.tv_nsec = (long)(wait_us * 1000)}, nullptr) <= 0) return;
   static struct epoll_event events[MAX_CONNECTIONS];
   int ready = epoll_wait(epoll, events, MAX_CONNECTIONS, 0);
   for (int i = 0; i < ready; i++) receive(events[i].data.ptr);
@@ -217,7 +218,7 @@ static void add_connection(struct connection conn) {
 
 static void connect_clients(const char *list_path) {
   FILE *list = fopen(list_path, "r");
-  if (list == NULL) die(list_path);
+  if (list == nullptr) die(list_path);
   char path[4096];
   for (int port; fscanf(list, "%d %4095[^\n]", &port, path) == 2;) {
     struct frames own = read_frames(path);
@@ -228,10 +229,10 @@ static void connect_clients(const char *list_path) {
 }
 
 static void connect_plain(int argc, char **argv) {
-  int port = atoi(option(argc, argv, "port", NULL));
-  size_t count = strtoul(option(argc, argv, "connections", "1"), NULL, 10);
+  int port = atoi(option(argc, argv, "port", nullptr));
+  size_t count = strtoul(option(argc, argv, "connections", "1"), nullptr, 10);
   discard_enabled = atoi(option(argc, argv, "discard", "0"));
-  frames = read_frames(option(argc, argv, "frames", NULL));
+  frames = read_frames(option(argc, argv, "frames", nullptr));
   for (size_t i = 0; i < count; i++)
     add_connection((struct connection){
         .fd = connect_to(port), .next_frame = frames.count * i / count, .frame_count = frames.count});
@@ -296,7 +297,7 @@ int main(int argc, char **argv) {
   rate = atof(option(argc, argv, "rate", "0"));
   depth = atoi(option(argc, argv, "depth", rate > 0 ? "64" : "1"));
   if (depth < 1 || depth > MAX_DEPTH) return fprintf(stderr, "depth must be 1 to %d\n", MAX_DEPTH), 2;
-  max_responses = strtoull(option(argc, argv, "responses", "18446744073709551615"), NULL, 10);
+  max_responses = strtoull(option(argc, argv, "responses", "18446744073709551615"), nullptr, 10);
   set_scheduling(argc, argv);
   epoll = epoll_create1(0);
   const char *client_list = option(argc, argv, "clients", "");
@@ -310,8 +311,9 @@ int main(int argc, char **argv) {
   double start_us = now_us();
   end_us = start_us + atof(option(argc, argv, "seconds", "3")) * 1e6;
   start_load(start_us);
-  while (now_us() < end_us && responses < max_responses) poll_connections(rate > 0 ? send_due() : MAX_WAIT_US);
-  if (has_clients || rate > 0) drain(strtoul(option(argc, argv, "readers", "0"), NULL, 10));
+  while (now_us() < end_us && responses < max_responses)
+    poll_connections(rate > 0 ? send_due() : MAX_WAIT_US);
+  if (has_clients || rate > 0) drain(strtoul(option(argc, argv, "readers", "0"), nullptr, 10));
   double elapsed_us = now_us() - start_us;
   if (rate > 0 && sent_frames < max_responses) add_unsent_latencies();
   await_meter(meter);

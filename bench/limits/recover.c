@@ -2,9 +2,8 @@
 // every batch.
 //
 // Usage: recover (reads one path per line from stdin; prints the bytes read and the elapsed seconds)
-#include "frames.h"
-
 #include "../../native/records/checksum.h"
+#include "frames.h"
 
 #define CHUNK_BYTES (1 << 20)
 #define MAX_PATH_BYTES 4096
@@ -46,7 +45,7 @@ int main(void) {
   crc = crc32c_fastest();
   struct timespec from, to;
   clock_gettime(CLOCK_MONOTONIC, &from);
-  while (fgets(path, sizeof path, stdin) != NULL) {
+  while (fgets(path, sizeof path, stdin) != nullptr) {
     path[strcspn(path, "\n")] = 0;
     verify_file(path);
   }

@@ -5,9 +5,9 @@
 //
 // Request: int32 size (12), int64 position, int32 length.
 // Response: int32 size, a header the size of a Fetch response header, then the file range.
-#include "frames.h"
-
 #include <sys/sendfile.h>
+
+#include "frames.h"
 
 #define MAX_FD 4096
 #define REQUEST_BYTES 16
@@ -15,7 +15,7 @@
 
 struct peer {
   unsigned char request[REQUEST_BYTES];
-  size_t buffered;      // bytes of the current request received so far
+  size_t buffered;  // bytes of the current request received so far
   off_t position;   // start of the unsent part of the range
   size_t remaining;
 };
@@ -77,7 +77,7 @@ int main(int argc, char **argv) {
         serve(fd);
         continue;
       }
-      while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK)) >= 0) {
+      while ((fd = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK)) >= 0) {
         if (fd >= MAX_FD) die("too many connections");
         set_nodelay(fd);
         watch(epoll, fd, EPOLLIN | EPOLLOUT | EPOLLET);

@@ -150,7 +150,7 @@ async function timed(action: () => Promise<unknown>): Promise<number> {
 
 /** Waits until background work has finished, judging by the broker's CPU usage. */
 async function waitUntilIdle(broker: Server): Promise<void> {
-  for (let before = cpuSeconds(broker.pid); ; ) {
+  for (let before = cpuSeconds(broker.pid); ;) {
     await sleep(SETTLE_MS);
     const after = cpuSeconds(broker.pid);
     if (after - before < IDLE_CPU_SECONDS) return;

@@ -64,7 +64,9 @@ export class JavaClient {
     return {
       run: async (recordsPerSecond, seconds) =>
         JSON.parse(await this.#send('run', id, recordsPerSecond, Math.round(seconds * 1000))) as ClientReport,
-      close: async () => void (await this.#send('close', id)),
+      close: async () => {
+        await this.#send('close', id);
+      },
     };
   }
 

@@ -3,7 +3,6 @@
 #define ODRADEK_COMMON_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -69,12 +69,12 @@ static int open_descriptors(struct hub *hub) {
 static bool open_callback(struct hub *hub, napi_value callback) {
   napi_value name;
   return napi_create_string_utf8(hub->env, "odradek", NAPI_AUTO_LENGTH, &name) == napi_ok &&
-         napi_async_init(hub->env, NULL, name, &hub->context) == napi_ok &&
+         napi_async_init(hub->env, nullptr, name, &hub->context) == napi_ok &&
          napi_create_reference(hub->env, callback, 1, &hub->callback) == napi_ok;
 }
 
 static int open_poll(struct hub *hub) {
-  struct uv_loop_s *loop = NULL;
+  struct uv_loop_s *loop = nullptr;
   if (napi_get_uv_event_loop(hub->env, &loop) != napi_ok) return -ENOSYS;
   hub->poll = calloc(1, uv_handle_size(ODRADEK_UV_POLL));
   if (!hub->poll) return -ENOMEM;
@@ -93,8 +93,8 @@ static int open_poll(struct hub *hub) {
 static void close_callback(struct hub *hub) {
   if (hub->callback) napi_delete_reference(hub->env, hub->callback);
   if (hub->context) napi_async_destroy(hub->env, hub->context);
-  hub->callback = NULL;
-  hub->context = NULL;
+  hub->callback = nullptr;
+  hub->context = nullptr;
 }
 
 int hub_open(struct hub *hub, napi_env env, napi_value callback, const struct hub_events *events) {
@@ -132,7 +132,7 @@ void hub_set_timer(struct hub *hub, uint64_t delay_ms) {
   if (delay_ms == 0) delay_ms = 1;
   struct itimerspec spec = {
       .it_value = {.tv_sec = (time_t)(delay_ms / 1000), .tv_nsec = (long)(delay_ms % 1000) * 1000000}};
-  timerfd_settime(hub->timer_fd, 0, &spec, NULL);
+  timerfd_settime(hub->timer_fd, 0, &spec, nullptr);
 }
 
 int hub_watch(struct hub *hub, int operation, int fd, uint32_t events, uint64_t data) {
@@ -153,7 +153,7 @@ void hub_call(struct hub *hub, size_t count, const napi_value *arguments) {
   napi_value callback, exception;
   if (napi_get_reference_value(env, hub->callback, &callback) != napi_ok) return;
   // The receiver is unused but must be an object, and looking up the global one is slow.
-  if (napi_make_callback(env, hub->context, callback, callback, count, arguments, NULL) !=
+  if (napi_make_callback(env, hub->context, callback, callback, count, arguments, nullptr) !=
       napi_pending_exception)
     return;
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);

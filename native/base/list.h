@@ -2,8 +2,6 @@
 #ifndef ODRADEK_LIST_H
 #define ODRADEK_LIST_H
 
-#include <stdbool.h>
-
 // Node or head of a circular doubly linked list. An unlinked node and an empty list point to themselves.
 struct link {
   struct link *next, *previous;

@@ -11,7 +11,7 @@ extern int malloc_trim(size_t pad) __attribute__((weak));
 static napi_value memory_trim(napi_env env, napi_callback_info info) {
   (void)env, (void)info;
   if (malloc_trim) malloc_trim(0);
-  return NULL;
+  return nullptr;
 }
 
 bool memory_define(napi_env env, napi_value exports) {

@@ -8,12 +8,13 @@ bool addon_exception_pending(napi_env env) {
 }
 
 void addon_throw(napi_env env, const char *message) {
-  if (!addon_exception_pending(env)) napi_throw_type_error(env, NULL, message);
+  if (!addon_exception_pending(env)) napi_throw_type_error(env, nullptr, message);
 }
 
 bool addon_arguments(napi_env env, napi_callback_info info, napi_value *values, size_t count) {
   size_t actual_count = count;
-  if (napi_get_cb_info(env, info, &actual_count, values, NULL, NULL) == napi_ok && actual_count >= count)
+  if (napi_get_cb_info(env, info, &actual_count, values, nullptr, nullptr) == napi_ok &&
+      actual_count >= count)
     return true;
   addon_throw(env, "too few arguments");
   return false;
@@ -52,10 +53,10 @@ static size_t element_bytes(napi_typedarray_type type) {
 struct bytes addon_bytes(napi_env env, napi_value value) {
   napi_typedarray_type type = napi_uint8_array;
   size_t length = 0;
-  void *data = NULL;
-  if (napi_get_typedarray_info(env, value, &type, &length, &data, NULL, NULL) != napi_ok) {
+  void *data = nullptr;
+  if (napi_get_typedarray_info(env, value, &type, &length, &data, nullptr, nullptr) != napi_ok) {
     addon_throw(env, "expected a buffer");
-    return (struct bytes){NULL, 0};
+    return (struct bytes){nullptr, 0};
   }
   return (struct bytes){data, length * element_bytes(type)};
 }
@@ -66,18 +67,18 @@ struct bytes addon_range(napi_env env, const napi_value *values) {
   if (start >= 0 && end >= start && (uint64_t)end <= bytes.length)
     return (struct bytes){bytes.data + start, (size_t)(end - start)};
   addon_throw(env, "range is out of bounds");
-  return (struct bytes){NULL, 0};
+  return (struct bytes){nullptr, 0};
 }
 
 void *addon_external(napi_env env, napi_value value) {
-  void *pointer = NULL;
+  void *pointer = nullptr;
   if (napi_get_value_external(env, value, &pointer) != napi_ok) addon_throw(env, "expected a handle");
   return pointer;
 }
 
 bool addon_string(napi_env env, napi_value value, char *text, size_t capacity) {
   size_t length = 0;
-  if (napi_get_value_string_utf8(env, value, NULL, 0, &length) == napi_ok && length < capacity &&
+  if (napi_get_value_string_utf8(env, value, nullptr, 0, &length) == napi_ok && length < capacity &&
       napi_get_value_string_utf8(env, value, text, capacity, &length) == napi_ok && strlen(text) == length)
     return true;
   addon_throw(env, "expected a string within the length limit and without NUL characters");
@@ -85,7 +86,7 @@ bool addon_string(napi_env env, napi_value value, char *text, size_t capacity) {
 }
 
 napi_value addon_make_number(napi_env env, double number) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_create_double(env, number, &value);
   return value;
 }
@@ -93,7 +94,7 @@ napi_value addon_make_number(napi_env env, double number) {
 bool addon_define(napi_env env, napi_value exports, const struct addon_function *functions, size_t count) {
   for (size_t i = 0; i < count; i++) {
     napi_value function;
-    if (napi_create_function(env, functions[i].name, NAPI_AUTO_LENGTH, functions[i].callback, NULL,
+    if (napi_create_function(env, functions[i].name, NAPI_AUTO_LENGTH, functions[i].callback, nullptr,
                              &function) != napi_ok ||
         napi_set_named_property(env, exports, functions[i].name, function) != napi_ok)
       return false;

@@ -12,16 +12,16 @@
 #include "common.h"
 
 // Returns from the calling function with a pending JS exception if a Node-API call fails.
-#define TRY(call)                                                            \
-  do {                                                                       \
-    if ((call) != napi_ok) return addon_throw(env, #call), (napi_value)NULL; \
+#define TRY(call)                                                                \
+  do {                                                                           \
+    if ((call) != napi_ok) return addon_throw(env, #call), (napi_value) nullptr; \
   } while (0)
 
 // Throws an error unless one is already pending.
 void addon_throw(napi_env env, const char *message);
 // Reads `count` arguments. Throws and returns false if there are fewer.
 bool addon_arguments(napi_env env, napi_callback_info info, napi_value *values, size_t count);
-// On a type mismatch these conversions throw and return 0, an empty range or NULL.
+// On a type mismatch these conversions throw and return 0, an empty range or null.
 double addon_number(napi_env env, napi_value value);
 int64_t addon_integer(napi_env env, napi_value value);
 struct bytes addon_bytes(napi_env env, napi_value value);

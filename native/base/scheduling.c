@@ -2,7 +2,6 @@
 #include "scheduling.h"
 
 #include <sched.h>
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
@@ -32,9 +31,9 @@ static napi_value sleep_count(napi_env env, napi_callback_info info) {
 // threadYields(thread, niceness) -> 0 or a negative errno. JS binding for `thread_lower_priority`.
 static napi_value lower_priority(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   int thread = (int)addon_integer(env, arguments[0]), niceness = (int)addon_integer(env, arguments[1]);
-  return addon_exception_pending(env) ? NULL
+  return addon_exception_pending(env) ? nullptr
                                       : addon_make_number(env, thread_lower_priority(thread, niceness));
 }
 

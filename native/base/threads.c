@@ -10,7 +10,7 @@
 enum { STACK_BYTES = 256 << 10 };
 
 void job_append(struct job **first, struct job **last, struct job *job) {
-  job->next = NULL;
+  job->next = nullptr;
   if (*first) (*last)->next = job;
   else *first = job;
   *last = job;
@@ -25,21 +25,21 @@ bool thread_start(pthread_t *thread, void *(*run)(void *data), void *data) {
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &old_mask);
   int error = pthread_create(thread, &attributes, run, data);
-  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+  pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
   pthread_attr_destroy(&attributes);
   return error == 0;
 }
 
 void completions_open(struct completions *completions, struct hub *hub) {
-  pthread_mutex_init(&completions->mutex, NULL);
-  completions->first = completions->last = NULL;
+  pthread_mutex_init(&completions->mutex, nullptr);
+  completions->first = completions->last = nullptr;
   completions->hub = hub;
 }
 
 struct job *completions_take(struct completions *completions) {
   pthread_mutex_lock(&completions->mutex);
   struct job *jobs = completions->first;
-  completions->first = completions->last = NULL;
+  completions->first = completions->last = nullptr;
   pthread_mutex_unlock(&completions->mutex);
   return jobs;
 }
@@ -48,7 +48,7 @@ void completions_add(struct job *job) {
   struct completions *completions = job->completions;
   pthread_mutex_lock(&completions->mutex);
   // If the list is not empty, a wakeup is already pending.
-  bool wake = completions->first == NULL;
+  bool wake = completions->first == nullptr;
   job_append(&completions->first, &completions->last, job);
   pthread_mutex_unlock(&completions->mutex);
   // A thread that is woken under the lock may preempt its holder, only to block on it.
@@ -69,7 +69,7 @@ static bool await_wakeup(struct worker *worker, bool forever) {
 
 // Waits for work, calling `idle` once if none arrives within a second.
 static void await_work(struct worker *worker) {
-  bool idle_called = worker->idle == NULL;
+  bool idle_called = worker->idle == nullptr;
   while (!worker->first && !worker->stopping) {
     worker->waiting_threads++;
     pthread_mutex_unlock(&worker->mutex);
@@ -103,7 +103,7 @@ static void *worker_main(void *data) {
     struct job *job = worker->first;
     if (job) worker->first = job->next;
     unlock_and_dispatch(worker);
-    if (!job) return NULL;
+    if (!job) return nullptr;
     job->run(job);
     pthread_mutex_lock(&worker->mutex);
     worker->job_count--;
@@ -120,21 +120,23 @@ static bool add_thread(struct worker *worker) {
 
 static struct worker *worker_new(uint32_t max_threads, int niceness, void (*idle)(void *data), void *data) {
   struct worker *worker = calloc(1, sizeof *worker + max_threads * sizeof(pthread_t));
-  if (!worker) return NULL;
+  if (!worker) return nullptr;
   worker->max_threads = max_threads;
   worker->niceness = niceness;
   worker->idle = idle;
   worker->idle_data = data;
-  pthread_mutex_init(&worker->mutex, NULL);
+  pthread_mutex_init(&worker->mutex, nullptr);
   sem_init(&worker->wakeups, 0, 0);
   if (add_thread(worker)) return worker;
   free(worker);
-  return NULL;
+  return nullptr;
 }
 
-struct worker *worker_start(int niceness) { return worker_new(1, niceness, NULL, NULL); }
+struct worker *worker_start(int niceness) { return worker_new(1, niceness, nullptr, nullptr); }
 
-struct worker *worker_start_pool(uint32_t max_threads) { return worker_new(max_threads, 0, NULL, NULL); }
+struct worker *worker_start_pool(uint32_t max_threads) {
+  return worker_new(max_threads, 0, nullptr, nullptr);
+}
 
 struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data) {
   return worker_new(1, niceness, idle, data);
@@ -154,7 +156,7 @@ void worker_stop(struct worker *worker) {
   worker->stopping = true;
   pthread_mutex_unlock(&worker->mutex);
   for (uint32_t i = 0; i < worker->thread_count; i++) sem_post(&worker->wakeups);
-  for (uint32_t i = 0; i < worker->thread_count; i++) pthread_join(worker->threads[i], NULL);
+  for (uint32_t i = 0; i < worker->thread_count; i++) pthread_join(worker->threads[i], nullptr);
   pthread_mutex_destroy(&worker->mutex);
   sem_destroy(&worker->wakeups);
   free(worker);

@@ -40,7 +40,7 @@ struct worker {
   pthread_t threads[];
 };
 
-// Appends a job to a singly linked queue, which is empty if `*first` is NULL.
+// Appends a job to a singly linked queue, which is empty if `*first` is null.
 void job_append(struct job **first, struct job **last, struct job *job);
 // Starts a thread with a small stack and all signals blocked. Returns false on failure.
 bool thread_start(pthread_t *thread, void *(*run)(void *data), void *data);
@@ -49,10 +49,10 @@ void completions_open(struct completions *completions, struct hub *hub);
 // Hands a finished job to the JS thread through `job->completions`. The calling thread must be joined
 // before the hub is closed.
 void completions_add(struct job *job);
-// Removes and returns all finished jobs, linked by `next` in completion order. Returns NULL if there are
+// Removes and returns all finished jobs, linked by `next` in completion order. Returns null if there are
 // none.
 struct job *completions_take(struct completions *completions);
-// Starts a worker thread with the given niceness. Returns NULL on failure.
+// Starts a worker thread with the given niceness. Returns null on failure.
 struct worker *worker_start(int niceness);
 // Like `worker_start`, but the thread calls `idle` after a second without work.
 struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data);

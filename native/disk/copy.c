@@ -35,7 +35,7 @@ static ssize_t copy_some(const struct copy_job *job, int64_t offset) {
 // The device reads the source's cached pages. Only the kernel accesses the mapping, so an unreadable page
 // results in EFAULT instead of SIGBUS.
 static int64_t upload_direct(const struct copy_job *job, size_t length) {
-  void *pages = mmap(NULL, length, PROT_READ, MAP_SHARED | MAP_POPULATE, job->source, job->from);
+  void *pages = mmap(nullptr, length, PROT_READ, MAP_SHARED | MAP_POPULATE, job->source, job->from);
   if (pages == MAP_FAILED) return 0;
   int64_t written = pwrite(job->target, pages, length, job->to);
   if (written < 0) written = errno == EINVAL || errno == EFAULT || errno == EINTR ? 0 : -errno;
@@ -78,8 +78,8 @@ static void copy_complete(napi_env env, napi_status status, void *data) {
 
 // fileCopy(source, from, target, to, length, isUpload) -> a promise of the bytes copied
 static napi_value file_copy(napi_env env, napi_callback_info info) {
-  napi_value arguments[6], name, promise = NULL;
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  napi_value arguments[6], name, promise = nullptr;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct copy_job *job = calloc(1, sizeof *job);
   if (!job) return addon_make_number(env, -ENOMEM);
   job->source = (int)addon_integer(env, arguments[0]);
@@ -90,7 +90,7 @@ static napi_value file_copy(napi_env env, napi_callback_info info) {
   napi_get_value_bool(env, arguments[5], &job->is_upload);
   if (addon_exception_pending(env) || napi_create_promise(env, &job->deferred, &promise) != napi_ok ||
       napi_create_string_utf8(env, "odradek", NAPI_AUTO_LENGTH, &name) != napi_ok ||
-      napi_create_async_work(env, NULL, name, copy_run, copy_complete, job, &job->work) != napi_ok ||
+      napi_create_async_work(env, nullptr, name, copy_run, copy_complete, job, &job->work) != napi_ok ||
       napi_queue_async_work(env, job->work) != napi_ok)
     copy_complete(env, napi_generic_failure, job);
   return promise;

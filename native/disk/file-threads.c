@@ -136,22 +136,22 @@ static const struct hub_events events = {.ready = on_ready, .teardown = on_teard
 // fileThreadsOpen(completed, results) -> handle
 static napi_value threads_open(napi_env env, napi_callback_info info) {
   napi_value arguments[2], handle;
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct bytes results = addon_bytes(env, arguments[1]);
   if (results.length < RESULT_ROWS * RESULT_FIELDS * sizeof(double))
     addon_throw(env, "the shared memory is too small");
-  struct file_threads *threads = addon_exception_pending(env) ? NULL : calloc(1, sizeof *threads);
-  if (!threads) return NULL;
+  struct file_threads *threads = addon_exception_pending(env) ? nullptr : calloc(1, sizeof *threads);
+  if (!threads) return nullptr;
   threads->results = (double *)(void *)results.data;
   int error = napi_create_reference(env, arguments[1], 1, &threads->shared) == napi_ok ? 0 : -ENOMEM;
   if (error == 0) error = hub_open(&threads->hub, env, arguments[0], &events);
   if (error < 0) {
     free(threads);
     addon_throw(env, strerror(-error));
-    return NULL;
+    return nullptr;
   }
   completions_open(&threads->done, &threads->hub);
-  TRY(napi_create_external(env, threads, finalize, NULL, &handle));
+  TRY(napi_create_external(env, threads, finalize, nullptr, &handle));
   return handle;
 }
 
@@ -159,7 +159,7 @@ static struct file_threads *threads_of(napi_env env, napi_value handle) {
   struct file_threads *threads = addon_external(env, handle);
   if (threads && !threads->shut_down) return threads;
   addon_throw(env, "the file threads have been shut down");
-  return NULL;
+  return nullptr;
 }
 
 // Grows the worker table to `count` queues. Returns false if out of memory.
@@ -198,9 +198,9 @@ static napi_value finish_submit(napi_env env, struct file_job *work, int error) 
 
 static napi_value submit_descriptor(napi_env env, napi_callback_info info, enum work_kind kind) {
   napi_value arguments[4];
-  if (!addon_arguments(env, info, arguments, 4)) return NULL;
+  if (!addon_arguments(env, info, arguments, 4)) return nullptr;
   struct file_threads *threads = threads_of(env, arguments[0]);
-  struct file_job *work = threads ? calloc(1, sizeof *work) : NULL;
+  struct file_job *work = threads ? calloc(1, sizeof *work) : nullptr;
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->id = addon_number(env, arguments[3]);
@@ -220,9 +220,9 @@ static napi_value probe_async(napi_env env, napi_callback_info info) {
 // fileWarmLater(handle, queueId, descriptor, position, length, id) -> 0
 static napi_value prefetch_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct file_threads *threads = threads_of(env, arguments[0]);
-  struct file_job *work = threads ? calloc(1, sizeof *work) : NULL;
+  struct file_job *work = threads ? calloc(1, sizeof *work) : nullptr;
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->position = addon_integer(env, arguments[3]);
@@ -234,9 +234,9 @@ static napi_value prefetch_async(napi_env env, napi_callback_info info) {
 // fileScanLater(handle, queueId, descriptor, position, length, headers, id) -> 0
 static napi_value scan_async(napi_env env, napi_callback_info info) {
   napi_value arguments[7];
-  if (!addon_arguments(env, info, arguments, 7)) return NULL;
+  if (!addon_arguments(env, info, arguments, 7)) return nullptr;
   struct file_threads *threads = threads_of(env, arguments[0]);
-  struct file_job *work = threads ? calloc(1, sizeof *work + sizeof(struct iovec)) : NULL;
+  struct file_job *work = threads ? calloc(1, sizeof *work + sizeof(struct iovec)) : nullptr;
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->position = addon_integer(env, arguments[3]);
@@ -269,9 +269,9 @@ static bool count_parts(napi_env env, napi_value array, uint32_t *count) {
 static napi_value write_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   uint32_t count = 0;
-  if (!addon_arguments(env, info, arguments, 6) || !count_parts(env, arguments[3], &count)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6) || !count_parts(env, arguments[3], &count)) return nullptr;
   struct file_threads *threads = threads_of(env, arguments[0]);
-  struct file_job *work = threads ? calloc(1, sizeof *work + count * sizeof(struct iovec)) : NULL;
+  struct file_job *work = threads ? calloc(1, sizeof *work + count * sizeof(struct iovec)) : nullptr;
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->position = addon_integer(env, arguments[4]);
@@ -279,7 +279,7 @@ static napi_value write_async(napi_env env, napi_callback_info info) {
   work->part_count = (int)count;
   if (!read_parts(env, arguments[3], work->parts, count)) {
     free(work);
-    return NULL;
+    return nullptr;
   }
   return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WRITE, work));
 }
@@ -289,8 +289,8 @@ static napi_value write_parts(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
   uint32_t count = 0;
   struct iovec parts[MAX_WRITE_PARTS];
-  if (!addon_arguments(env, info, arguments, 3) || !count_parts(env, arguments[1], &count)) return NULL;
-  if (!read_parts(env, arguments[1], parts, count)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3) || !count_parts(env, arguments[1], &count)) return nullptr;
+  if (!read_parts(env, arguments[1], parts, count)) return nullptr;
   int fd = (int)addon_integer(env, arguments[0]);
   return addon_make_number(env, (double)file_write(fd, parts, (int)count, addon_integer(env, arguments[2])));
 }
@@ -298,10 +298,10 @@ static napi_value write_parts(napi_env env, napi_callback_info info) {
 // fileThreadsClose(handle)
 static napi_value threads_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct file_threads *threads = threads_of(env, arguments[0]);
   if (threads) threads_shutdown(threads);
-  return NULL;
+  return nullptr;
 }
 
 bool file_threads_define(napi_env env, napi_value exports) {

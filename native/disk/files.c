@@ -32,13 +32,13 @@ int64_t file_write(int fd, const struct iovec *parts, int count, int64_t positio
 static napi_value file_open(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
   char path[PATH_BYTES];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   int64_t mode = addon_integer(env, arguments[1]);
   if (mode < 0 || mode > MODE_READ) addon_throw(env, "invalid file mode");
   size_t length = 0;
-  if (napi_get_value_string_utf8(env, arguments[0], NULL, 0, &length) == napi_ok && length >= sizeof path)
+  if (napi_get_value_string_utf8(env, arguments[0], nullptr, 0, &length) == napi_ok && length >= sizeof path)
     return addon_make_number(env, -ENAMETOOLONG);
-  if (!addon_string(env, arguments[0], path, sizeof path)) return NULL;
+  if (!addon_string(env, arguments[0], path, sizeof path)) return nullptr;
   int fd = open_retrying(path, mode_flags[mode]);
   // A read that follows a write would otherwise update the access time, which costs a journal entry. This
   // fails for a file of another owner. `open` would fail too, even after it has created the file.
@@ -50,18 +50,18 @@ static napi_value file_open(napi_env env, napi_callback_info info) {
 static napi_value file_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   if (addon_arguments(env, info, arguments, 1)) close((int)addon_integer(env, arguments[0]));
-  return NULL;
+  return nullptr;
 }
 
 // fileWrite(descriptor, buffer, start, position) -> bytes written. Writes from `start` to the end of the
 // buffer; the write may be short.
 static napi_value file_write_one(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
-  if (!addon_arguments(env, info, arguments, 4)) return NULL;
+  if (!addon_arguments(env, info, arguments, 4)) return nullptr;
   struct bytes bytes = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), position = addon_integer(env, arguments[3]);
   if (start < 0 || (uint64_t)start > bytes.length) addon_throw(env, "start is out of bounds");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct iovec part = {bytes.data + start, bytes.length - (size_t)start};
   return addon_make_number(env,
                            (double)file_write((int)addon_integer(env, arguments[0]), &part, 1, position));
@@ -70,14 +70,14 @@ static napi_value file_write_one(napi_env env, napi_callback_info info) {
 // fileRead(descriptor, target, start, length, position) -> bytes read, 0 at EOF
 static napi_value file_read(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
-  if (!addon_arguments(env, info, arguments, 5)) return NULL;
+  if (!addon_arguments(env, info, arguments, 5)) return nullptr;
   int fd = (int)addon_integer(env, arguments[0]);
   struct bytes target = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), length = addon_integer(env, arguments[3]);
   int64_t position = addon_integer(env, arguments[4]);
   if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length)
     addon_throw(env, "the target buffer is too small");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   ssize_t bytes_read;
   do bytes_read = pread(fd, target.data + start, (size_t)length, position);
   while (bytes_read < 0 && errno == EINTR);
@@ -105,12 +105,12 @@ static int64_t read_cached(int fd, struct iovec target, int64_t position) {
 // would block
 static napi_value file_read_cached(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
-  if (!addon_arguments(env, info, arguments, 5)) return NULL;
+  if (!addon_arguments(env, info, arguments, 5)) return nullptr;
   struct bytes target = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), length = addon_integer(env, arguments[3]);
   if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length)
     addon_throw(env, "the target buffer is too small");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct iovec vector = {target.data + start, (size_t)length};
   return addon_make_number(env, (double)read_cached((int)addon_integer(env, arguments[0]), vector,
                                                     addon_integer(env, arguments[4])));
@@ -119,7 +119,7 @@ static napi_value file_read_cached(napi_env env, napi_callback_info info) {
 // fileTruncate(descriptor, size) -> 0
 static napi_value file_truncate(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   int fd = (int)addon_integer(env, arguments[0]), result;
   int64_t size = addon_integer(env, arguments[1]);
   do result = ftruncate(fd, size);
@@ -130,7 +130,7 @@ static napi_value file_truncate(napi_env env, napi_callback_info info) {
 // fileEvict(descriptor, position, size) -> 0
 static napi_value file_evict_tail(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   int fd = (int)addon_integer(env, arguments[0]);
   int64_t position = addon_integer(env, arguments[1]), size = addon_integer(env, arguments[2]);
   return addon_make_number(env, file_evict(fd, position, size));
@@ -141,7 +141,7 @@ static napi_value file_no_read_ahead(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   if (addon_arguments(env, info, arguments, 1))
     posix_fadvise((int)addon_integer(env, arguments[0]), 0, 0, POSIX_FADV_RANDOM);
-  return NULL;
+  return nullptr;
 }
 
 // The kernel doubles the descriptor table when it is full. In a multithreaded process each resize waits for
@@ -151,22 +151,22 @@ static void *reserve_descriptors(void *data) {
       high = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, (int)(intptr_t)data);
   if (high >= 0) close(high);
   if (fd >= 0) close(fd);
-  return NULL;
+  return nullptr;
 }
 
 // fileReserve(count). Grows the descriptor table to `count` entries in the background, ignoring failures.
 static napi_value file_reserve(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   pthread_t thread;
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   intptr_t count = (intptr_t)addon_integer(env, arguments[0]);
   // Block signals in the new thread; Node's threads handle them.
   sigset_t all, old_mask;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &old_mask);
-  if (pthread_create(&thread, NULL, reserve_descriptors, (void *)count) == 0) pthread_detach(thread);
-  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
-  return NULL;
+  if (pthread_create(&thread, nullptr, reserve_descriptors, (void *)count) == 0) pthread_detach(thread);
+  pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
+  return nullptr;
 }
 
 // Takes a write lock on the entire file. An open file description (OFD) lock is not released by closing
@@ -184,7 +184,7 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   char path[PATH_BYTES];
   if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path))
-    return NULL;
+    return nullptr;
   int fd = open_retrying(path, O_RDWR | O_CREAT);
   int error = fd < 0 ? fd : lock_descriptor(fd);
   if (error < 0 && fd >= 0) close(fd);
@@ -197,7 +197,7 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
 static napi_value file_get_cache_state(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;
-  if (!addon_arguments(env, info, arguments, 4)) return NULL;
+  if (!addon_arguments(env, info, arguments, 4)) return nullptr;
   napi_get_value_bool(env, arguments[3], &probe);
   int fd = (int)addon_integer(env, arguments[0]);
   return addon_make_number(

@@ -57,7 +57,7 @@ static int text_append_entry(struct text *text, int directory, const char *name)
 
 static void list_subdirectory(struct tree *tree, int parent, const char *name);
 
-// Appends the entries of an open directory and closes it. If `tree` is not NULL, also lists each subdirectory
+// Appends the entries of an open directory and closes it. If `tree` is not null, also lists each subdirectory
 // into `tree`. Returns 0 or a negative errno.
 static int list_entries(struct text *text, int fd, struct tree *tree) {
   DIR *directory = fdopendir(fd);
@@ -94,18 +94,18 @@ static void list_subdirectory(struct tree *tree, int parent, const char *name) {
   if (fd < 0) return;
   memcpy(text->bytes + start, name, name_bytes);
   text->length += name_bytes;
-  if (list_entries(text, fd, NULL) < 0 || text_reserve(text, 1) < 0) text->length = start;
+  if (list_entries(text, fd, nullptr) < 0 || text_reserve(text, 1) < 0) text->length = start;
   else text->bytes[text->length++] = 0;
 }
 
 // fileList(path) -> the encoded directory entries in no particular order, or a negative errno
 static napi_value file_list(napi_env env, napi_callback_info info) {
-  napi_value arguments[1], value = NULL;
+  napi_value arguments[1], value = nullptr;
   char path[PATH_BYTES];
   if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path))
-    return NULL;
-  struct text text = {NULL, 0, 0};
-  int fd = open_directory(AT_FDCWD, path, 0), error = fd < 0 ? fd : list_entries(&text, fd, NULL);
+    return nullptr;
+  struct text text = {nullptr, 0, 0};
+  int fd = open_directory(AT_FDCWD, path, 0), error = fd < 0 ? fd : list_entries(&text, fd, nullptr);
   if (error < 0) value = addon_make_number(env, error);
   else napi_create_string_utf8(env, text.length > 0 ? text.bytes : "", text.length, &value);
   free(text.bytes);
@@ -123,7 +123,7 @@ struct list_job {
 static void list_job_run(napi_env env, void *data) {
   (void)env;
   struct list_job *list_job = data;
-  struct text root = {NULL, 0, 0}, *text = &list_job->tree.text;
+  struct text root = {nullptr, 0, 0}, *text = &list_job->tree.text;
   int fd = open_directory(AT_FDCWD, list_job->path, 0);
   // The root directory comes last, with an empty name.
   if (fd >= 0 && list_entries(&root, fd, &list_job->tree) == 0 && text_reserve(text, root.length + 1) == 0) {
@@ -150,7 +150,8 @@ static void list_job_complete(napi_env env, napi_status status, void *data) {
                   napi_create_string_utf8(env, listing->length > 0 ? listing->bytes : "", listing->length,
                                           &text) == napi_ok;
   list_job_free(env, list_job);
-  if (!callable || napi_call_function(env, receiver, done, 1, &text, NULL) != napi_pending_exception) return;
+  if (!callable || napi_call_function(env, receiver, done, 1, &text, nullptr) != napi_pending_exception)
+    return;
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);
 }
 
@@ -158,19 +159,19 @@ static void list_job_complete(napi_env env, napi_status status, void *data) {
 // subdirectories.
 static napi_value file_list_tree(napi_env env, napi_callback_info info) {
   napi_value arguments[3], name;
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct list_job *list_job = calloc(1, sizeof *list_job);
   if (!list_job) return addon_make_number(env, -ENOMEM);
   list_job->tree.max_bytes = (size_t)addon_integer(env, arguments[1]);
   if (addon_exception_pending(env) ||
       !addon_string(env, arguments[0], list_job->path, sizeof list_job->path)) {
     free(list_job);
-    return NULL;
+    return nullptr;
   }
   if (napi_create_string_utf8(env, "odradek", NAPI_AUTO_LENGTH, &name) == napi_ok &&
       napi_create_reference(env, arguments[2], 1, &list_job->done) == napi_ok &&
-      napi_create_async_work(env, NULL, name, list_job_run, list_job_complete, list_job, &list_job->work) ==
-          napi_ok &&
+      napi_create_async_work(env, nullptr, name, list_job_run, list_job_complete, list_job,
+                             &list_job->work) == napi_ok &&
       napi_queue_async_work(env, list_job->work) == napi_ok)
     return addon_make_number(env, 0);
   list_job_free(env, list_job);

@@ -1,10 +1,10 @@
 // Checks whether file ranges are in the page cache, loads them into it and evicts them.
+#include "page-cache.h"
+
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
-
-#include "page-cache.h"
 
 // cachestat(2) was added in Linux 6.5 and has the same number on every architecture. Its structures are
 // declared here to support older headers.
@@ -97,7 +97,7 @@ int file_evict(int fd, int64_t position, int64_t size) {
   int64_t page = sysconf(_SC_PAGESIZE), step = page * (int64_t)sizeof resident;
   for (int64_t start = position - position % page; start < size; start += step) {
     int64_t length = size - start < step ? size - start : step;
-    void *mapping = mmap(NULL, (size_t)length, PROT_NONE, MAP_SHARED, fd, start);
+    void *mapping = mmap(nullptr, (size_t)length, PROT_NONE, MAP_SHARED, fd, start);
     if (mapping == MAP_FAILED) return -errno;
     int error = mincore(mapping, (size_t)length, resident) < 0 ? -errno : 0;
     munmap(mapping, (size_t)length);

@@ -41,7 +41,7 @@ struct streams {
 
 struct streams *streams_new(void) {
   struct streams *streams = calloc(1, sizeof *streams);
-  if (!streams) return NULL;
+  if (!streams) return nullptr;
   streams->sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
   if (pipe2(streams->pipe, O_CLOEXEC) < 0) streams->pipe[0] = streams->pipe[1] = -1;
   else fcntl(streams->pipe[1], F_SETPIPE_SZ, PIPE_BYTES);  // failure is harmless
@@ -96,10 +96,10 @@ static bool stream_open(struct stream *stream, int fd, const struct stat *status
 // errno.
 static int64_t read_some(const struct streams *streams, int fd, int64_t position, int64_t length) {
   loff_t offset = position;
-  ssize_t bytes_read = splice(fd, &offset, streams->pipe[1], NULL, (size_t)length, 0);
+  ssize_t bytes_read = splice(fd, &offset, streams->pipe[1], nullptr, (size_t)length, 0);
   if (bytes_read < 0) return -errno;
   for (ssize_t left = bytes_read, drained; left > 0; left -= drained) {
-    drained = splice(streams->pipe[0], NULL, streams->sink, NULL, (size_t)left, 0);
+    drained = splice(streams->pipe[0], nullptr, streams->sink, nullptr, (size_t)left, 0);
     if (drained < 0 && errno != EINTR) return -errno;
     if (drained < 0) drained = 0;
   }

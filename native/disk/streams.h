@@ -7,7 +7,7 @@
 // The set of files that one thread is reading sequentially. Not thread-safe.
 struct streams;
 
-// Returns NULL if out of memory.
+// Returns null if out of memory.
 struct streams *streams_new(void);
 // Loads a range into the page cache and starts read-ahead beyond it. May block. Returns 0 or a negative
 // errno.

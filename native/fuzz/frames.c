@@ -45,7 +45,7 @@ int32_t pool_acquire(struct reactor *reactor, uint32_t min_bytes) {
 void pool_release(struct reactor *reactor, uint32_t index) {
   assert(reactor->pool[index].data);
   free(reactor->pool[index].data);
-  reactor->pool[index].data = NULL;
+  reactor->pool[index].data = nullptr;
 }
 
 // The connection is serviced in every round, has no output and uses no network threads.

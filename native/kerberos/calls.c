@@ -29,7 +29,7 @@ static void await_running_calls(void *unused) {
   for (int i = 0; i < MAX_EXIT_DELAY_MS && running_count > 0; i++) usleep(1000);
 }
 
-static void register_exit_hook(void) { __cxa_atexit(await_running_calls, NULL, NULL); }
+static void register_exit_hook(void) { __cxa_atexit(await_running_calls, nullptr, nullptr); }
 
 static void release_call(struct call *call) {
   if (--call->owner_count > 0) return;
@@ -40,12 +40,12 @@ static void release_call(struct call *call) {
   free(call);
 }
 
-// Returns NULL if the property is absent.
+// Returns null if the property is absent.
 static napi_value property_of(napi_env env, napi_value object, const char *name) {
   napi_value value;
   napi_valuetype type = napi_undefined;
   if (napi_get_named_property(env, object, name, &value) == napi_ok) napi_typeof(env, value, &type);
-  return type == napi_undefined ? NULL : value;
+  return type == napi_undefined ? nullptr : value;
 }
 
 static bool read_text(napi_env env, napi_value object, const char *name, char *text) {
@@ -59,15 +59,15 @@ static bool read_buffer(napi_env env, napi_value object, const char *name, struc
   if (bytes.length == 0) return !addon_exception_pending(env);
   *copy = (struct gss_buffer){bytes.length, malloc(bytes.length)};
   if (copy->value) memcpy(copy->value, bytes.data, bytes.length);
-  return copy->value != NULL;
+  return copy->value != nullptr;
 }
 
-// Throws and returns NULL on failure.
+// Throws and returns null on failure.
 static struct call *create_call(napi_env env, napi_value object) {
-  if (kerberos_load()) return addon_throw(env, "the Kerberos library is not loaded"), NULL;
+  if (kerberos_load()) return addon_throw(env, "the Kerberos library is not loaded"), nullptr;
   struct call *call = calloc(1, sizeof *call);
-  if (!call) return addon_throw(env, "out of memory"), NULL;
-  pthread_mutex_init(&call->mutex, NULL);
+  if (!call) return addon_throw(env, "out of memory"), nullptr;
+  pthread_mutex_init(&call->mutex, nullptr);
   call->owner_count = 1;
   struct kerberos_request *request = &call->request;
   if (read_text(env, object, "operation", request->operation) &&
@@ -78,7 +78,7 @@ static struct call *create_call(napi_env env, napi_value object) {
       read_buffer(env, object, "input", &request->input))
     return call;
   release_call(call);
-  return addon_throw(env, "out of memory"), NULL;
+  return addon_throw(env, "out of memory"), nullptr;
 }
 
 static napi_value make_text(napi_env env, const char *text) {
@@ -89,7 +89,7 @@ static napi_value make_text(napi_env env, const char *text) {
 
 static napi_value make_buffer(napi_env env, struct gss_buffer buffer) {
   napi_value value;
-  TRY(napi_create_buffer_copy(env, buffer.length, buffer.value ? buffer.value : "", NULL, &value));
+  TRY(napi_create_buffer_copy(env, buffer.length, buffer.value ? buffer.value : "", nullptr, &value));
   return value;
 }
 
@@ -115,7 +115,7 @@ static void *run_call(void *data) {
   pthread_mutex_unlock(&call->mutex);
   release_call(call);
   running_count--;
-  return NULL;
+  return nullptr;
 }
 
 static void close_call(struct hub *hub) {
@@ -166,14 +166,14 @@ static napi_value js_load(napi_env env, napi_callback_info info) {
 
 static napi_value js_start(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  struct call *call = addon_arguments(env, info, arguments, 2) ? create_call(env, arguments[0]) : NULL;
-  return call ? addon_make_number(env, start_call(env, call, arguments[1])) : NULL;
+  struct call *call = addon_arguments(env, info, arguments, 2) ? create_call(env, arguments[0]) : nullptr;
+  return call ? addon_make_number(env, start_call(env, call, arguments[1])) : nullptr;
 }
 
 static napi_value js_run(napi_env env, napi_callback_info info) {
   napi_value request;
-  struct call *call = addon_arguments(env, info, &request, 1) ? create_call(env, request) : NULL;
-  if (!call) return NULL;
+  struct call *call = addon_arguments(env, info, &request, 1) ? create_call(env, request) : nullptr;
+  if (!call) return nullptr;
   kerberos_execute(&call->request, &call->result);
   napi_value result = make_result(env, &call->result);
   release_call(call);

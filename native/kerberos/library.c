@@ -30,5 +30,5 @@ static void load(void) {
 const char *kerberos_load(void) {
   static pthread_once_t once = PTHREAD_ONCE_INIT;
   pthread_once(&once, load);
-  return load_problem[0] ? load_problem : NULL;
+  return load_problem[0] ? load_problem : nullptr;
 }

@@ -103,7 +103,7 @@ struct kerberos_library {
 // Valid after `kerberos_load` has succeeded.
 extern struct kerberos_library mit;
 
-// Returns NULL, or the reason why the library cannot be used.
+// Returns null, or the reason why the library cannot be used.
 const char *kerberos_load(void);
 
 #endif

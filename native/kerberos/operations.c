@@ -37,7 +37,7 @@ static bool gss_ok(struct scope *s, uint32_t major) {
   uint32_t ignored, position = 0;
   struct gss_buffer text = {0};
   mit.gss_display_status(&ignored, has_detail ? s->minor : major,
-                         has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, NULL, &position, &text);
+                         has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, nullptr, &position, &text);
   char *error = s->result->error;
   if (text.length > 0) snprintf(error, sizeof s->result->error, "%.*s", (int)text.length, (char *)text.value);
   if (!error[0]) snprintf(error, sizeof s->result->error, "GSSAPI status %#x", major);
@@ -56,8 +56,9 @@ static bool acquire(struct scope *s, int usage, struct gss_store_entry location)
   if (principal[0] && !import_name(s, principal, &PRINCIPAL_NAME, &s->own_name)) return false;
   const struct gss_oid_set mechanisms = {1, &KERBEROS_V5};
   const struct gss_store store = {1, &location};
-  return gss_ok(s, mit.gss_acquire_cred_from(&s->minor, s->own_name, GSS_C_INDEFINITE, &mechanisms, usage,
-                                             location.value[0] ? &store : NULL, &s->credential, NULL, NULL));
+  return gss_ok(
+      s, mit.gss_acquire_cred_from(&s->minor, s->own_name, GSS_C_INDEFINITE, &mechanisms, usage,
+                                   location.value[0] ? &store : nullptr, &s->credential, nullptr, nullptr));
 }
 
 static bool export_context(struct scope *s) {
@@ -80,20 +81,23 @@ static bool accept_ticket(struct scope *s) {
     mit.krb5_free_default_realm(s->krb5, realm);
   }
   return find_key(s) &&
-         gss_ok(s, mit.gss_accept_sec_context(&s->minor, &s->context, s->credential, &s->request->input, NULL,
-                                              &s->peer_name, NULL, &result->output, NULL, NULL, NULL)) &&
-         gss_ok(s, mit.gss_display_name(&s->minor, s->peer_name, &result->client, NULL)) && export_context(s);
+         gss_ok(s, mit.gss_accept_sec_context(&s->minor, &s->context, s->credential, &s->request->input,
+                                              nullptr, &s->peer_name, nullptr, &result->output, nullptr,
+                                              nullptr, nullptr)) &&
+         gss_ok(s, mit.gss_display_name(&s->minor, s->peer_name, &result->client, nullptr)) &&
+         export_context(s);
 }
 
 static bool log_in(struct scope *s) {
-  void *krb5 = s->krb5, *keytab = NULL, *cache = NULL, *options = NULL;
+  void *krb5 = s->krb5, *keytab = nullptr, *cache = nullptr, *options = nullptr;
   struct krb5_creds ticket = {0};
-  bool ok = krb5_ok(s, mit.krb5_parse_name(krb5, s->request->principal, &s->principal)) &&
-            (!s->request->keytab[0] || krb5_ok(s, mit.krb5_kt_resolve(krb5, s->request->keytab, &keytab))) &&
-            krb5_ok(s, mit.krb5_cc_resolve(krb5, s->request->cache, &cache)) &&
-            krb5_ok(s, mit.krb5_get_init_creds_opt_alloc(krb5, &options)) &&
-            krb5_ok(s, mit.krb5_get_init_creds_opt_set_out_ccache(krb5, options, cache)) &&
-            krb5_ok(s, mit.krb5_get_init_creds_keytab(krb5, &ticket, s->principal, keytab, 0, NULL, options));
+  bool ok =
+      krb5_ok(s, mit.krb5_parse_name(krb5, s->request->principal, &s->principal)) &&
+      (!s->request->keytab[0] || krb5_ok(s, mit.krb5_kt_resolve(krb5, s->request->keytab, &keytab))) &&
+      krb5_ok(s, mit.krb5_cc_resolve(krb5, s->request->cache, &cache)) &&
+      krb5_ok(s, mit.krb5_get_init_creds_opt_alloc(krb5, &options)) &&
+      krb5_ok(s, mit.krb5_get_init_creds_opt_set_out_ccache(krb5, options, cache)) &&
+      krb5_ok(s, mit.krb5_get_init_creds_keytab(krb5, &ticket, s->principal, keytab, 0, nullptr, options));
   s->result->lifetime_seconds = ticket.endtime - ticket.authtime;
   mit.krb5_free_cred_contents(krb5, &ticket);
   if (options) mit.krb5_get_init_creds_opt_free(krb5, options);
@@ -105,8 +109,8 @@ static bool log_in(struct scope *s) {
 static bool initiate_to_peer(struct scope *s) {
   return acquire(s, GSS_C_INITIATE, (struct gss_store_entry){"ccache", s->request->cache}) &&
          gss_ok(s, mit.gss_init_sec_context(&s->minor, s->credential, &s->context, s->peer_name, &KERBEROS_V5,
-                                            GSS_C_INTEG_FLAG, 0, NULL, NULL, NULL, &s->result->output, NULL,
-                                            NULL)) &&
+                                            GSS_C_INTEG_FLAG, 0, nullptr, nullptr, nullptr,
+                                            &s->result->output, nullptr, nullptr)) &&
          export_context(s);
 }
 
@@ -127,8 +131,8 @@ static bool initiate_canonical(struct scope *s) {
   const char *host = s->request->host;
   struct addrinfo *address;
   // Kafka's clients look up the name of an IP address regardless of `rdns` in krb5.conf.
-  if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &address) == 0) {
-    if (getnameinfo(address->ai_addr, address->ai_addrlen, resolved, sizeof resolved, NULL, 0, 0) == 0)
+  if (getaddrinfo(host, nullptr, &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &address) == 0) {
+    if (getnameinfo(address->ai_addr, address->ai_addrlen, resolved, sizeof resolved, nullptr, 0, 0) == 0)
       host = resolved;
     freeaddrinfo(address);
   }
@@ -137,8 +141,8 @@ static bool initiate_canonical(struct scope *s) {
 }
 
 static bool wrap(struct scope *s) {
-  return import_context(s) &&
-         gss_ok(s, mit.gss_wrap(&s->minor, s->context, 0, 0, &s->request->input, NULL, &s->result->output));
+  return import_context(s) && gss_ok(s, mit.gss_wrap(&s->minor, s->context, 0, 0, &s->request->input, nullptr,
+                                                     &s->result->output));
 }
 
 static bool unwrap(struct scope *s) {
@@ -146,7 +150,8 @@ static bool unwrap(struct scope *s) {
   // only one message, so the supplementary bits, which report gaps, are irrelevant.
   const uint32_t error_bits = 0xffff0000;
   if (!import_context(s)) return false;
-  uint32_t major = mit.gss_unwrap(&s->minor, s->context, &s->request->input, &s->result->output, NULL, NULL);
+  uint32_t major =
+      mit.gss_unwrap(&s->minor, s->context, &s->request->input, &s->result->output, nullptr, nullptr);
   return gss_ok(s, major & error_bits);
 }
 
@@ -172,7 +177,7 @@ void kerberos_execute(struct kerberos_request *request, struct kerberos_result *
   struct scope s = {.request = request, .result = result};
   if (!krb5_ok(&s, mit.krb5_init_context(&s.krb5))) return;
   dispatch(&s);
-  if (s.context) mit.gss_delete_sec_context(&s.minor, &s.context, NULL);
+  if (s.context) mit.gss_delete_sec_context(&s.minor, &s.context, nullptr);
   if (s.credential) mit.gss_release_cred(&s.minor, &s.credential);
   if (s.own_name) mit.gss_release_name(&s.minor, &s.own_name);
   if (s.peer_name) mit.gss_release_name(&s.minor, &s.peer_name);

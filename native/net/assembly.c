@@ -57,7 +57,7 @@ bool assembly_reserve(struct reactor *reactor, struct connection *connection, ui
 void backlog_free(struct reactor *reactor, struct connection *connection) {
   uint32_t charged_bytes = connection->backlog_end;
   free(connection->backlog);
-  connection->backlog = NULL;
+  connection->backlog = nullptr;
   connection->backlog_start = connection->backlog_end = 0;
   budget_release(reactor, connection, charged_bytes);
 }

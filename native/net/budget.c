@@ -99,6 +99,6 @@ void budget_update(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
   bool needs_exemption =
       connection->state == CONNECTION_OPEN && connection->credits > 0 && connection->charged_bytes > 0;
-  if (budget->exempt == connection && !needs_exemption) budget->exempt = NULL;
+  if (budget->exempt == connection && !needs_exemption) budget->exempt = nullptr;
   budget_resume(reactor, budget);
 }

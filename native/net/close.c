@@ -31,7 +31,7 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
     if (error == EPROTO) connection->error = -tls_error(connection->transport.tls);
     // close_notify would make an aborted response look like an orderly close.
     tls_close(connection->transport.tls, reason != CLOSE_RANGE && reason != CLOSE_RESET);
-    connection->transport.tls = NULL;
+    connection->transport.tls = nullptr;
   }
   // CLOSE_RANGE sends a reset. That discards the data still queued in the kernel, which may reference pages
   // of a file range that is no longer valid.

@@ -4,10 +4,10 @@
 #include <sys/epoll.h>
 
 struct connection *connection_at(struct reactor *reactor, double slot, double generation) {
-  if (!(slot >= 0 && slot < reactor->slot_count)) return NULL;
+  if (!(slot >= 0 && slot < reactor->slot_count)) return nullptr;
   struct connection *connection = reactor->slots[(uint32_t)slot];
   if (!connection || connection->generation != generation || connection->state == CONNECTION_CLOSED)
-    return NULL;
+    return nullptr;
   return connection;
 }
 
@@ -30,7 +30,7 @@ static bool slot_allocate(struct reactor *reactor, uint32_t *slot) {
   }
   *slot = reactor->slot_count++;
   reactor->generations[*slot] = 0;
-  reactor->slots[*slot] = NULL;
+  reactor->slots[*slot] = nullptr;
   return true;
 }
 
@@ -58,7 +58,7 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   uint32_t slot;
   if (!connection || !slot_allocate(reactor, &slot)) {
     free(connection);
-    return NULL;
+    return nullptr;
   }
   struct link *links[] = {&connection->ready, &connection->waiting, &connection->deadline,
                           &connection->closed, &connection->touched};
@@ -78,7 +78,7 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   if (hub_watch(&reactor->hub, EPOLL_CTL_ADD, fd, connection->watched, epoll_data(connection)) < 0) {
     reactor->free_slots[reactor->free_count++] = slot;
     free(connection);
-    return NULL;
+    return nullptr;
   }
   reactor->slots[slot] = connection;
   hub_ref(&reactor->hub);
@@ -86,7 +86,7 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
 }
 
 void connection_free(struct reactor *reactor, struct connection *connection) {
-  reactor->slots[connection->slot] = NULL;
+  reactor->slots[connection->slot] = nullptr;
   reactor->free_slots[reactor->free_count++] = connection->slot;
   free(connection);
   hub_unref(&reactor->hub);

@@ -4,7 +4,7 @@
 
 #include "state.h"
 
-// Returns NULL if the connection has closed or its slot has been reused.
+// Returns null if the connection has closed or its slot has been reused.
 struct connection *connection_at(struct reactor *reactor, double slot, double generation);
 // Polls for the events that the main thread handles, which exclude those of a direction that is handed off.
 void connection_watch(struct reactor *reactor, struct connection *connection);

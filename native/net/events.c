@@ -15,13 +15,13 @@ bool event_add(struct reactor *reactor, enum event_kind kind, uint32_t slot, dou
   return true;
 }
 
-// Reserves a row in the result table during a flush, and in the event table otherwise. Returns NULL if the
+// Reserves a row in the result table during a flush, and in the event table otherwise. Returns null if the
 // table is full.
 static double *progress_row(struct reactor *reactor) {
   if (!reactor->flushing)
-    return events_full(reactor) ? NULL : reactor->events + (size_t)reactor->event_count++ * EVENT_FIELDS;
+    return events_full(reactor) ? nullptr : reactor->events + (size_t)reactor->event_count++ * EVENT_FIELDS;
   return reactor->result_count == reactor->event_capacity
-             ? NULL
+             ? nullptr
              : reactor->results + (size_t)reactor->result_count++ * EVENT_FIELDS;
 }
 

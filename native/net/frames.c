@@ -67,7 +67,7 @@ static void add_frame(struct reactor *reactor, struct connection *connection, in
   struct budget *budget = connection->limits.budget;
   budget->frames = budget->round == reactor->round ? budget->frames + 1 : 1;
   budget->round = reactor->round;
-  if (budget->exempt == connection) budget->exempt = NULL;
+  if (budget->exempt == connection) budget->exempt = nullptr;
 }
 
 // Delivers a small frame to JS, first copying it into the shared buffer unless it is already there. Returns

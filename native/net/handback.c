@@ -65,5 +65,5 @@ void handoffs_set_threads(struct reactor *reactor, uint32_t max_threads) {
   for (uint32_t slot = 0; slot < reactor->slot_count; slot++)
     if (reactor->slots[slot] && reactor->slots[slot]->transfer) handoff_recall(reactor, reactor->slots[slot]);
   network_threads_free(handoffs->pool);
-  handoffs->pool = NULL;
+  handoffs->pool = nullptr;
 }

@@ -28,7 +28,7 @@ bool handoff_is_worthwhile(const struct reactor *reactor, const struct connectio
 static bool start(struct reactor *reactor, struct connection *connection, struct transfer request) {
   struct handoffs *handoffs = &reactor->handoffs;
   if (!handoffs->pool) handoffs->pool = network_threads_new(&reactor->hub);
-  struct transfer *transfer = handoffs->pool ? malloc(sizeof *transfer) : NULL;
+  struct transfer *transfer = handoffs->pool ? malloc(sizeof *transfer) : nullptr;
   if (!transfer) return false;
   *transfer = request;
   transfer->connection = connection;
@@ -74,7 +74,7 @@ bool handoff_send(struct reactor *reactor, struct connection *connection) {
 struct transfer handoff_release(struct reactor *reactor, struct connection *connection) {
   struct transfer result = *connection->transfer;
   free(connection->transfer);
-  connection->transfer = NULL;
+  connection->transfer = nullptr;
   connection->handed_off = connection->blocked = 0;
   reactor->handoffs.count--;
   if (result.direction == DIRECTION_SEND) reactor->handoffs.sent_bytes += result.transferred;

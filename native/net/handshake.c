@@ -10,9 +10,9 @@
 
 struct handshake {
   // Only for the main thread.
-  struct connection *connection;  // NULL once it has closed
+  struct connection *connection;  // nullptr once it has closed
   enum { STEP_IDLE, STEP_RUNNING, STEP_VERIFYING, STEP_FINISHED } state;
-  struct handshake_thread *thread;  // NULL unless a step is in flight
+  struct handshake_thread *thread;  // nullptr unless a step is in flight
 
   // Owned by the thread while the state is RUNNING.
   struct job step;
@@ -51,7 +51,7 @@ static void run_step(struct job *job) {
 
 // --- on the main thread ---
 
-// Returns the least loaded thread, after starting another if all are busy. Returns NULL if there is none.
+// Returns the least loaded thread, after starting another if all are busy. Returns null if there is none.
 static struct handshake_thread *choose_thread(struct reactor *reactor) {
   struct handshake_thread *best = &reactor->handshakes.threads[0];
   uint64_t max_threads = min_of(reactor->handoffs.max_threads, MAX_HANDSHAKE_THREADS);
@@ -60,7 +60,7 @@ static struct handshake_thread *choose_thread(struct reactor *reactor) {
   if (!best->worker && (best->worker = worker_start(HANDSHAKE_NICENESS)))
     pthread_setname_np(best->worker->threads[0], "odradek-tls");
   if (!best->worker) best = &reactor->handshakes.threads[0];
-  return best->worker ? best : NULL;
+  return best->worker ? best : nullptr;
 }
 
 int handshake_begin(struct reactor *reactor, struct connection *connection, SSL_CTX *context,
@@ -68,7 +68,8 @@ int handshake_begin(struct reactor *reactor, struct connection *connection, SSL_
   // Threads run until shutdown, so every step will find one.
   if (!choose_thread(reactor)) return -EAGAIN;
   struct handshake *handshake = malloc(sizeof *handshake);
-  struct tls_session *session = handshake ? tls_open(connection->transport.fd, context, server_name) : NULL;
+  struct tls_session *session =
+      handshake ? tls_open(connection->transport.fd, context, server_name) : nullptr;
   if (!session) {
     free(handshake);
     return -ENOMEM;
@@ -101,7 +102,7 @@ static void submit_step(struct reactor *reactor, struct handshake *handshake) {
 static void establish(struct reactor *reactor, struct connection *connection) {
   connection->transport.tls = connection->handshake->session;
   handshake_free(connection->handshake);
-  connection->handshake = NULL;
+  connection->handshake = nullptr;
   connection->last_active_ms = hub_now_ms();
   // The first request may have been read together with the last handshake message.
   connection->readable = connection->writable = true;
@@ -144,8 +145,8 @@ static void discard(struct handshake *handshake) {
 
 void handshake_abort(struct connection *connection) {
   struct handshake *handshake = connection->handshake;
-  connection->handshake = NULL;
-  handshake->connection = NULL;
+  connection->handshake = nullptr;
+  handshake->connection = nullptr;
   if (handshake->thread) cancel(handshake);
   else discard(handshake);
 }
@@ -158,7 +159,7 @@ static void on_verification(struct reactor *reactor, struct handshake *handshake
 static void on_step_finished(struct reactor *reactor, struct handshake *handshake) {
   handshake->state = STEP_FINISHED;
   handshake->thread->load--;
-  handshake->thread = NULL;
+  handshake->thread = nullptr;
   reactor->handshakes.steps_in_flight--;
   if (handshake->connection) connection_wake(reactor, handshake->connection);
   else discard(handshake);
@@ -179,7 +180,7 @@ void handshakes_stop(struct reactor *reactor) {
   for (uint32_t i = 0; i < MAX_HANDSHAKE_THREADS; i++) {
     struct handshake_thread *thread = &reactor->handshakes.threads[i];
     if (thread->worker) worker_stop(thread->worker);
-    thread->worker = NULL;
+    thread->worker = nullptr;
   }
   handshakes_poll(reactor);
 }

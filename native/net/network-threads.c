@@ -41,7 +41,8 @@ static bool watch(struct transfer *transfer) {
 }
 
 static void unwatch(struct transfer *transfer) {
-  if (transfer->watched) epoll_ctl(transfer->thread->epoll_fd, EPOLL_CTL_DEL, transfer->transport->fd, NULL);
+  if (transfer->watched)
+    epoll_ctl(transfer->thread->epoll_fd, EPOLL_CTL_DEL, transfer->transport->fd, nullptr);
   transfer->watched = false;
 }
 
@@ -132,7 +133,7 @@ static void *thread_main(void *data) {
     if (has_runnable(thread)) run_next(thread);
   }
   pthread_mutex_unlock(&thread->pool->mutex);
-  return NULL;
+  return nullptr;
 }
 
 // --- on the main thread ---
@@ -144,7 +145,7 @@ static void close_descriptors(const struct network_thread *thread) {
   if (thread->event_fd >= 0) close(thread->event_fd);
 }
 
-// Returns NULL on failure.
+// Returns null on failure.
 static struct network_thread *add_thread(struct network_threads *pool) {
   struct network_thread *thread = &pool->threads[pool->count];
   *thread = (struct network_thread){.pool = pool,
@@ -153,31 +154,31 @@ static struct network_thread *add_thread(struct network_threads *pool) {
   link_init(&thread->urgent);
   link_init(&thread->normal);
   // Edge-triggered, so the eventfd never needs to be read.
-  struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = NULL};
+  struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = nullptr};
   if (epoll_ctl(thread->epoll_fd, EPOLL_CTL_ADD, thread->event_fd, &event) < 0 ||
       !thread_start(&thread->thread, thread_main, thread)) {
     close_descriptors(thread);
-    return NULL;
+    return nullptr;
   }
   pool->count++;
   return thread;
 }
 
 static struct network_thread *choose_thread(struct network_threads *pool, uint32_t max_threads) {
-  struct network_thread *best = NULL;
+  struct network_thread *best = nullptr;
   for (uint32_t i = 0; i < pool->count; i++)
     if (!best || pool->threads[i].load < best->load) best = &pool->threads[i];
   bool can_add = pool->count < max_threads && pool->count < MAX_NETWORK_THREADS;
-  struct network_thread *added = can_add && (!best || best->load > 0) ? add_thread(pool) : NULL;
+  struct network_thread *added = can_add && (!best || best->load > 0) ? add_thread(pool) : nullptr;
   return added ? added : best;
 }
 
 struct network_threads *network_threads_new(struct hub *hub) {
   struct network_threads *pool = calloc(1, sizeof *pool);
-  if (!pool) return NULL;
+  if (!pool) return nullptr;
   pool->hub = hub;
-  pthread_mutex_init(&pool->mutex, NULL);
-  pthread_cond_init(&pool->recalled, NULL);
+  pthread_mutex_init(&pool->mutex, nullptr);
+  pthread_cond_init(&pool->recalled, nullptr);
   link_init(&pool->done);
   return pool;
 }
@@ -189,7 +190,7 @@ void network_threads_free(struct network_threads *pool) {
     thread->stopping = true;
     pthread_mutex_unlock(&pool->mutex);
     wake(thread);
-    pthread_join(thread->thread, NULL);
+    pthread_join(thread->thread, nullptr);
     close_descriptors(thread);
   }
   pthread_mutex_destroy(&pool->mutex);
@@ -223,7 +224,7 @@ static void detach(struct transfer *transfer) {
 struct transfer *network_threads_take(struct network_threads *pool) {
   pthread_mutex_lock(&pool->mutex);
   struct transfer *transfer =
-      link_empty(&pool->done) ? NULL : CONTAINER_OF(pool->done.next, struct transfer, link);
+      link_empty(&pool->done) ? nullptr : CONTAINER_OF(pool->done.next, struct transfer, link);
   if (transfer) detach(transfer);
   pthread_mutex_unlock(&pool->mutex);
   return transfer;

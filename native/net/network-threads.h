@@ -14,14 +14,14 @@
 
 enum { MAX_NETWORK_THREADS = 64 };
 
-// Creates a pool without threads. It wakes `hub` when a transfer is done. Returns NULL if out of memory.
+// Creates a pool without threads. It wakes `hub` when a transfer is done. Returns null if out of memory.
 struct network_threads *network_threads_new(struct hub *hub);
 // Joins the threads and frees the pool, which must have no transfers.
 void network_threads_free(struct network_threads *pool);
 // Passes a transfer to the least loaded thread. If all are busy, starts another unless there are already
 // `max_threads`. Returns false if there is no thread and none can be started.
 bool network_threads_submit(struct network_threads *pool, struct transfer *transfer, uint32_t max_threads);
-// Returns a transfer that is done, or NULL.
+// Returns a transfer that is done, or null.
 struct transfer *network_threads_take(struct network_threads *pool);
 // Takes a transfer back. If it is running, then either waits for the end of its quantum, or returns false and
 // leaves it to `network_threads_take` after that quantum.

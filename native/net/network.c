@@ -28,7 +28,7 @@ static struct bytes shared_bytes(napi_env env, napi_value shared, uint32_t index
   napi_value value;
   if (napi_get_element(env, shared, index, &value) == napi_ok) return addon_bytes(env, value);
   addon_throw(env, "a shared memory object is missing");
-  return (struct bytes){NULL, 0};
+  return (struct bytes){nullptr, 0};
 }
 
 // Points the reactor at the shared memory allocated by JS. Throws and returns false on failure.
@@ -67,12 +67,12 @@ static void set_file_limit(struct reactor *reactor) {
 // networkOpen(callback, shared, background) -> handle
 static napi_value network_open(napi_env env, napi_callback_info info) {
   napi_value arguments[3], handle;
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct reactor *reactor = calloc(1, sizeof *reactor);
   if (!reactor || !attach(reactor, env, arguments[1])) {
     addon_throw(env, "failed to allocate the reactor");
     free(reactor);
-    return NULL;
+    return nullptr;
   }
   struct link *lists[] = {&reactor->ready,     &reactor->large_requests, &reactor->bulk,
                           &reactor->deadlines, &reactor->closed,         &reactor->touched};
@@ -87,30 +87,30 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
     napi_delete_reference(env, reactor->shared);
     free(reactor);
     addon_throw(env, strerror(-error));
-    return NULL;
+    return nullptr;
   }
   reactor->hub.background = addon_integer(env, arguments[2]) != 0;
   completions_open(&reactor->handshakes.reports, &reactor->hub);
   completions_open(&reactor->prefetched, &reactor->hub);
-  TRY(napi_create_external(env, reactor, finalize, NULL, &handle));
+  TRY(napi_create_external(env, reactor, finalize, nullptr, &handle));
   return handle;
 }
 
 // networkAddBudget(handle, cell) -> index of the budget. JS keeps the cell alive in SHARED_BUDGETS.
 static napi_value network_add_budget(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   struct bytes cell = addon_bytes(env, arguments[1]);
   if (cell.length < BUDGET_FIELDS * sizeof(double)) addon_throw(env, "the budget cell is too small");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct budget **budgets = realloc(reactor->budgets, ((size_t)reactor->budget_count + 1) * sizeof *budgets);
   if (budgets) reactor->budgets = budgets;
-  struct budget *budget = budgets ? calloc(1, sizeof *budget) : NULL;
+  struct budget *budget = budgets ? calloc(1, sizeof *budget) : nullptr;
   if (!budget) {
     addon_throw(env, "out of memory for a receive budget");
-    return NULL;
+    return nullptr;
   }
   budget->cell = (double *)(void *)cell.data;
   link_init(&budget->waiting);
@@ -121,12 +121,12 @@ static napi_value network_add_budget(napi_env env, napi_callback_info info) {
 // networkResume(handle)
 static napi_value network_resume(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   budgets_resume(reactor);
   reactor_rearm(reactor);
-  return NULL;
+  return nullptr;
 }
 
 // Parses the arguments maxFrameBytes, sendBufferBytes, receiveBufferBytes and budget.
@@ -148,12 +148,12 @@ static napi_value network_listen(napi_env env, napi_callback_info info) {
   napi_value arguments[8];
   char host[256];
   struct limits limits;
-  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
+  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return NULL;
+  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
   uint16_t port = (uint16_t)addon_integer(env, arguments[2]), bound = 0;
   int backlog = (int)addon_integer(env, arguments[3]);
-  if (!read_limits(env, reactor, arguments + 4, &limits)) return NULL;
+  if (!read_limits(env, reactor, arguments + 4, &limits)) return nullptr;
   int index = listener_open(reactor, host, port, backlog, &limits, &bound);
   return addon_make_number(env, index < 0 ? index : (double)index * 65536 + bound);
 }
@@ -161,30 +161,30 @@ static napi_value network_listen(napi_env env, napi_callback_info info) {
 // networkUnlisten(handle, index)
 static napi_value network_unlisten(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   int64_t index = addon_integer(env, arguments[1]);
   if (reactor && index >= 0 && index < MAX_LISTENERS) listener_close(reactor, &reactor->listeners[index]);
-  return NULL;
+  return nullptr;
 }
 
 // networkAccept(handle, index, accepting)
 static napi_value network_accept(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   int64_t index = addon_integer(env, arguments[1]), accepting = addon_integer(env, arguments[2]);
   if (reactor && index >= 0 && index < MAX_LISTENERS)
     listener_set_accepting(reactor, &reactor->listeners[index], accepting != 0);
-  return NULL;
+  return nullptr;
 }
 
 // networkIdle(handle, slot, generation) -> ms since bytes were last received or sent
 static napi_value network_idle(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   const struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   if (!connection) return addon_make_number(env, 0);
@@ -198,11 +198,11 @@ static napi_value network_connect(napi_env env, napi_callback_info info) {
   char host[64];
   struct limits limits;
   struct connection *connection;
-  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
+  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return NULL;
+  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
   uint16_t port = (uint16_t)addon_integer(env, arguments[2]);
-  if (!read_limits(env, reactor, arguments + 3, &limits)) return NULL;
+  if (!read_limits(env, reactor, arguments + 3, &limits)) return nullptr;
   int error = connection_connect(reactor, host, port, &limits, &connection);
   if (error == 0) {
     reactor->results[0] = connection->slot;
@@ -214,26 +214,26 @@ static napi_value network_connect(napi_env env, napi_callback_info info) {
 // networkLimit(handle, slot, generation, maxFrameBytes, budget)
 static napi_value network_limit(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
-  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
+  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   int64_t max_frame_bytes = addon_integer(env, arguments[3]), budget = addon_integer(env, arguments[4]);
   if (max_frame_bytes < 0 || max_frame_bytes > INT32_MAX || budget < 0 || budget >= reactor->budget_count)
     addon_throw(env, "a limit is out of range");
-  if (!connection || addon_exception_pending(env)) return NULL;
+  if (!connection || addon_exception_pending(env)) return nullptr;
   connection_set_limits(reactor, connection, (uint32_t)max_frame_bytes, reactor->budgets[budget]);
   reactor_rearm(reactor);
-  return NULL;
+  return nullptr;
 }
 
 // networkPeer(handle, slot, generation) -> "host port"; the host is "" if it is unknown
 static napi_value network_peer(napi_env env, napi_callback_info info) {
   napi_value arguments[3], result;
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   const struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   struct sockaddr_storage address = {0};
@@ -259,15 +259,15 @@ static napi_value network_peer(napi_env env, napi_callback_info info) {
 // networkFlush(handle, count, arenaUsed) -> number of results
 static napi_value network_flush(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
-  if (!addon_arguments(env, info, arguments, 3)) return NULL;
+  if (!addon_arguments(env, info, arguments, 3)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   uint32_t count = (uint32_t)addon_number(env, arguments[1]),
            arena_used = (uint32_t)addon_number(env, arguments[2]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   if (count > reactor->operation_capacity || arena_used > reactor->arena.length ||
       !reactor_flush(reactor, count, arena_used)) {
     addon_throw(env, "invalid operation table");
-    return NULL;
+    return nullptr;
   }
   return addon_make_number(env, reactor->result_count);
 }
@@ -275,30 +275,30 @@ static napi_value network_flush(napi_env env, napi_callback_info info) {
 // networkAdopt(handle, buffer) -> the pool index at which JS must store the buffer, or -1 if not adopted
 static napi_value network_adopt(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   struct bytes bytes = addon_bytes(env, arguments[1]);
-  if (!reactor || !bytes.data) return NULL;
+  if (!reactor || !bytes.data) return nullptr;
   return addon_make_number(env, pool_adopt(reactor, bytes.data, bytes.length));
 }
 
 // networkSetThreads(handle, count)
 static napi_value network_set_threads(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   handoffs_set_threads(reactor, (uint32_t)addon_integer(env, arguments[1]));
   reactor_rearm(reactor);
-  return NULL;
+  return nullptr;
 }
 
 // networkThreadBytes(handle, sent) -> the bytes that network threads have sent (1) or received (0)
 static napi_value network_thread_bytes(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   const struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   const struct handoffs *handoffs = &reactor->handoffs;
   bool sent = addon_integer(env, arguments[1]) != 0;
   return addon_make_number(env, (double)(sent ? handoffs->sent_bytes : handoffs->received_bytes));
@@ -307,10 +307,10 @@ static napi_value network_thread_bytes(napi_env env, napi_callback_info info) {
 // networkClose(handle)
 static napi_value network_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (reactor) reactor_shutdown(reactor);
-  return NULL;
+  return nullptr;
 }
 
 bool network_define(napi_env env, napi_value exports) {

@@ -27,10 +27,10 @@ static void run_prefetch(struct job *job) {
 
 static void close_streams(void *data) { streams_close(data); }
 
-// Returns the prefetcher for the file's device, starting it if needed. Returns NULL on failure.
+// Returns the prefetcher for the file's device, starting it if needed. Returns null on failure.
 static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
   struct stat status;
-  if (fstat(fd, &status) < 0) return NULL;
+  if (fstat(fd, &status) < 0) return nullptr;
   for (uint32_t i = 0; i < reactor->prefetcher_count; i++)
     if (reactor->prefetchers[i].device == (uint64_t)status.st_dev) return &reactor->prefetchers[i];
   // Further devices share the first thread.
@@ -40,7 +40,7 @@ static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
     prefetcher.worker = worker_start_with_idle_hook(PREFETCHER_NICENESS, close_streams, prefetcher.streams);
   if (!prefetcher.worker) {
     if (prefetcher.streams) streams_free(prefetcher.streams);
-    return NULL;
+    return nullptr;
   }
   pthread_setname_np(prefetcher.worker->threads[0], "odradek-preload");
   reactor->prefetchers[reactor->prefetcher_count] = prefetcher;
@@ -51,7 +51,7 @@ static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
 static bool submit_prefetch(struct reactor *reactor, struct connection *connection,
                             struct prefetch_job request) {
   const struct prefetcher *prefetcher = prefetcher_for(reactor, request.fd);
-  struct prefetch_job *prefetch = prefetcher ? malloc(sizeof *prefetch) : NULL;
+  struct prefetch_job *prefetch = prefetcher ? malloc(sizeof *prefetch) : nullptr;
   // Duplicate the descriptor because the file may be closed while the thread is still reading.
   int fd = prefetch ? fcntl(request.fd, F_DUPFD_CLOEXEC, 0) : -1;
   if (fd < 0) {

@@ -255,5 +255,5 @@ struct reactor *reactor_of(napi_env env, napi_value handle) {
   struct reactor *reactor = addon_external(env, handle);
   if (reactor && !reactor->shut_down) return reactor;
   addon_throw(env, "the network has been closed");
-  return NULL;
+  return nullptr;
 }

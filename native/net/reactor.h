@@ -25,7 +25,7 @@
 
 void reactor_shutdown(struct reactor *reactor);
 void reactor_free(struct reactor *reactor);
-// Returns the reactor for a handle. Throws and returns NULL if the reactor has been shut down.
+// Returns the reactor for a handle. Throws and returns null if the reactor has been shut down.
 struct reactor *reactor_of(napi_env env, napi_value handle);
 extern const struct hub_events reactor_events;
 

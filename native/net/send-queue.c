@@ -55,7 +55,7 @@ napi_value part_buffer(struct reactor *reactor, uint32_t index) {
   if (napi_get_reference_value(env, reactor->shared, &shared) != napi_ok ||
       napi_get_element(env, shared, SHARED_PARTS, &buffers) != napi_ok ||
       napi_get_element(env, buffers, index, &buffer) != napi_ok)
-    return NULL;
+    return nullptr;
   return buffer;
 }
 

@@ -9,7 +9,7 @@ void part_free(struct reactor *reactor, struct part *part);
 void parts_free_spares(struct reactor *reactor);
 void part_append(struct connection *connection, struct part *part);
 void connection_drop_unsent(struct reactor *reactor, struct connection *connection);
-// Returns the JS buffer at `index` in the SHARED_PARTS array, or NULL on failure.
+// Returns the JS buffer at `index` in the SHARED_PARTS array, or null on failure.
 napi_value part_buffer(struct reactor *reactor, uint32_t index);
 // Copies or pins the unsent borrowed parts so that they outlive the flush. Returns false if out of memory.
 bool retain_borrowed(struct reactor *reactor, struct connection *connection);

@@ -152,7 +152,7 @@ void listener_accept(struct reactor *reactor, struct listener *listener) {
       pause_for_shortage(reactor, listener, EMFILE);
       return;
     }
-    int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    int fd = accept4(listener->fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) {
       if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
         pause_for_shortage(reactor, listener, errno);

@@ -143,7 +143,7 @@ struct connection {
   struct file_window readahead;
   bool readahead_in_flight;
   bool awaiting_readahead;  // `awaiting_prefetch` is set until the read-ahead completes
-  // The work that a network thread is doing for this connection, or NULL.
+  // The work that a network thread is doing for this connection, or null.
   struct transfer *transfer;
   uint8_t handed_off;        // the direction of `transfer`, or 0
   uint8_t blocked;           // the other direction if it waits for `transfer` to give up TLS, or 0

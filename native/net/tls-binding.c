@@ -15,7 +15,7 @@ static bool js_accepts(struct tls_verifier *verifier, const X509 *certificate, i
   const struct js_verifier *js = CONTAINER_OF(verifier, struct js_verifier, verifier);
   napi_env env = js->env;
   napi_value arguments[3], receiver, result;
-  int length = openssl.i2d_X509(certificate, NULL);
+  int length = openssl.i2d_X509(certificate, nullptr);
   void *data;
   if (length <= 0 || napi_create_buffer(env, (size_t)length, &data, &arguments[0]) != napi_ok) return false;
   unsigned char *der = data;
@@ -33,10 +33,11 @@ static bool js_accepts(struct tls_verifier *verifier, const X509 *certificate, i
 static napi_value tls_start(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
   char server_name[256];
-  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
+  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   SSL_CTX *context = addon_external(env, arguments[3]);
-  if (!reactor || !context || !addon_string(env, arguments[4], server_name, sizeof server_name)) return NULL;
+  if (!reactor || !context || !addon_string(env, arguments[4], server_name, sizeof server_name))
+    return nullptr;
   struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   // A connection that has closed in the meantime is reported by its event.
@@ -47,9 +48,9 @@ static napi_value tls_start(napi_env env, napi_callback_info info) {
 // tlsHandshake(handle, slot, generation, verify) -> a handshake status, or a negated OpenSSL error code
 static napi_value tls_advance(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
-  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
+  if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor) return NULL;
+  if (!reactor) return nullptr;
   struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   if (!connection || !connection->handshake) return addon_make_number(env, HANDSHAKE_WAITING);
@@ -60,10 +61,10 @@ static napi_value tls_advance(napi_env env, napi_callback_info info) {
 // tlsStop(handle)
 static napi_value tls_stop(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (reactor) handshakes_stop(reactor);
-  return NULL;
+  return nullptr;
 }
 
 bool tls_handshake_define(napi_env env, napi_value exports) {

@@ -14,7 +14,6 @@
 #ifndef ODRADEK_TRANSPORT_H
 #define ODRADEK_TRANSPORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -26,7 +25,7 @@ struct transport {
   int fd;
   int low_water;  // current SO_RCVLOWAT of the socket
   bool corked;
-  struct tls_session *tls;  // NULL for plaintext
+  struct tls_session *tls;  // nullptr for plaintext
 };
 
 static inline struct transport transport_of(int fd) { return (struct transport){.fd = fd, .low_water = 1}; }

@@ -3,7 +3,6 @@
 #include "checksum.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <string.h>
 
 #if defined(__x86_64__)

@@ -23,20 +23,17 @@ static bool available[CODEC_COUNT];
 static bool resolve(void *library, const char *name, void *target) {
   void *address = dlsym(library, name);
   memcpy(target, &address, sizeof address);
-  return address != NULL;
+  return address != nullptr;
 }
 
 static void load_zlib(void) {
   void *node = RTLD_DEFAULT;
-  available[CODEC_GZIP] = resolve(node, "zlibVersion", &zlib.version) &&
-                          resolve(node, "inflateInit2_", &zlib.init) &&
-                          resolve(node, "inflateReset", &zlib.reset) &&
-                          resolve(node, "inflate", &zlib.inflate) && resolve(node, "inflateEnd", &zlib.end) &&
-                          resolve(node, "deflateInit2_", &zlib.deflate_init) &&
-                          resolve(node, "deflateReset", &zlib.deflate_reset) &&
-                          resolve(node, "deflate", &zlib.deflate) &&
-                          resolve(node, "deflateEnd", &zlib.deflate_end) &&
-                          strncmp(zlib.version(), "1.", 2) == 0;
+  available[CODEC_GZIP] =
+      resolve(node, "zlibVersion", &zlib.version) && resolve(node, "inflateInit2_", &zlib.init) &&
+      resolve(node, "inflateReset", &zlib.reset) && resolve(node, "inflate", &zlib.inflate) &&
+      resolve(node, "inflateEnd", &zlib.end) && resolve(node, "deflateInit2_", &zlib.deflate_init) &&
+      resolve(node, "deflateReset", &zlib.deflate_reset) && resolve(node, "deflate", &zlib.deflate) &&
+      resolve(node, "deflateEnd", &zlib.deflate_end) && strncmp(zlib.version(), "1.", 2) == 0;
 }
 
 static void load_zstd(void) {
@@ -48,9 +45,8 @@ static void load_zstd(void) {
       resolve(node, "ZSTD_getFrameContentSize", &zstd.content_size) &&
       resolve(node, "ZSTD_createCCtx", &zstd.create_compressor) &&
       resolve(node, "ZSTD_freeCCtx", &zstd.free_compressor) &&
-      resolve(node, "ZSTD_compressCCtx", &zstd.compress) &&
-      resolve(node, "ZSTD_isError", &zstd.is_error) && zstd.version() >= MIN_ZSTD_VERSION &&
-      zstd.version() < NEXT_MAJOR_VERSION;
+      resolve(node, "ZSTD_compressCCtx", &zstd.compress) && resolve(node, "ZSTD_isError", &zstd.is_error) &&
+      zstd.version() >= MIN_ZSTD_VERSION && zstd.version() < NEXT_MAJOR_VERSION;
 }
 
 static void load_lz4(void) {
@@ -78,7 +74,7 @@ static void load_snappy(void) {
 bool codec_available(enum codec codec) {
   static pthread_once_t once[CODEC_COUNT] = {PTHREAD_ONCE_INIT, PTHREAD_ONCE_INIT, PTHREAD_ONCE_INIT,
                                              PTHREAD_ONCE_INIT, PTHREAD_ONCE_INIT};
-  static void (*const loaders[CODEC_COUNT])(void) = {NULL, load_zlib, load_snappy, load_lz4, load_zstd};
+  static void (*const loaders[CODEC_COUNT])(void) = {nullptr, load_zlib, load_snappy, load_lz4, load_zstd};
   if (codec == CODEC_NONE) return true;
   if ((unsigned)codec >= CODEC_COUNT) return false;
   pthread_once(&once[codec], loaders[codec]);

@@ -4,7 +4,6 @@
 #ifndef ODRADEK_CODEC_LIBRARIES_H
 #define ODRADEK_CODEC_LIBRARIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -198,9 +198,9 @@ static bool shift_timestamps(struct bytes records, uint64_t shift, struct block_
   return true;
 }
 
-// Copies the start of the batch to the end of the output, without committing it. NULL if it does not fit.
+// Copies the start of the batch to the end of the output, without committing it. Null if it does not fit.
 static uint8_t *copy_to_output(const struct compaction *job, const struct batch *batch, size_t length) {
-  if (length > job->target.length - job->output_bytes) return NULL;
+  if (length > job->target.length - job->output_bytes) return nullptr;
   return memcpy(job->target.data + job->output_bytes, batch->bytes.data, length);
 }
 

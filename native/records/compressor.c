@@ -30,8 +30,8 @@ static size_t compress_zstd(struct compressor *c, struct bytes input, struct byt
   if (!c->zstd_context) c->zstd_context = zstd.create_compressor();
   void *context = c->zstd_context;
   if (!context) return 0;
-  size_t size = zstd.compress(context, target.data, target.length, input.data, input.length,
-                              ZSTD_DEFAULT_LEVEL);
+  size_t size =
+      zstd.compress(context, target.data, target.length, input.data, input.length, ZSTD_DEFAULT_LEVEL);
   return zstd.is_error(size) ? 0 : size;
 }
 

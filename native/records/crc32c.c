@@ -4,12 +4,12 @@
 
 static napi_value crc_with(napi_env env, napi_callback_info info, crc_function function) {
   napi_value arguments[4];
-  if (!addon_arguments(env, info, arguments, 4)) return NULL;
+  if (!addon_arguments(env, info, arguments, 4)) return nullptr;
   struct bytes bytes = addon_bytes(env, arguments[0]);
   int64_t start = addon_integer(env, arguments[1]), end = addon_integer(env, arguments[2]);
   uint32_t seed = (uint32_t)addon_integer(env, arguments[3]);
   if (start < 0 || end < start || (uint64_t)end > bytes.length) addon_throw(env, "range is out of bounds");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   return addon_make_number(env, ~function(~seed, bytes.data + start, (size_t)(end - start)));
 }
 

@@ -21,7 +21,7 @@ static uint32_t read_u32_le(const uint8_t *p) {
 
 static void free_buffer(struct decompressor *d) {
   free(d->buffer);
-  d->buffer = NULL;
+  d->buffer = nullptr;
   d->capacity = 0;
 }
 
@@ -33,7 +33,7 @@ static bool reserve(struct decompressor *d, size_t size) {
   while (capacity < size) capacity *= 2;
   d->buffer = malloc(capacity);
   if (d->buffer) d->capacity = capacity;
-  return d->buffer != NULL;
+  return d->buffer != nullptr;
 }
 
 static enum stream_status next_uncompressed(struct decompressor *d, struct bytes *chunk) {
@@ -81,7 +81,7 @@ enum {
 
 static void free_zstd(struct decompressor *d) {
   if (d->zstd_context) zstd.free(d->zstd_context);
-  d->zstd_context = NULL;
+  d->zstd_context = nullptr;
   d->zstd_largest_window = 0;
 }
 
@@ -238,7 +238,7 @@ static const struct {
   bool (*start)(struct decompressor *d);
   enum stream_status (*next)(struct decompressor *d, struct bytes *chunk);
 } codecs[CODEC_COUNT] = {
-    [CODEC_NONE] = {NULL, next_uncompressed},     [CODEC_GZIP] = {start_gzip, next_gzip},
+    [CODEC_NONE] = {nullptr, next_uncompressed},  [CODEC_GZIP] = {start_gzip, next_gzip},
     [CODEC_SNAPPY] = {start_snappy, next_snappy}, [CODEC_LZ4] = {start_lz4, next_lz4},
     [CODEC_ZSTD] = {start_zstd, next_zstd},
 };

@@ -45,14 +45,14 @@ struct io_pool {
   bool stopping;
 };
 
-// Waits for a job. Returns NULL once the pool is stopping.
+// Waits for a job. Returns null once the pool is stopping.
 static struct pool_job *take_job(struct io_pool *pool) {
   pthread_mutex_lock(&pool->mutex);
   while (!pool->first && !pool->stopping) pthread_cond_wait(&pool->changed, &pool->mutex);
-  struct job *job = pool->stopping ? NULL : pool->first;
+  struct job *job = pool->stopping ? nullptr : pool->first;
   if (job) pool->first = job->next;
   pthread_mutex_unlock(&pool->mutex);
-  return job ? CONTAINER_OF(job, struct pool_job, job) : NULL;
+  return job ? CONTAINER_OF(job, struct pool_job, job) : nullptr;
 }
 
 static void *thread_main(void *data) {
@@ -77,7 +77,7 @@ static void *thread_main(void *data) {
   }
   decompressor_release(&validator.decompressor);
   compactor_release(&compactor);
-  return NULL;
+  return nullptr;
 }
 
 static void free_jobs(struct job *jobs) {
@@ -109,7 +109,7 @@ static void pool_shutdown(struct io_pool *pool) {
   pool->stopping = true;
   pthread_cond_broadcast(&pool->changed);
   pthread_mutex_unlock(&pool->mutex);
-  for (size_t i = 0; i < pool->thread_count; i++) pthread_join(pool->threads[i], NULL);
+  for (size_t i = 0; i < pool->thread_count; i++) pthread_join(pool->threads[i], nullptr);
   free_jobs(pool->first);
   free_jobs(completions_take(&pool->done));
   pthread_mutex_destroy(&pool->mutex);
@@ -139,13 +139,13 @@ static const struct hub_events events = {.ready = on_ready, .teardown = on_teard
 // ioPoolOpen(completed, walk, maxThreads, forCleaner) -> handle, or a negative errno
 static napi_value pool_open(napi_env env, napi_callback_info info) {
   napi_value arguments[4], handle;
-  if (!addon_arguments(env, info, arguments, 4)) return NULL;
+  if (!addon_arguments(env, info, arguments, 4)) return nullptr;
   struct bytes walk = addon_bytes(env, arguments[1]);
   int64_t max_threads = addon_integer(env, arguments[2]);
   bool for_cleaner = addon_integer(env, arguments[3]) != 0;
   if (walk.length < WALK_RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
   if (max_threads < 1) addon_throw(env, "the pool needs at least one thread");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct io_pool *pool = calloc(1, sizeof *pool);
   int error = pool && napi_create_reference(env, arguments[1], 1, &pool->shared) == napi_ok ? 0 : -ENOMEM;
   if (error == 0) error = hub_open(&pool->hub, env, arguments[0], &events);
@@ -158,9 +158,9 @@ static napi_value pool_open(napi_env env, napi_callback_info info) {
   pool->max_threads = max_threads < MAX_THREADS ? (size_t)max_threads : MAX_THREADS;
   pool->for_cleaner = for_cleaner;
   completions_open(&pool->done, &pool->hub);
-  pthread_mutex_init(&pool->mutex, NULL);
-  pthread_cond_init(&pool->changed, NULL);
-  TRY(napi_create_external(env, pool, finalize, NULL, &handle));
+  pthread_mutex_init(&pool->mutex, nullptr);
+  pthread_cond_init(&pool->changed, nullptr);
+  TRY(napi_create_external(env, pool, finalize, nullptr, &handle));
   return handle;
 }
 
@@ -168,7 +168,7 @@ static struct io_pool *pool_of(napi_env env, napi_value handle) {
   struct io_pool *pool = addon_external(env, handle);
   if (pool && !pool->shut_down) return pool;
   addon_throw(env, "the I/O threads have been shut down");
-  return NULL;
+  return nullptr;
 }
 
 // Starts another thread if all are busy and the limit allows it. Returns whether there is any thread.
@@ -185,7 +185,7 @@ static bool ensure_thread(struct io_pool *pool) {
 static napi_value submit(napi_env env, const napi_value *arguments, struct pool_job job) {
   struct io_pool *pool = pool_of(env, arguments[0]);
   job.id = addon_number(env, arguments[1]);
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   if (!ensure_thread(pool)) return addon_make_number(env, -EAGAIN);
   struct pool_job *work = malloc(sizeof *work);
   if (!work) return addon_make_number(env, -ENOMEM);
@@ -203,7 +203,7 @@ static napi_value submit(napi_env env, const napi_value *arguments, struct pool_
 // ioPoolValidate(handle, id, buffer, start, end, maxOutputBytes) -> 0
 static napi_value pool_validate(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct pool_job job = {.kind = JOB_VALIDATE, .input = addon_range(env, arguments + 2)};
   job.max_output_bytes = (uint64_t)addon_integer(env, arguments[5]);
   return submit(env, arguments, job);
@@ -212,7 +212,7 @@ static napi_value pool_validate(napi_env env, napi_callback_info info) {
 // ioPoolVerifyChecksums(handle, id, buffer, start, end) -> 0
 static napi_value pool_verify_checksums(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
-  if (!addon_arguments(env, info, arguments, 5)) return NULL;
+  if (!addon_arguments(env, info, arguments, 5)) return nullptr;
   struct pool_job job = {.kind = JOB_VERIFY_CHECKSUMS, .input = addon_range(env, arguments + 2)};
   return submit(env, arguments, job);
 }
@@ -220,7 +220,7 @@ static napi_value pool_verify_checksums(napi_env env, napi_callback_info info) {
 // ioPoolCompact(handle, id, batches, decisions, table, secret, target, fields) -> 0
 static napi_value pool_compact(napi_env env, napi_callback_info info) {
   napi_value arguments[8];
-  if (!addon_arguments(env, info, arguments, 8)) return NULL;
+  if (!addon_arguments(env, info, arguments, 8)) return nullptr;
   struct pool_job job = {.kind = JOB_COMPACT, .compaction = compaction_job_of(env, arguments + 2)};
   return submit(env, arguments, job);
 }
@@ -228,10 +228,10 @@ static napi_value pool_compact(napi_env env, napi_callback_info info) {
 // ioPoolClose(handle)
 static napi_value pool_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct io_pool *pool = pool_of(env, arguments[0]);
   if (pool) pool_shutdown(pool);
-  return NULL;
+  return nullptr;
 }
 
 bool io_pool_define(napi_env env, napi_value exports) {

@@ -1,7 +1,7 @@
 // Linear probing on 128-bit SipHash-2-4. See offset-map.h and src/log/cleaner/key-hash.ts.
 #include "offset-map.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "SipHash words are loaded in host byte order");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "SipHash words are loaded in host byte order");
 
 static inline uint64_t rotate(uint64_t word, int bits) { return word << bits | word >> (64 - bits); }
 

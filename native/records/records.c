@@ -15,7 +15,7 @@ enum {
   RESULT_NULL_KEY,
   RESULT_FIELDS
 };
-_Static_assert((int)RESULT_FIELDS == (int)WALK_RESULT_FIELDS, "records.h must match the result fields");
+static_assert((int)RESULT_FIELDS == (int)WALK_RESULT_FIELDS, "records.h must match the result fields");
 
 static struct walk start_walk(int64_t expected, int64_t first_offset) {
   return (struct walk){.expected = expected,
@@ -154,17 +154,17 @@ bool record_stream_finish(const struct record_stream *stream, double result[WALK
 // walkRecords(buffer, start, end, expectedCount, result, firstOffsetDelta)
 static napi_value walk_records(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct bytes bytes = addon_bytes(env, arguments[0]), result = addon_bytes(env, arguments[4]);
   int64_t start = addon_integer(env, arguments[1]), end = addon_integer(env, arguments[2]);
   int64_t expected = addon_integer(env, arguments[3]), first_offset = addon_integer(env, arguments[5]);
   if (start < 0 || end < start || (uint64_t)end > bytes.length) addon_throw(env, "range is out of bounds");
   if (result.length < RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct walk walk = start_walk(expected, first_offset);
   struct cursor cursor = {bytes.data + start, bytes.data + end};
   write_result(&walk, walk_complete_records(&walk, cursor) == cursor.end, (double *)(void *)result.data);
-  return NULL;
+  return nullptr;
 }
 
 bool records_define(napi_env env, napi_value exports) {

@@ -69,7 +69,7 @@ enum verdict validator_run(struct validator *validator, uint64_t work_bytes, dou
   enum verdict verdict = run(validator, work_bytes, result);
   if (verdict == VERDICT_UNFINISHED) return verdict;
   decompressor_finish(&validator->decompressor);
-  validator_begin(validator, (struct bytes){NULL, 0}, 0);
+  validator_begin(validator, (struct bytes){nullptr, 0}, 0);
   return verdict;
 }
 
@@ -91,18 +91,18 @@ static void finalize(napi_env env, void *data, void *hint) {
 // validatorOpen(result) -> handle
 static napi_value validator_open(napi_env env, napi_callback_info info) {
   napi_value arguments[1], handle;
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   struct bytes result = addon_bytes(env, arguments[0]);
   if (result.length < WALK_RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   struct js_validator *self = calloc(1, sizeof *self);
   if (!self || napi_create_reference(env, arguments[0], 1, &self->shared) != napi_ok) {
     free(self);
     addon_throw(env, "out of memory");
-    return NULL;
+    return nullptr;
   }
   self->result = (double *)(void *)result.data;
-  TRY(napi_create_external(env, self, finalize, NULL, &handle));
+  TRY(napi_create_external(env, self, finalize, nullptr, &handle));
   return handle;
 }
 
@@ -115,11 +115,11 @@ static napi_value run_step(napi_env env, struct js_validator *self, int64_t work
 // validatorStart(handle, buffer, start, end, maxOutputBytes, workBytes) -> enum verdict
 static napi_value validator_start(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct js_validator *self = addon_external(env, arguments[0]);
   struct bytes batch = addon_range(env, arguments + 1);
   int64_t max_output_bytes = addon_integer(env, arguments[4]), work_bytes = addon_integer(env, arguments[5]);
-  if (addon_exception_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return nullptr;
   validator_begin(&self->validator, batch, (uint64_t)max_output_bytes);
   return run_step(env, self, work_bytes);
 }
@@ -127,10 +127,10 @@ static napi_value validator_start(napi_env env, napi_callback_info info) {
 // validatorContinue(handle, workBytes) -> enum verdict. JS must have kept the buffer alive.
 static napi_value validator_continue(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
-  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  if (!addon_arguments(env, info, arguments, 2)) return nullptr;
   struct js_validator *self = addon_external(env, arguments[0]);
   int64_t work_bytes = addon_integer(env, arguments[1]);
-  return addon_exception_pending(env) ? NULL : run_step(env, self, work_bytes);
+  return addon_exception_pending(env) ? nullptr : run_step(env, self, work_bytes);
 }
 
 // Returns the size of the output, or -1 if the input is declined or the output does not fit.
@@ -152,12 +152,12 @@ static int64_t decompress_into(struct decompressor *decompressor, enum codec cod
 // unfinished batch.
 static napi_value validator_decompress(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
-  if (!addon_arguments(env, info, arguments, 6)) return NULL;
+  if (!addon_arguments(env, info, arguments, 6)) return nullptr;
   struct js_validator *self = addon_external(env, arguments[0]);
   struct bytes input = addon_range(env, arguments + 1), target = addon_bytes(env, arguments[5]);
   enum codec codec = (enum codec)addon_integer(env, arguments[4]);
-  if (addon_exception_pending(env)) return NULL;
-  validator_begin(&self->validator, (struct bytes){NULL, 0}, 0);
+  if (addon_exception_pending(env)) return nullptr;
+  validator_begin(&self->validator, (struct bytes){nullptr, 0}, 0);
   int64_t length = decompress_into(&self->validator.decompressor, codec, input, target);
   decompressor_finish(&self->validator.decompressor);
   return addon_make_number(env, (double)length);
@@ -166,7 +166,7 @@ static napi_value validator_decompress(napi_env env, napi_callback_info info) {
 // codecAvailable(codec) -> 1 or 0
 static napi_value is_codec_available(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1)) return nullptr;
   return addon_make_number(env, codec_available((enum codec)addon_integer(env, arguments[0])));
 }
 

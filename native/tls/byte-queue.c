@@ -14,7 +14,7 @@ static _Atomic(uint8_t *) spare_blocks[MAX_SPARE_BLOCKS];
 static uint8_t *block_acquire(void) {
   for (size_t i = 0; i < MAX_SPARE_BLOCKS; i++) {
     if (!atomic_load_explicit(&spare_blocks[i], memory_order_relaxed)) continue;
-    uint8_t *block = atomic_exchange(&spare_blocks[i], NULL);
+    uint8_t *block = atomic_exchange(&spare_blocks[i], nullptr);
     if (block) return block;
   }
   return malloc(BYTE_QUEUE_BLOCK_BYTES);
@@ -22,7 +22,7 @@ static uint8_t *block_acquire(void) {
 
 static void block_release(uint8_t *block) {
   for (size_t i = 0; i < MAX_SPARE_BLOCKS; i++) {
-    uint8_t *empty = NULL;
+    uint8_t *empty = nullptr;
     if (atomic_compare_exchange_strong(&spare_blocks[i], &empty, block)) return;
   }
   free(block);
@@ -49,7 +49,8 @@ uint8_t *byte_queue_reserve(struct byte_queue *queue, size_t length) {
   if (queue->start == queue->end) queue->start = queue->end = 0;
   if (!queue->data || queue->capacity - queue->end < length) {
     size_t needed = byte_queue_length(queue) + length;
-    if (!relocate(queue, needed <= BYTE_QUEUE_BLOCK_BYTES ? BYTE_QUEUE_BLOCK_BYTES : 2 * needed)) return NULL;
+    if (!relocate(queue, needed <= BYTE_QUEUE_BLOCK_BYTES ? BYTE_QUEUE_BLOCK_BYTES : 2 * needed))
+      return nullptr;
   }
   return queue->data + queue->end;
 }

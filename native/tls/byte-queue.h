@@ -4,7 +4,6 @@
 #ifndef ODRADEK_BYTE_QUEUE_H
 #define ODRADEK_BYTE_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,7 +18,7 @@ struct byte_queue {
 
 static inline size_t byte_queue_length(const struct byte_queue *queue) { return queue->end - queue->start; }
 
-// Returns space for `length` more bytes, or NULL if out of memory. The caller advances `end`.
+// Returns space for `length` more bytes, or null if out of memory. The caller advances `end`.
 uint8_t *byte_queue_reserve(struct byte_queue *queue, size_t length);
 // Returns false if out of memory.
 bool byte_queue_append(struct byte_queue *queue, const void *data, size_t length);

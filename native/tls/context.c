@@ -16,7 +16,7 @@ struct context_options {
 };
 
 static napi_value property(napi_env env, napi_value object, const char *name) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_get_named_property(env, object, name, &value);
   return value;
 }
@@ -66,7 +66,7 @@ typedef bool pem_reader(SSL_CTX *context, BIO *pem, const struct context_options
 static bool read_pem(SSL_CTX *context, struct bytes text, pem_reader *reader,
                      const struct context_options *options) {
   if (text.length == 0) return true;
-  BIO *pem = text.length <= INT_MAX ? openssl.BIO_new_mem_buf(text.data, (int)text.length) : NULL;
+  BIO *pem = text.length <= INT_MAX ? openssl.BIO_new_mem_buf(text.data, (int)text.length) : nullptr;
   bool succeeded = pem && reader(context, pem, options);
   openssl.BIO_free(pem);
   return succeeded;
@@ -74,7 +74,7 @@ static bool read_pem(SSL_CTX *context, struct bytes text, pem_reader *reader,
 
 static bool use_key(SSL_CTX *context, BIO *pem, const struct context_options *options) {
   (void)options;
-  EVP_PKEY *key = openssl.PEM_read_bio_PrivateKey(pem, NULL, no_password, NULL);
+  EVP_PKEY *key = openssl.PEM_read_bio_PrivateKey(pem, nullptr, no_password, nullptr);
   bool used = key && openssl.SSL_CTX_use_PrivateKey(context, key);
   openssl.EVP_PKEY_free(key);
   return used;
@@ -83,7 +83,7 @@ static bool use_key(SSL_CTX *context, BIO *pem, const struct context_options *op
 static bool use_chain(SSL_CTX *context, BIO *pem, const struct context_options *options) {
   (void)options;
   X509 *certificate;
-  for (bool leaf = true; (certificate = openssl.PEM_read_bio_X509_AUX(pem, NULL, no_password, NULL));
+  for (bool leaf = true; (certificate = openssl.PEM_read_bio_X509_AUX(pem, nullptr, no_password, nullptr));
        leaf = false) {
     bool used = leaf ? openssl.SSL_CTX_use_certificate(context, certificate)
                      : openssl.SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, certificate);
@@ -94,7 +94,8 @@ static bool use_chain(SSL_CTX *context, BIO *pem, const struct context_options *
 }
 
 static bool add_trusted(SSL_CTX *context, BIO *pem, const struct context_options *options) {
-  for (X509 *certificate; (certificate = openssl.PEM_read_bio_X509_AUX(pem, NULL, no_password, NULL));) {
+  for (X509 *certificate;
+       (certificate = openssl.PEM_read_bio_X509_AUX(pem, nullptr, no_password, nullptr));) {
     bool added = openssl.X509_STORE_add_cert(openssl.SSL_CTX_get_cert_store(context), certificate) &&
                  (!options->names_authorities || openssl.SSL_CTX_add_client_CA(context, certificate));
     openssl.X509_free(certificate);
@@ -106,7 +107,7 @@ static bool add_trusted(SSL_CTX *context, BIO *pem, const struct context_options
 static bool add_revocation_lists(SSL_CTX *context, BIO *pem, const struct context_options *options) {
   (void)options;
   X509_STORE *store = openssl.SSL_CTX_get_cert_store(context);
-  for (X509_CRL *list; (list = openssl.PEM_read_bio_X509_CRL(pem, NULL, no_password, NULL));) {
+  for (X509_CRL *list; (list = openssl.PEM_read_bio_X509_CRL(pem, nullptr, no_password, nullptr));) {
     bool added = openssl.X509_STORE_add_crl(store, list);
     openssl.X509_CRL_free(list);
     if (!added) return false;
@@ -120,23 +121,23 @@ static bool add_revocation_lists(SSL_CTX *context, BIO *pem, const struct contex
 static bool configure_protocol(SSL_CTX *context, const struct context_options *options) {
   openssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   if (options->is_server) openssl.SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
-  openssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_RELEASE_BUFFERS, NULL);
+  openssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_RELEASE_BUFFERS, nullptr);
   // OpenSSL then fetches many small records at a time, and allocates its buffer once for all of them.
-  openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_READ_AHEAD, 1, NULL);
+  openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_READ_AHEAD, 1, nullptr);
   // Sessions are resumed only from tickets, which take no memory on the server.
-  openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
+  openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, nullptr);
   // OpenSSL applies an empty list, which disables all suites before TLS 1.3, but reports it as an error.
   if (!openssl.SSL_CTX_set_cipher_list(context, options->ciphers) && *options->ciphers) return false;
   openssl.ERR_clear_error();
   return (!*options->suites || openssl.SSL_CTX_set_ciphersuites(context, options->suites)) &&
-         openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, options->min_version, NULL) &&
-         openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, options->max_version, NULL);
+         openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, options->min_version, nullptr) &&
+         openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, options->max_version, nullptr);
 }
 
 static bool configure_verification(SSL_CTX *context, const struct context_options *options) {
   if (!options->verifies_peer) return true;
   int mode = SSL_VERIFY_PEER | (options->requires_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0);
-  openssl.SSL_CTX_set_verify(context, mode, NULL);
+  openssl.SSL_CTX_set_verify(context, mode, nullptr);
   tls_install_verifier(context);
   if (!options->is_server)
     return openssl.X509_STORE_set_flags(openssl.SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
@@ -174,37 +175,37 @@ static napi_value make_string(napi_env env, const char *text) {
 // Throws and returns false if OpenSSL is unavailable.
 static bool require_openssl(napi_env env) {
   const char *problem = openssl_load();
-  if (problem) napi_throw_error(env, NULL, problem);
+  if (problem) napi_throw_error(env, nullptr, problem);
   return !problem;
 }
 
 // tlsVersion() -> OpenSSL's version
 static napi_value tls_version(napi_env env, napi_callback_info info) {
   (void)info;
-  return require_openssl(env) ? make_string(env, openssl.OpenSSL_version(OPENSSL_VERSION_STRING)) : NULL;
+  return require_openssl(env) ? make_string(env, openssl.OpenSSL_version(OPENSSL_VERSION_STRING)) : nullptr;
 }
 
 // tlsContext(options) -> handle
 static napi_value tls_context(napi_env env, napi_callback_info info) {
   napi_value arguments[1], handle;
   struct context_options options;
-  if (!addon_arguments(env, info, arguments, 1) || !require_openssl(env)) return NULL;
-  if (!read_options(env, arguments[0], &options)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1) || !require_openssl(env)) return nullptr;
+  if (!read_options(env, arguments[0], &options)) return nullptr;
   openssl.ERR_clear_error();
   SSL_CTX *context =
       openssl.SSL_CTX_new(options.is_server ? openssl.TLS_server_method() : openssl.TLS_client_method());
   bool configured = context && configure(context, &options);
   int error = openssl_take_error();
-  if (configured && napi_create_external(env, context, finalize, NULL, &handle) == napi_ok) return handle;
+  if (configured && napi_create_external(env, context, finalize, nullptr, &handle) == napi_ok) return handle;
   openssl.SSL_CTX_free(context);
-  napi_throw_error(env, NULL, error_text(error));
-  return NULL;
+  napi_throw_error(env, nullptr, error_text(error));
+  return nullptr;
 }
 
 // tlsErrorText(error) -> OpenSSL's reason string
 static napi_value tls_error_text(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (!addon_arguments(env, info, arguments, 1) || !require_openssl(env)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1) || !require_openssl(env)) return nullptr;
   return make_string(env, error_text((int)addon_integer(env, arguments[0])));
 }
 

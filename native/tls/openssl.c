@@ -12,8 +12,8 @@ static pthread_once_t load_once = PTHREAD_ONCE_INIT;
 static const char *load_problem;
 
 static void load(void) {
-#define OPENSSL_RESOLVE(result, name, ...)                           \
-  openssl.name = (result(*)(__VA_ARGS__))dlsym(RTLD_DEFAULT, #name); \
+#define OPENSSL_RESOLVE(result, name, ...)                            \
+  openssl.name = (result (*)(__VA_ARGS__))dlsym(RTLD_DEFAULT, #name); \
   if (!openssl.name) load_problem = "Node.js does not export the OpenSSL function " #name;
   OPENSSL_FUNCTIONS(OPENSSL_RESOLVE)
   if (!load_problem && openssl.OpenSSL_version_num() >> 28 != SUPPORTED_MAJOR_VERSION)

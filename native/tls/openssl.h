@@ -132,7 +132,7 @@ struct openssl {
 // Usable once `openssl_load` has succeeded.
 extern struct openssl openssl;
 
-// Resolves the functions, once per process. Returns NULL on success, and otherwise the reason.
+// Resolves the functions, once per process. Returns null on success, and otherwise the reason.
 const char *openssl_load(void);
 
 // Returns the root cause from this thread's error queue as a positive number, even if the queue is empty.

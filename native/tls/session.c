@@ -352,21 +352,21 @@ static int verify_chain(X509_STORE_CTX *chain, void *unused) {
 }
 
 void tls_install_verifier(SSL_CTX *context) {
-  openssl.SSL_CTX_set_cert_verify_callback(context, verify_chain, NULL);
+  openssl.SSL_CTX_set_cert_verify_callback(context, verify_chain, nullptr);
 }
 
 struct tls_session *tls_open(int fd, SSL_CTX *context, const char *server_name) {
   pthread_once(&bio_method_once, create_bio_method);
   struct tls_session *session = calloc(1, sizeof *session);
-  SSL *ssl = session && bio_method ? openssl.SSL_new(context) : NULL;
+  SSL *ssl = session && bio_method ? openssl.SSL_new(context) : nullptr;
   bool named = ssl && (!*server_name || openssl.SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME,
                                                          TLSEXT_NAMETYPE_host_name, (char *)server_name));
-  BIO *bio = named ? openssl.BIO_new(bio_method) : NULL;
+  BIO *bio = named ? openssl.BIO_new(bio_method) : nullptr;
   if (!bio) {
     openssl.SSL_free(ssl);
     openssl.ERR_clear_error();
     free(session);
-    return NULL;
+    return nullptr;
   }
   openssl.BIO_set_data(bio, session);
   openssl.BIO_set_init(bio, 1);
@@ -393,7 +393,7 @@ enum handshake_status tls_handshake(struct tls_session *session, struct tls_veri
   } else {
     openssl.SSL_set_ex_data(session->ssl, VERIFIER_INDEX, verifier);
     int result = openssl.SSL_do_handshake(session->ssl);
-    openssl.SSL_set_ex_data(session->ssl, VERIFIER_INDEX, NULL);
+    openssl.SSL_set_ex_data(session->ssl, VERIFIER_INDEX, nullptr);
     session->established = result == 1;
     if (!session->established) note_interruption(session, result);
     openssl.ERR_clear_error();

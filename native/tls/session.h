@@ -31,7 +31,7 @@ enum handshake_status {
 // Makes the sessions of a context consult the verifier that is passed to `tls_handshake`.
 void tls_install_verifier(SSL_CTX *context);
 
-// Creates a session for a socket. A client sends `server_name` for SNI unless it is empty. Returns NULL
+// Creates a session for a socket. A client sends `server_name` for SNI unless it is empty. Returns null
 // if out of memory.
 struct tls_session *tls_open(int fd, SSL_CTX *context, const char *server_name);
 // Advances the handshake. After HANDSHAKE_FAILED, further calls deliver the alert and discard input until

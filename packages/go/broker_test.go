@@ -19,11 +19,11 @@ import (
 func TestRecordsRoundTrip(t *testing.T) {
 	kafka := odradek.Start(t, odradek.WithTopic(odradek.Topic{Name: "orders", Partitions: 2}))
 	want := odradek.Record{
-		RecordMetadata: odradek.RecordMetadata{Partition: 1},
-		Topic:          "orders",
-		Key:            []byte{},
-		Headers:        []odradek.Header{{Key: "h", Value: []byte{0xff}}},
-		Timestamp:      time.UnixMilli(7),
+		Partition: 1,
+		Topic:     "orders",
+		Key:       []byte{},
+		Headers:   []odradek.Header{{Key: "h", Value: []byte{0xff}}},
+		Timestamp: time.UnixMilli(7),
 	}
 	_, err := kafka.Produce("orders", odradek.Message{
 		Key: want.Key, Headers: want.Headers, Partition: &want.Partition, Timestamp: want.Timestamp,

@@ -479,7 +479,7 @@ function checkActiveSegment(log: PartitionLog, records: readonly ReadRecord[], l
 function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
   const result: ReadRecord[] = [];
   const end = log.logEndOffset;
-  for (let next = log.logStartOffset; next < end; ) {
+  for (let next = log.logStartOffset; next < end;) {
     const read = log.read(next, { maxBytes: 3_000, upperBoundOffset: end, minOneBatch: true });
     const bytes = Buffer.alloc(read.lengthBytes);
     read.range?.read(bytes, 0, 0, bytes.length);
@@ -487,7 +487,7 @@ function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
     // The last segment may be empty and follow an offset gap.
     if (read.range === null && log.segments.at(-1)?.sizeBytes === 0) break;
     const fetchOffset = next;
-    for (let position = 0; hasCompleteBatch(bytes, position); ) {
+    for (let position = 0; hasCompleteBatch(bytes, position);) {
       const view = new BatchView().moveTo(bytes, position);
       if (view.endOffset <= next)
         throw new Violation(

@@ -76,7 +76,7 @@ export class Prober {
   async audit(partition: TieredPartitionChecker): Promise<void> {
     const records: ReadRecord[] = [];
     let start = 0;
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const target = targetOf(partition, this.#monitor.leaderOf(partition));
       if (target !== null && target.before.startOffset > offset) offset = start = target.before.startOffset;
       if (target !== null && offset >= target.before.endOffset) break;

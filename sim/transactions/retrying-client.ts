@@ -98,7 +98,7 @@ export class RetryingClient {
     const { clock } = this.#host.world;
     const { call, errorCodeOf, retryTimeoutMs = DEFAULT_RETRY_TIMEOUT_MS } = routed;
     const deadlineMs = clock.monotonicMs() + retryTimeoutMs;
-    for (let isFirstAttempt = true; ; ) {
+    for (let isFirstAttempt = true; ;) {
       const node = await this.#resolve(routed.destination);
       if (node >= 0) {
         const response = await this.#sendOnce(node, routed);

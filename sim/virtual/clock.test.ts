@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { VirtualClock } from './clock.ts';
 
-test('events run in time order, with ties broken by scheduling order', () => {
-  fc.assert(
+test('events run in time order, with ties broken by scheduling order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ atMs: fc.nat(20), canceled: fc.boolean() })), (events) => {
       const clock = new VirtualClock();
       const ran: number[] = [];

@@ -123,7 +123,7 @@ export class VirtualClock implements Clock {
    */
   async driveUntilTrue(condition: () => boolean, limitMs = 60_000): Promise<boolean> {
     const endMs = this.#nowMs + limitMs;
-    for (let idle = 0; ; ) {
+    for (let idle = 0; ;) {
       await new MicrotaskDelay();
       if (condition()) return true;
       const next = this.#queue.peek();

@@ -138,7 +138,7 @@ export class FileContent {
     ];
     for (let i = this.#changes.length - 1; i >= 0; i--) {
       const change = this.#changes[i] as Change;
-      for (let position = change.position; position < change.end; ) {
+      for (let position = change.position; position < change.end;) {
         const granule = Math.floor(position / granuleBytes);
         const end = Math.min(change.end, (granule + 1) * granuleBytes);
         if (versionOf(granule) <= i) this.#restore(change, position, end);

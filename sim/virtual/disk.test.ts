@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Random } from '../../src/base/random.ts';
 import { VirtualClock } from './clock.ts';
 import { SSD_LATENCY, VirtualDisk, type VirtualDiskOptions } from './disk.ts';
@@ -50,14 +50,14 @@ test('flushed data survives every crash, and unflushed data is lost, kept or tor
   assert.deepEqual([...outcomes].sort(), ['all', 'holes', 'nothing', 'prefix']);
 });
 
-test('a crash right after a flush loses nothing, and no crash invents data', () => {
+test('a crash right after a flush loses nothing, and no crash invents data', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.integer({ min: 1, max: 3000 }) }),
     fc.record({ kind: fc.constant('truncate' as const), lengthBytes: fc.nat(4000) }),
     fc.record({ kind: fc.constant('write' as const), lengthBytes: fc.nat(500) }),
     fc.record({ kind: fc.constant('flush' as const), lengthBytes: fc.constant(0) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), fc.nat(), (steps, seed) => {
       const disk = new VirtualDisk({ random: new Random(seed), entryLossProbability: 0 });
       const file = disk.open('/f', 'create');

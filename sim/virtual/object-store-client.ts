@@ -122,7 +122,7 @@ export class VirtualStoreClient implements ObjectStore {
 
   *#readFile({ path, position, lengthBytes }: FileSlice): Steps<Buffer> {
     const content = Buffer.alloc(lengthBytes);
-    for (let offset = 0; offset < lengthBytes; ) {
+    for (let offset = 0; offset < lengthBytes;) {
       const chunkBytes = Math.min(lengthBytes - offset, MAX_UNCACHED_READ_BYTES);
       const copied = yield* awaitResult<number | DiskError>((done) =>
         this.#host.disk.readUncached(path, position + offset, chunkBytes, (chunk) =>

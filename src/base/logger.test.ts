@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { codePoint } from '../../test/harness/data/code-points.ts';
 import { BrokerError } from './broker-error.ts';
 import { createLogger, MAX_FIELD_LENGTH, MAX_FIELDS, nullLogger, type LoggerOptions } from './logger.ts';
@@ -83,8 +83,8 @@ test('control and format characters in client input are escaped', () => {
   ]);
 });
 
-test('any input produces a single line of bounded length in both formats', () => {
-  fc.assert(
+test('any input produces a single line of bounded length in both formats', async () => {
+  await fc.assert(
     fc.property(
       fc.string({ unit: codePoint, maxLength: 3000 }),
       fc.string({ unit: codePoint }),

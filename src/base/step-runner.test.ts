@@ -13,7 +13,12 @@ test('a limited runner completes all tasks and holds few partial results', () =>
     if (isFirstPhase) peak = Math.max(peak, ++started - completed);
     for (let i = 0; i < MAX_STEPS_PER_SLICE; i++) yield;
   }
-  for (let i = 0; i < 10; i++) runner.run(work(true), () => runner.run(work(false), () => void completed++));
+  for (let i = 0; i < 10; i++)
+    runner.run(work(true), () =>
+      runner.run(work(false), () => {
+        completed++;
+      }),
+    );
   for (const run of deferred) run();
   assert.deepEqual({ completed, peak }, { completed: 10, peak: 2 });
 });

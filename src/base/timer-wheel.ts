@@ -114,7 +114,7 @@ export class TimerWheel {
   /** Cancels all timers and the underlying clock timer. The wheel can be reused afterward. */
   close(): void {
     for (const head of this.#heads) {
-      for (let timer = head; timer !== null; ) {
+      for (let timer = head; timer !== null;) {
         const next: Timer | null = timer.nextTimer;
         this.cancel(timer);
         timer = next;

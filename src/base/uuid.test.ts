@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readVectors } from '../../test/harness/data/schemas.ts';
 import { Random } from './random.ts';
 import { isValidUuid, METADATA_TOPIC_ID, randomUuid, uuidFromBytes, writeUuid, ZERO_UUID } from './uuid.ts';
@@ -21,9 +21,9 @@ test("the string form of a UUID matches Kafka's", () => {
   assert.equal(uuidFromBytes(Buffer.from('01'.padStart(32, '0'), 'hex'), 0), METADATA_TOPIC_ID);
 });
 
-test('any 16 bytes round-trip through the string form, cached or not', () => {
+test('any 16 bytes round-trip through the string form, cached or not', async () => {
   const uuidBytes = fc.uint8Array({ minLength: 16, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(uuidBytes, fc.nat(3), (bytes, offset) => {
       const buffer = Buffer.concat([Buffer.alloc(offset), bytes]);
       const text = uuidFromBytes(buffer, offset);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readVectors } from '../../test/harness/data/schemas.ts';
 import {
   MAX_VARINT_BYTES,
@@ -69,9 +69,9 @@ test("varint and varlong encodings match Kafka's", () => {
   }
 });
 
-test('values round-trip and have the predicted size', () => {
+test('values round-trip and have the predicted size', async () => {
   const buffer = Buffer.alloc(16);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.maxSafeInteger(),

@@ -113,8 +113,7 @@ export function password(spec: ConfigSpec<null>): ConfigDefinition<Password | nu
 
 /** A parsed value, or a problem phrased to follow the config's name and value in an error message. */
 export type ParseResult =
-  | { readonly typed: TypedValue; readonly problem: null }
-  | { readonly typed: null; readonly problem: string };
+  { readonly typed: TypedValue; readonly problem: null } | { readonly typed: null; readonly problem: string };
 
 /** Parses and validates a user-supplied value. Duplicate list elements are dropped. */
 export function parseConfigValue(definition: ConfigDefinition, text: string): ParseResult {

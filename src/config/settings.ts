@@ -66,8 +66,7 @@ export function redactSecrets(settings: Settings, message: string): string {
     .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
     .sort((a, b) => b.length - a.length);
   return secrets.reduce(
-    (text, secret) =>
-      text.replaceAll(new RegExp(secret.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'gi'), HIDDEN),
+    (text, secret) => text.replaceAll(new RegExp(RegExp.escape(secret), 'gi'), HIDDEN),
     message,
   );
 }

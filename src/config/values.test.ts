@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ConfigType, formatDouble, Password, parseValue } from './values.ts';
 
 function canonical(type: ConfigType, input: string): string | null | undefined {
@@ -28,8 +28,8 @@ test('a LONG above 2^53 keeps its exact digits in the string form', () => {
   assert.equal(canonical('LONG', '9223372036854775808'), undefined);
 });
 
-test('every LONG survives a round trip through its string form', () => {
-  fc.assert(
+test('every LONG survives a round trip through its string form', async () => {
+  await fc.assert(
     fc.property(
       fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
       (n) => canonical('LONG', `${n}`) === `${n}`,

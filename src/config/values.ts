@@ -2,15 +2,7 @@
 
 /** Kafka's config type names. */
 export type ConfigType =
-  | 'BOOLEAN'
-  | 'STRING'
-  | 'INT'
-  | 'SHORT'
-  | 'LONG'
-  | 'DOUBLE'
-  | 'LIST'
-  | 'CLASS'
-  | 'PASSWORD';
+  'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD';
 
 /** A secret that must not appear in messages, logs or responses. */
 export class Password {
@@ -47,8 +39,7 @@ export type ConfigValue = boolean | number | string | readonly string[] | Passwo
  * are null if there is no value.
  */
 export type TypedValue =
-  | { readonly value: ConfigValue; readonly text: string }
-  | { readonly value: null; readonly text: null };
+  { readonly value: ConfigValue; readonly text: string } | { readonly value: null; readonly text: null };
 
 export const NO_VALUE: TypedValue = { value: null, text: null };
 

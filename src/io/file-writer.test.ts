@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FileWriter, type WriteTarget } from './file-writer.ts';
 
 /** An in-memory file whose operations complete under the test's control. */
@@ -52,7 +52,7 @@ class FakeTarget implements WriteTarget {
   }
 }
 
-test('despite failures and short writes, the file contains exactly the successful appends in order, and each callback runs once', () => {
+test('despite failures and short writes, the file contains exactly the successful appends in order, and each callback runs once', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.nat(50) }),
     fc.record({ kind: fc.constant('flush' as const), lengthBytes: fc.constant(0) }),
@@ -62,7 +62,7 @@ test('despite failures and short writes, the file contains exactly the successfu
     minLength: 30,
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), writeOutcomes, fc.boolean(), (steps, writes, inline) => {
       const target = new FakeTarget();
       target.inline = inline;

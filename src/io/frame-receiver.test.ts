@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { FrameBatch } from './frame-batch.ts';
 import { FramePool } from './frame-pool.ts';
@@ -12,7 +12,7 @@ function framed(frame: Buffer): Buffer {
   return Buffer.concat([prefix, frame]);
 }
 
-test('reassembles frames in order for any chunking and credits, with memory proportional to the bytes received', () => {
+test('reassembles frames in order for any chunking and credits, with memory proportional to the bytes received', async () => {
   const frame = fc.oneof(
     { weight: 5, arbitrary: fc.uint8Array({ maxLength: 30 }) },
     { weight: 1, arbitrary: fc.integer({ min: 0, max: 200_000 }).map((n) => new Uint8Array(n).fill(n)) },
@@ -24,7 +24,7 @@ test('reassembles frames in order for any chunking and credits, with memory prop
       maxLength: 40,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame, { maxLength: 12 }), chunkings, (arrays, chunks) => {
       const frames = arrays.map((array) => Buffer.from(array));
       const stream = Buffer.concat(frames.map(framed));

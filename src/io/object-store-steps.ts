@@ -34,7 +34,7 @@ export function* listAll(store: ObjectStore, prefix: string): Steps<string[]> {
  */
 export function* downloadAvailable(store: ObjectStore, key: string, target: FileSlice): Steps<number> {
   let { position, lengthBytes } = target;
-  for (let endPosition = position + lengthBytes; position < endPosition; ) {
+  for (let endPosition = position + lengthBytes; position < endPosition;) {
     const piece = { ...target, position, lengthBytes };
     const error = yield* awaitResult<ObjectStoreError | null>((done) => store.download(key, piece, done));
     if (error === null) position += lengthBytes;

@@ -40,13 +40,7 @@ export type ObjectStoreConfig = DirectoryStoreConfig | S3StoreConfig;
  * - `unavailable`: anything else, such as a timeout or an unreachable endpoint
  */
 export type ObjectStoreErrorCode =
-  | 'not-found'
-  | 'truncated'
-  | 'no-bucket'
-  | 'denied'
-  | 'local'
-  | 'canceled'
-  | 'unavailable';
+  'not-found' | 'truncated' | 'no-bucket' | 'denied' | 'local' | 'canceled' | 'unavailable';
 
 /** The message names the bucket, endpoint or key at fault, and contains no secrets. */
 export class ObjectStoreError extends Error {

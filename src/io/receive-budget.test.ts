@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ManualClock } from '../../test/broker/helpers/manual-clock.ts';
 import { BudgetGate, type BudgetUser } from './receive-budget.ts';
 
@@ -48,12 +48,12 @@ class Reader implements BudgetUser {
   }
 }
 
-test('memory stays bounded and some connection can always proceed, for any order of reads and mutes', () => {
+test('memory stays bounded and some connection can always proceed, for any order of reads and mutes', async () => {
   const step = fc.record({
     index: fc.nat(5),
     kind: fc.constantFrom('read', 'read', 'read', 'mute', 'unmute'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       const budget = { maxBytes: 150, usedBytes: 0 };
       const gate = new BudgetGate(budget, new ManualClock());

@@ -80,7 +80,7 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
     let hasMoved = false;
     this.#cursors.clear();
     this.#freeCursors.clear();
-    for (let brokers = this.#brokers; brokers.length > 1; ) {
+    for (let brokers = this.#brokers; brokers.length > 1;) {
       if (this.#budget.shouldYield(brokers.length)) yield;
       const counts = brokers.map(countOf);
       const maxCount = Math.max(...counts);
@@ -118,7 +118,7 @@ export class CountBalancer<Partition extends { readonly topic: string }> {
   *#findChain(search: Search, onlyFree: boolean): Steps<SearchResult<Partition>> {
     const { scope, sources, candidates, maxTargetCount } = search;
     const chains = new Map<number, readonly Move<Partition>[]>(sources.map((broker) => [broker, []]));
-    for (let frontier = sources; frontier.length > 0; ) {
+    for (let frontier = sources; frontier.length > 0;) {
       const next: number[] = [];
       const givers = frontier.filter((from) => this.#held(scope, from, onlyFree).size > 0);
       for (const to of candidates)

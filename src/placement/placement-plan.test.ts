@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planPlacement } from './placement-plan.ts';
 import type { PlacementBroker, PartitionPlacement, PartitionState, PlacementGoal } from './placement.ts';
 import { finishSteps } from '../base/steps.ts';
@@ -91,13 +91,13 @@ test('places additional replicas in other racks', () => {
   assert.ok((plan?.replicas[1] ?? 0) > 2);
 });
 
-test('every plan has the requested replication factor, uses distinct brokers and is balanced', () => {
+test('every plan has the requested replication factor, uses distinct brokers and is balanced', async () => {
   const layout = fc.array(fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 3 }), {
     minLength: 1,
     maxLength: 40,
   });
   const target = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(layout, target, fc.option(fc.integer({ min: 1, max: 3 })), (replicas, ids, factor) => {
       const before = topic(...replicas);
       const goal = { brokers: brokers(...ids), replicationFactor: factor };
@@ -130,8 +130,8 @@ test('a small topic gets leaders on all brokers, even if a large topic could eve
   assert.equal(leaders.toSorted().join(''), '111222333444');
 });
 
-test('every topic has balanced replicas and leaders, and the replica totals are balanced too', () => {
-  fc.assert(
+test('every topic has balanced replicas and leaders, and the replica totals are balanced too', async () => {
+  await fc.assert(
     fc.property(topics, targetIds, (before, ids) => {
       const placed = applyPlan(before, rebalance(before, brokers(...ids)));
       const after = before.map((entry, i) => ({ ...entry, replicas: placed[i] ?? [] }));
@@ -155,8 +155,8 @@ test('every topic has balanced replicas and leaders, and the replica totals are 
   );
 });
 
-test('every partition uses as many racks as possible, and a second plan is empty', () => {
-  fc.assert(
+test('every partition uses as many racks as possible, and a second plan is empty', async () => {
+  await fc.assert(
     fc.property(topics, targetIds, fc.integer({ min: 2, max: 4 }), (before, ids, rackCount) => {
       const rackOf = (id: number): string => String(id % rackCount);
       const targets = ids.map((id) => ({ id, rack: rackOf(id) }));
@@ -246,9 +246,9 @@ function planWorkers(
   return before.map((entry, i) => ({ ...entry, replicas: placed[i] ?? [] }));
 }
 
-test('every plan separates the replicas by machine, and planning again changes nothing', () => {
+test('every plan separates the replicas by machine, and planning again changes nothing', async () => {
   const factors = fc.option(fc.integer({ min: 1, max: 3 }), { freq: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(topics, fc.subarray([4, 5, 6, 7, 8, 9]), factors, (before, workers, factor) => {
       const targets = brokers(1, 2, 3, ...workers);
       const after = planWorkers(before, targets, factor);

@@ -9,7 +9,7 @@ export function* sortInSteps<T>(items: readonly T[], compare: (a: T, b: T) => nu
   const left = yield* sortInSteps(items.slice(0, items.length >> 1), compare);
   const right = yield* sortInSteps(items.slice(items.length >> 1), compare);
   const merged: T[] = [];
-  for (let i = 0, j = 0; merged.length < items.length; ) {
+  for (let i = 0, j = 0; merged.length < items.length;) {
     const isLeft = j === right.length || (i < left.length && compare(left[i] as T, right[j] as T) <= 0);
     if (merged.push((isLeft ? left[i++] : right[j++]) as T) % ITEMS_PER_STEP === 0) yield;
   }

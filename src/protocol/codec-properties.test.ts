@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, after, suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rounds } from '../../test/harness/rounds.ts';
 import {
   allSchemas,
@@ -24,8 +24,8 @@ const anyMessage = fc
     fc.tuple(fc.constant(codecOf(schema, version)), messageArbitrary(schema, version)),
   );
 
-test('encoding round-trips and matches the predicted size', () => {
-  fc.assert(
+test('encoding round-trips and matches the predicted size', async () => {
+  await fc.assert(
     fc.property(anyMessage, fc.nat(16), ([codec, value], headroomBytes) => {
       const size = codec.sizeOf(value);
       const bytes = codec.encode(value, headroomBytes);
@@ -42,8 +42,8 @@ test('encoding round-trips and matches the predicted size', () => {
   );
 });
 
-test('the concatenated parts equal the single-buffer encoding', () => {
-  fc.assert(
+test('the concatenated parts equal the single-buffer encoding', async () => {
+  await fc.assert(
     fc.property(anyMessage, ([codec, value]) => {
       const parts = codec.encodeParts(value) as Buffer[];
       assert.deepEqual(Buffer.concat(parts), codec.encode(value));

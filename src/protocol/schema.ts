@@ -137,13 +137,7 @@ export interface Struct<F extends Fields> extends StructSpec {
 
 /** The message types of Kafka's schema files. */
 export type MessageKind =
-  | 'request'
-  | 'response'
-  | 'header'
-  | 'data'
-  | 'metadata'
-  | 'coordinator-key'
-  | 'coordinator-value';
+  'request' | 'response' | 'header' | 'data' | 'metadata' | 'coordinator-key' | 'coordinator-value';
 
 export type ListenerKind = 'broker' | 'controller';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { codecOf } from './codec.ts';
 import { MetadataResponse } from './messages/metadata.ts';
 import type { InputOf } from './schema.ts';
@@ -38,10 +38,10 @@ const body: fc.Arbitrary<InputOf<typeof MetadataResponse>> = fc.record({
   topics: fc.array(topic, { maxLength: 4 }),
 });
 
-test('the concatenated chunks equal the unsplit encoding for any version and chunk size', () => {
+test('the concatenated chunks equal the unsplit encoding for any version and chunk size', async () => {
   const { versions } = MetadataResponse;
   const last = Number(versions.slice(versions.indexOf('-') + 1));
-  fc.assert(
+  await fc.assert(
     fc.property(
       body,
       fc.integer({ min: 0, max: last }),

@@ -31,12 +31,7 @@ import type { VoteTally } from './vote-tally.ts';
  * decreases, and a node votes at most once per epoch.
  */
 export type RoleState =
-  | ResignedState
-  | UnattachedState
-  | ProspectiveState
-  | CandidateState
-  | LeaderState
-  | FollowerState;
+  ResignedState | UnattachedState | ProspectiveState | CandidateState | LeaderState | FollowerState;
 
 export type RoleName = RoleState['name'];
 

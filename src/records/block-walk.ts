@@ -18,7 +18,7 @@ export function* walkLargeBlock(
   expectedCount: number,
 ): Steps<RecordWalk> {
   const total = emptyRecordWalk();
-  for (let position = range.start; position < range.end; ) {
+  for (let position = range.start; position < range.end;) {
     const chunk = nextChunk(block, position, range.end);
     if (chunk === null || total.count + chunk.count > expectedCount) return { ...total, status: 'corrupt' };
     const walk = compute.walkRecords(block, position, chunk.end, chunk.count, total.count);
@@ -35,7 +35,7 @@ export function* walkLargeBlock(
 export function* largestRecordBytes(block: Buffer): Steps<number> {
   let largest = 0;
   let stepStart = 0;
-  for (let position = 0; position < block.length; ) {
+  for (let position = 0; position < block.length;) {
     const length = readVarint(block, position, block.length);
     largest = Math.max(largest, length);
     position = varintEnd() + length;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type BatchInput, type RecordInput } from './builder.ts';
@@ -338,8 +338,8 @@ const anyRecord: fc.Arbitrary<RecordInput> = fc
     headers: headers.map(([name, content]) => ({ key: name, value: content })),
   }));
 
-test('every built batch is valid and round-trips', () => {
-  fc.assert(
+test('every built batch is valid and round-trips', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyRecord, { minLength: 1, maxLength: 20 }),
       fc.constantFrom(0, 1, 2, 3, 4),
@@ -373,8 +373,8 @@ test('every built batch is valid and round-trips', () => {
   );
 });
 
-test('a batch with one corrupted byte is either rejected or still readable', () => {
-  fc.assert(
+test('a batch with one corrupted byte is either rejected or still readable', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), fc.boolean(), (seed, flip, fixCrc) => {
       const bytes = batch({ producerId: 4, producerEpoch: 0, baseSequence: 0 });
       const position = seed % bytes.length;

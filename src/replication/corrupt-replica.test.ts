@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LOST_DIRECTORY } from '../metadata/cluster/directory-id.ts';
 import { NO_LEADER, type PartitionRegistration } from '../metadata/topics/partition-registration.ts';
 import { type CorruptLogState, nextCorruptionStep } from './corrupt-replica.ts';
@@ -65,7 +65,7 @@ test('without a leader, a corrupt replica becomes electable if no other is more 
   assert.equal(nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [], isr: [1] }), 'restore');
 });
 
-test('a replica that may lack records never becomes electable while another may have them', () => {
+test('a replica that may lack records never becomes electable while another may have them', async () => {
   const ids = fc.uniqueArray(fc.constantFrom(1, 2, 3));
   const cases = fc.record({
     isr: ids,
@@ -74,7 +74,7 @@ test('a replica that may lack records never becomes electable while another may 
     isComplete: fc.boolean(),
     mayLackRecords: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ isr, elr, leader, isComplete, mayLackRecords }) => {
       const registration = partition({ isLost: true, isr, elr, leader });
       const step = nextCorruptionStep({ isComplete, mayLackRecords }, 1, registration);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { LogHarness, readAll, readBatches } from '../log/testing/log-harness.ts';
@@ -13,10 +13,10 @@ import { ProgressLink } from './progress-watcher.ts';
 import { contentOf, FETCH_OPTIONS, LEADER_EPOCH, ReplicaPair } from './testing/replica-pair.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-test("a follower converges on the leader's log from any divergent history", () => {
+test("a follower converges on the leader's log from any divergent history", async () => {
   const sizes = fc.constantFrom(80, 690, 700, 710, 30_000, 70_000);
   const writes = fc.array(fc.tuple(fc.nat(2), sizes), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       writes,
       writes,
@@ -44,9 +44,9 @@ test("a follower converges on the leader's log from any divergent history", () =
   );
 });
 
-test('a repair truncates a diverged log first only if a diverged batch is corrupt', () => {
+test('a repair truncates a diverged log first only if a diverged batch is corrupt', async () => {
   const writes = fc.array(fc.tuple(fc.constantFrom('leader', 'follower'), fc.nat(3)), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, fc.nat(), (history, choice) => {
       const pair = new ReplicaPair();
       for (const epoch of [1, 1, 2]) pair.write('both', epoch, 300);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Assignment, LeaderState } from './leader-state.ts';
 import { FakeReplicaHost } from './testing/fake-replica-host.ts';
 
@@ -77,7 +77,7 @@ test('a checkpointed high watermark is capped at the log end offset', () => {
   assert.equal(createLeaderState({ isr: [1, 2], localEndOffset: 5, highWatermark: 9 }).highWatermark, 5);
 });
 
-test("the high watermark never decreases or exceeds the leader's end offset", () => {
+test("the high watermark never decreases or exceeds the leader's end offset", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), by: fc.nat(5) }),
     fc.record({
@@ -88,7 +88,7 @@ test("the high watermark never decreases or exceeds the leader's end offset", ()
     fc.record({ kind: fc.constant('set-isr' as const), isr: fc.subarray([2, 3, 4]) }),
     fc.record({ kind: fc.constant('set-min-isr' as const), min: fc.integer({ min: 1, max: 4 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const state = createLeaderState({ isr: [1, 2, 3, 4], minInsyncReplicas: 2 });
       let end = 0;

@@ -276,7 +276,16 @@ test('a follower is idle while its ISR expansion is pending, and is notified of 
     partition.read(0, { ...readOptions, isolation: 'log-end', follower }, newRead());
     assert.equal(partition.markFollowerIdle(follower, { lastFetchMs: 0 }), true);
     let notifications = 0;
-    partition.watch(new ProgressLink({ onProgress: () => void notifications++ }, 0));
+    partition.watch(
+      new ProgressLink(
+        {
+          onProgress: () => {
+            notifications++;
+          },
+        },
+        0,
+      ),
+    );
     host.proposals[0]?.onResult(result);
     assert.equal(notifications, 1, result.kind);
   }

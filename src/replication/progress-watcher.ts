@@ -51,7 +51,7 @@ export class ProgressList extends ProgressLink {
   }
 
   notify(): void {
-    for (let link = this.next; link !== this; ) {
+    for (let link = this.next; link !== this;) {
       const { next } = link;
       link.watcher.onProgress(link);
       link = next;

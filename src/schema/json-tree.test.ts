@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MAX_SCHEMA_DEPTH } from './format.ts';
 import { parseJson, printJson } from './json-tree.ts';
 
@@ -15,7 +15,7 @@ test('a duplicate key keeps its first position and its last value', () => {
   assert.equal(reprint('{"a":1,"b":2,"a":3}'), '{"a":3,"b":2}');
 });
 
-test('the parser agrees with JSON.parse on valid and on damaged text', () => {
+test('the parser agrees with JSON.parse on valid and on damaged text', async () => {
   const damage = fc.constantFrom('', '"', '\\', ',', '0', '-', '.', ']', '}', '/', '\n', '\u0001', '\ufeff');
   const property = fc.property(fc.json(), fc.nat(), damage, (json, position, inserted) => {
     const index = position % (json.length + 1);
@@ -29,7 +29,7 @@ test('the parser agrees with JSON.parse on valid and on damaged text', () => {
     }
     assert.deepEqual(JSON.parse(reprint(text)), expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 test('nesting and number length are limited', () => {

@@ -94,7 +94,7 @@ async function validateLog(bytes: Buffer): Promise<number[]> {
   const view = new BatchView();
   const baseOffsets: number[] = [];
   let nextOffset = 0;
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     view.moveTo(bytes, position);
     const { sizeBytes, baseOffset, recordCount } = view;
     assert.ok(

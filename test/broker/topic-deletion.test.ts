@@ -29,7 +29,7 @@ testInEnvs(
     const read = async (topic: 'removed' | 'kept'): Promise<string[]> => {
       const client = await env.connect(harness.broker);
       const errors: string[] = [];
-      for (let offset = 0; topic === 'removed' || offset < ROUNDS * (WRITERS / 2); ) {
+      for (let offset = 0; topic === 'removed' || offset < ROUNDS * (WRITERS / 2);) {
         const response = await harness.sendFetch(topic, offset, { maxWaitMs: 500 }, client);
         const data = response.responses[0]?.partitions[0];
         errors.push(errorName(data?.errorCode ?? -1));

@@ -51,7 +51,7 @@ export class NodeDisk {
       spawnSync('fallocate', ['-l', String(preallocatedBytes), this.#ballast('large')]);
     const file = openSync(this.#ballast('small'), 'w');
     try {
-      for (const block = Buffer.alloc(65_536, 1); ; ) writeSync(file, block);
+      for (const block = Buffer.alloc(65_536, 1); ;) writeSync(file, block);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
     } finally {

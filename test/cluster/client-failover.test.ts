@@ -43,7 +43,7 @@ async function write(producer: Producer, isStopped: () => boolean): Promise<numb
 async function read(consumer: Consumer, end: () => number | null): Promise<void> {
   const next = Array.from({ length: PARTITIONS }, () => 0);
   consumer.assign(next.map((_, partition) => ({ topic: TOPIC, partition, offset: 'earliest' as const })));
-  for (let count = 0; count !== end(); ) {
+  for (let count = 0; count !== end();) {
     for (const { partition, records } of await consumer.fetch(500)) {
       for (const { offset, value } of records) {
         const expected = next[partition] ?? 0;

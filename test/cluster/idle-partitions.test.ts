@@ -146,9 +146,9 @@ test('fetches do not count for a partition that the follower has removed from it
   const fetch = await topics.openFollowerSession();
   await fetch();
   await fetch('b');
-  for (const endMs = cluster.nowMs + LAG_MS; cluster.nowMs <= endMs; ) await fetch();
+  for (const endMs = cluster.nowMs + LAG_MS; cluster.nowMs <= endMs;) await fetch();
   await topics.write('b', 1);
-  for (const endMs = cluster.nowMs + LAG_MS / 2 + 200; cluster.nowMs < endMs; ) await fetch();
+  for (const endMs = cluster.nowMs + LAG_MS / 2 + 200; cluster.nowMs < endMs;) await fetch();
   assert.deepEqual([topics.isrOf('a'), topics.isrOf('b')], [[1, 2], [1]]);
 });
 

@@ -130,7 +130,7 @@ test('moves that start or complete while the assignments are read do not raise a
     await delay();
     return topics;
   };
-  for (let isDraining = true; isDraining; ) {
+  for (let isDraining = true; isDraining;) {
     const partitions = await cluster.wait(fetchAssignments(admin, null));
     assert.deepEqual(
       partitions.filter(({ replicas }) => replicas.length !== 2),

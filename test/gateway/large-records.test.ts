@@ -42,7 +42,7 @@ describe('records of 63 MiB', { skip: !IS_FULL && 'runs in the soak', timeout: 6
       await broker.produce('long', value);
     const reader = (await fetch(fixture.url('long', '/export'))).body?.getReader() ?? assert.fail();
     // Until it is read, the large record fills the byte budget.
-    for (let bytes = 0; bytes < large.length + 2 ** 20; ) bytes += (await reader.read()).value.length;
+    for (let bytes = 0; bytes < large.length + 2 ** 20;) bytes += (await reader.read()).value.length;
     const { status, body } = await fixture.gateway.api('GET', `${path}/0/40`);
     await reader.cancel();
     assert.equal(status, 200, body.error?.message);

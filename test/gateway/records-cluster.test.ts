@@ -42,7 +42,7 @@ async function pauseScan(
   const reader = await fixture.openReader(t, topic);
   const scan = new RangeScan(reader, await planScan(reader, query), null, { maxRecords: 1 });
   const records = scan.records();
-  for (let read = 0; read < count; ) if ((await records.next()).value !== null) read++;
+  for (let read = 0; read < count;) if ((await records.next()).value !== null) read++;
   return async () => {
     let rest = 0;
     for await (const record of records) if (record !== null) rest++;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { partitionForKey } from '../../src/client/producer/partitioner.ts';
 import { ExportEvent, LatestRecord, type Omission } from '../../src/gateway/api/records/model.ts';
 import { MAX_PAGE_RESPONSE_BYTES } from '../../src/gateway/api/records/page.ts';
@@ -68,7 +68,7 @@ async function createAvroTopic(topic: string): Promise<void> {
 /** Follows the cursors to the end. */
 async function searchAll(topic: string, query: string): Promise<(string | undefined)[]> {
   const values = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const { matches, end } = await fixture.search(topic, cursor === '' ? query : `${query}&cursor=${cursor}`);
     assert.equal(end.error, null);
     values.push(...valuesOf(matches));
@@ -148,9 +148,8 @@ test('late, future and aborted records never hide a record or change the latest 
     const topic = `disorder-${seed}`;
     await fixture.createTopic(topic, 3, { 'index.interval.bytes': '100' });
     const written = [];
-    for (const [i, [drafts, outcome]] of fc
-      .sample(transaction, { seed, numRuns: 8, unbiased: true })
-      .entries()) {
+    const transactions = await fc.sample(fc.noBias(transaction), { seed, numRuns: 8 });
+    for (const [i, [drafts, outcome]] of transactions.entries()) {
       // Event time advances, but stays far behind the time of the markers.
       const records = drafts.map((r, j) => ({
         ...r,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RecordPage } from '../../src/gateway/api/records/model.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { Broker } from '../../src/index.ts';
@@ -58,7 +58,7 @@ test('the pages around any start contain every visible record once, in offset or
   const plain = ([0, 1, 2, 3, 4] as const).map((compression) => fixture.producer({ compression }));
   const transactional = fixture.producer({ transactionalId: 'paging' });
   let run = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     writes,
     fc.nat(4),
     fc.array(reads, { minLength: 3, maxLength: 3 }),

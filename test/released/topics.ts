@@ -198,7 +198,7 @@ function smallBatches(half: 0 | 1): NewBatch[] {
 /** Returns a slice of `NOISE`, wrapping around at the end. */
 function noiseSlice(from: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
-  for (let position = 0; position < length; ) {
+  for (let position = 0; position < length;) {
     const start = (from + position) % NOISE.length;
     position += NOISE.copy(bytes, position, start, Math.min(NOISE.length, start + length - position));
   }

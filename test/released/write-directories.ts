@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
+import { nodeOf } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 import { freePort } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -53,7 +54,7 @@ export async function prepareBroker(
   for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
   return new BrokerProcess({
     name: `broker from ${checkout}`,
-    command: process.execPath,
+    command: nodeOf(checkout),
     args: [join(checkout, 'dist/odradek.mjs'), ...args],
     port,
     startTimeoutMs: 20_000,

@@ -53,7 +53,7 @@ class Peer {
   }
 
   #check(chunk: Buffer): void {
-    for (let position = 0; position < chunk.length; ) {
+    for (let position = 0; position < chunk.length;) {
       const expected = this.responses[0];
       assert.ok(expected !== undefined, 'received bytes that were not sent on this connection');
       const length = Math.min(expected.length, chunk.length - position);

@@ -40,7 +40,7 @@ export async function verify(
   consumer.assign([{ topic, partition, offset: nextOffset }]);
   let deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
-    for (let end = -1; end < 0 || nextOffset < end; ) {
+    for (let end = -1; end < 0 || nextOffset < end;) {
       if (performance.now() > deadlineMs)
         throw new Error(`${name}: timed out reading at offset ${nextOffset}`);
       for (const { records } of await consumer.fetch(500)) {

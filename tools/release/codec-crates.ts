@@ -12,6 +12,7 @@ const NOTICES = {
   adler2: ['MIT'],
   bitflags: ['MIT', 'Copyright (c) 2014 The Rust Project Developers'],
   ctor: ['MIT'],
+  'futures-channel': ['MIT', 'Copyright (c) 2016 Alex Crichton', 'Copyright (c) 2017 The Tokio Authors'],
   'futures-core': ['MIT', 'Copyright (c) 2016 Alex Crichton', 'Copyright (c) 2017 The Tokio Authors'],
   gimli: ['MIT', 'Copyright (c) 2015 The Rust Project Developers'],
   hashbrown: ['MIT', "Copyright (c) 2016 Amanieu d'Antras"],
@@ -48,36 +49,48 @@ const NOTICES = {
 type Crate = keyof typeof NOTICES;
 type CrateId = Crate | `${Crate}@${string}`;
 
-/** The dependencies of the standard library and of napi, and the allocator. */
+/** The dependencies of the standard library and of napi, and the allocator, where the codecs agree. */
 const SHARED_CRATES: readonly CrateId[] = [
-  'addr2line@0.25.1',
   'adler2',
   'bitflags',
   'ctor',
-  'gimli@0.32.3',
   'hashbrown@0.17.1',
   'libc',
   'libloading@0.9.0',
   'libmimalloc-sys2',
   'memchr',
   'mimalloc-safe',
-  'miniz_oxide@0.8.9',
-  'napi-sys@3.3.0',
   'nohash-hasher',
-  'rustc-demangle@0.1.27',
   'rustc-hash',
 ];
 
 const CRATES_BY_PACKAGE: Readonly<Record<string, readonly CrateId[]>> = {
-  'lz4-napi': [...SHARED_CRATES, 'lz4_flex@0.13.1', 'napi@3.12.1', 'std@1.97.1', 'twox-hash@2.1.3'],
+  'lz4-napi': [
+    ...SHARED_CRATES,
+    'addr2line@0.25.1',
+    'gimli@0.32.3',
+    'lz4_flex@0.13.1',
+    'miniz_oxide@0.8.9',
+    'napi@3.12.1',
+    'napi-sys@3.3.0',
+    'rustc-demangle@0.1.27',
+    'std@1.97.1',
+    'twox-hash@2.1.3',
+  ],
   snappy: [
     ...SHARED_CRATES,
-    'futures-core',
-    'napi@3.12.2',
+    'addr2line@0.27.1',
+    'futures-channel',
+    'futures-core@0.3.34',
+    'gimli@0.34.0',
+    'miniz_oxide@0.9.1',
+    'napi@3.16.1',
+    'napi-sys',
     'pin-project-lite',
+    'rustc-demangle@0.1.28',
     'snap@1.1.2',
-    'std@1.98.1',
-    'tokio@1.53.1',
+    'std@1.99.1',
+    'tokio@1.54.1',
     'tokio-stream',
   ],
 };

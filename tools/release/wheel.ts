@@ -56,7 +56,7 @@ Version: ${version}
 Summary: A temporary Kafka-compatible broker for tests, with a pytest fixture
 License-Expression: Apache-2.0
 License-File: LICENSE
-Requires-Python: >=3.10
+Requires-Python: >=3.15
 Classifier: Framework :: Pytest
 Classifier: Typing :: Typed
 `;

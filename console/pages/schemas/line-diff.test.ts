@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { collapseUnchanged, type DiffLine, diffLines, MAX_EDITS } from './line-diff.ts';
 
 function without(lines: readonly DiffLine[], change: DiffLine['change']): string[] {
@@ -18,7 +18,7 @@ function longestCommonSubsequence(before: readonly string[], after: readonly str
   return lengths.at(-1) ?? 0;
 }
 
-test('a diff reproduces both texts with the fewest edits', () => {
+test('a diff reproduces both texts with the fewest edits', async () => {
   const text = fc.array(fc.constantFrom('a', 'b', 'c', ''), { minLength: 1, maxLength: 12 });
   const property = fc.property(text, text, (before, after) => {
     const lines = diffLines(before.join('\n'), after.join('\n'));
@@ -27,7 +27,7 @@ test('a diff reproduces both texts with the fewest edits', () => {
     const unchanged = lines.filter(({ change }) => change === 'same');
     assert.equal(unchanged.length, longestCommonSubsequence(before, after));
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 test('a replaced line is removed before it is added, and distant lines collapse', () => {

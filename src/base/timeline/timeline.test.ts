@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareKeys, hashKey } from './key-hash.ts';
 import { type KeyHash, PersistentMap } from './persistent-map.ts';
 import { PersistentSet } from './persistent-set.ts';
@@ -32,8 +32,8 @@ for (const [name, hash] of [
   ['the default hash', hashKey],
   ['a colliding hash', COLLIDING_HASH],
 ] as const) {
-  test(`a persistent map behaves like a Map and never modifies older versions, with ${name}`, () => {
-    fc.assert(
+  test(`a persistent map behaves like a Map and never modifies older versions, with ${name}`, async () => {
+    await fc.assert(
       fc.property(changes, (steps) => {
         const model = new Map<Key, number>();
         let map = PersistentMap.empty<Key, number>(hash);
@@ -60,8 +60,8 @@ for (const [name, hash] of [
     );
   });
 
-  test(`iteration order depends only on the keys, not on the update history, with ${name}`, () => {
-    fc.assert(
+  test(`iteration order depends only on the keys, not on the update history, with ${name}`, async () => {
+    await fc.assert(
       fc.property(changes, (steps) => {
         let map = PersistentMap.empty<Key, number>(hash);
         for (const { key, value } of steps) map = value === undefined ? map.delete(key) : map.set(key, value);
@@ -75,14 +75,14 @@ for (const [name, hash] of [
     );
   });
 
-  test(`a mutable map behaves like a Map and leaves its frozen copies unchanged, with ${name}`, () => {
+  test(`a mutable map behaves like a Map and leaves its frozen copies unchanged, with ${name}`, async () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.record({ kind: fc.constant('set' as const), key: keys, value: fc.nat(3) }) },
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('delete' as const), key: keys }) },
       { weight: 1, arbitrary: fc.record({ kind: fc.constant('freeze' as const) }) },
       { weight: 1, arbitrary: fc.record({ kind: fc.constant('restore' as const), versionsBack: fc.nat(5) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
         const map = PersistentMap.empty<Key, number>(hash).toMutable();
         let model = new Map<Key, number>();
@@ -138,8 +138,8 @@ test('updating a large map does not copy it', () => {
   );
 });
 
-test('a persistent set behaves like a Set', () => {
-  fc.assert(
+test('a persistent set behaves like a Set', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(keys, fc.boolean()), { maxLength: 60 }), (steps) => {
       const model = new Set<Key>();
       let set = PersistentSet.empty<Key>();
@@ -156,7 +156,7 @@ test('a persistent set behaves like a Set', () => {
   );
 });
 
-test('a timeline can roll back to any retained snapshot', () => {
+test('a timeline can roll back to any retained snapshot', async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ kind: fc.constant('set' as const), key: keys, value: fc.nat(9) }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('delete' as const), key: keys }) },
@@ -164,7 +164,7 @@ test('a timeline can roll back to any retained snapshot', () => {
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('rollback' as const), pick: fc.nat(9) }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('release' as const), pick: fc.nat(9) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const timeline = new Timeline();
       const map = timeline.createMap<Key, number>();

@@ -88,7 +88,7 @@ export class MetadataConsumer {
     const { clock } = this.#options;
     const position = this.#positions[partition];
     if (position === undefined) throw metadataError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    for (let progressMs = clock.monotonicMs(); position.offset < endOffset; ) {
+    for (let progressMs = clock.monotonicMs(); position.offset < endOffset;) {
       const { offset } = position;
       yield (resume) => void position.waiters.push(resume);
       if (this.#positions[partition] !== position) throw metadataError('the log was truncated');

@@ -76,7 +76,7 @@ export class MetadataWriter implements RemoteMetadataLog {
   *#drain(partition: number, queue: Fifo<Commit>): Steps<void> {
     while (!queue.isEmpty) {
       const commits: Commit[] = [];
-      for (let bytes = 0; !queue.isEmpty && bytes < MAX_BATCH_BYTES; ) {
+      for (let bytes = 0; !queue.isEmpty && bytes < MAX_BATCH_BYTES;) {
         const commit = queue.shift() as Commit;
         commits.push(commit);
         for (const value of commit.values) bytes += value.length;

@@ -66,7 +66,7 @@ async function checkPlacement(session: Session): Promise<BalancerStatus> {
   const { clock } = session.ports;
   const requestedMs = clock.monotonicMs();
   let status = await requireStatus(session, true);
-  for (let waitedMs = 0; status.isChecking && (status.checkedAgoMs ?? Infinity) >= waitedMs; ) {
+  for (let waitedMs = 0; status.isChecking && (status.checkedAgoMs ?? Infinity) >= waitedMs;) {
     if (waitedMs >= session.timeoutMs) {
       const message = 'the placement check is still running, so this status may be outdated; raise --timeout';
       session.fail(new BrokerError('TIMED_OUT', message));

@@ -66,7 +66,7 @@ export async function consumeInGroup(
   };
   try {
     // Each iteration consumes one assignment, until the group rebalances.
-    for (let done = false; !done && !shouldStop(); ) {
+    for (let done = false; !done && !shouldStop();) {
       consumer.assign([]);
       topics = subscription.topics;
       const partitions = await member.join([...topics.keys()]);

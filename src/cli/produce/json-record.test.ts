@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { parseJsonRecord } from '../../topic-data/write/file/json-record.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
@@ -43,8 +43,8 @@ const record = fc.record(
   PLAIN_OBJECTS,
 );
 
-test('records round-trip through consume --json and produce --json', () => {
-  fc.assert(
+test('records round-trip through consume --json and produce --json', async () => {
+  await fc.assert(
     fc.property(record, fc.nat(2_147_483_647), (consumed, partition) => {
       const line = Buffer.from(formatJsonLine({ topic: 'from', partition, record: consumed }));
       assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');

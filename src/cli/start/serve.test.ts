@@ -42,7 +42,9 @@ function setup(overrides: Record<string, string> = {}, isHumanReadable = true) {
       onUncaught: (handler) => (onError = handler),
       exit: (code) => exits.push(code),
       uptimeMs: () => uptimeMs,
-      notifyReady: () => void readyCount++,
+      notifyReady: () => {
+        readyCount++;
+      },
     },
   );
   return {

@@ -78,7 +78,7 @@ async function fetchSnapshot(
   snapshotId: OffsetAndEpoch,
 ): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const request = {
       replicaId: NOT_A_REPLICA,
       maxBytes: MAX_FETCH_BYTES,
@@ -120,7 +120,7 @@ function requirePartition<P extends { readonly errorCode: ErrorCode }>(
 /** Yields only complete batches, since a Fetch response may end with a partial one. */
 function* splitBatches(bytes: Buffer): Generator<Buffer> {
   const batchView = new BatchView();
-  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
+  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES;) {
     const { sizeBytes } = batchView.moveTo(bytes, position);
     if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) return;
     yield bytes.subarray(position, position + sizeBytes);

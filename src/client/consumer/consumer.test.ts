@@ -92,7 +92,7 @@ test('fetches several partitions in one incremental fetch session', async () => 
   const consumer = createConsumer(fixture);
   consumer.assign([0, 1, 2, 3].map((partition) => ({ topic: 't', partition, offset: 'earliest' as const })));
   const perPartition = new Map<number, string[]>();
-  for (let count = 0; count < 200; ) {
+  for (let count = 0; count < 200;) {
     for (const { partition, records } of await poll(fixture, consumer)) {
       count += records.length;
       const values = perPartition.get(partition) ?? [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeAssignment,
   decodeSubscription,
@@ -33,7 +33,7 @@ test('assigns contiguous ranges in member order, with static members first', () 
   assert.equal(formatAssignment('b'), 't3 u2');
 });
 
-test('assigns every subscribed partition to exactly one of its subscribers', () => {
+test('assigns every subscribed partition to exactly one of its subscribers', async () => {
   const members = fc.array(
     fc.record({
       memberId: fc.string({ minLength: 1, maxLength: 3 }),
@@ -42,7 +42,7 @@ test('assigns every subscribed partition to exactly one of its subscribers', () 
     }),
     { minLength: 1, maxLength: 6 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(members, fc.nat(9), fc.nat(9), (all, t, u) => {
       const unique = [...new Map(all.map((entry) => [entry.memberId, entry])).values()];
       const counts = new Map([

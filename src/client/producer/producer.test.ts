@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   createClientFixture,
   type ClientFixture,
@@ -95,7 +95,7 @@ test('partitions by key and preserves headers and timestamps', () => {
   assert.deepEqual(valuesIn(fixture, 't', 4), ['one']);
 });
 
-test('an idempotent producer never loses, duplicates or reorders records when requests or responses are lost', () => {
+test('an idempotent producer never loses, duplicates or reorders records when requests or responses are lost', async () => {
   const fault = fc.constantFrom<InjectedFault>(
     null,
     null,
@@ -109,7 +109,7 @@ test('an idempotent producer never loses, duplicates or reorders records when re
     maxInFlight: fc.integer({ min: 1, max: 5 }),
     batchBytes: fc.integer({ min: 30, max: 200 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(scenario, ({ script, maxInFlight, batchBytes }) => {
       const fixture = createClientFixture();
       const producer = createProducer(fixture, { maxInFlight, batchBytes, lingerMs: 1 });
@@ -174,9 +174,9 @@ function limitBatchSize(fixture: ClientFixture, maxBytes: number, script: Inject
   };
 }
 
-test('splits oversized batches without losing, duplicating or reordering records', () => {
+test('splits oversized batches without losing, duplicating or reordering records', async () => {
   const faults = fc.array(fc.constantFrom<InjectedFault>(null, 'lose-request', 'lose-response'));
-  fc.assert(
+  await fc.assert(
     fc.property(faults, fc.integer({ min: 70, max: 150 }), (script, maxBytes) => {
       const fixture = createClientFixture();
       const producer = createProducer(fixture, { batchBytes: 400 });

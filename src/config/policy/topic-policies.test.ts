@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileNamePatterns } from './name-patterns.ts';
 import { policyConfigName } from './policy-configs.ts';
 import { parsePolicies, policyUpdateProblem } from './topic-policies.ts';
@@ -10,7 +10,7 @@ function policy(settings: Record<string, string>, name = 'p'): Map<string, strin
   return new Map(entries.map(([setting, text]) => [policyConfigName(name, setting), text]));
 }
 
-test('a pattern matches the same names as the equivalent regular expression', () => {
+test('a pattern matches the same names as the equivalent regular expression', async () => {
   const text = (...units: string[]) =>
     fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 6 });
   const agrees = fc.property(text('a', 'b', '*'), text('a', 'b'), (pattern, name) => {
@@ -18,7 +18,7 @@ test('a pattern matches the same names as the equivalent regular expression', ()
     assert.ok(typeof matches !== 'string');
     assert.equal(matches(name), new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name));
   });
-  fc.assert(agrees, { numRuns: 1000 });
+  await fc.assert(agrees, { numRuns: 1000 });
 });
 
 test('an invalid policy is rejected with the reason', () => {

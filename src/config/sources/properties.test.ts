@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { codePoint } from '../../../test/harness/data/code-points.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { decodePropertiesFile, formatProperties, parseProperties } from './properties.ts';
@@ -48,11 +48,11 @@ test('a lone backslash at the end of the input is ignored', () => {
   assert.deepEqual(asObject('\\\n'), {});
 });
 
-test('arbitrary keys and values survive a round trip', () => {
+test('arbitrary keys and values survive a round trip', async () => {
   const text = fc.string({ unit: codePoint, maxLength: 20 });
   const blanks = fc.stringMatching(/^[ \t\f\n\r=:#!\\a]{0,8}$/);
   const entry = fc.tuple(fc.oneof(text, blanks), fc.oneof(text, blanks));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 8 }), (entries) => {
       const parsed = parseProperties(formatProperties(entries), 'test');
       assert.deepEqual(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ErrorCode } from '../../base/errors.ts';
 import { Random } from '../../base/random.ts';
 import { finishSteps } from '../../base/steps.ts';
@@ -17,12 +17,12 @@ function placeOrFail(usable: UsableBroker[], count: number, replicationFactor: n
   return placements;
 }
 
-test('every partition has distinct replicas and an unfenced leader, and spans as many racks as possible, unless there are too few brokers', () => {
+test('every partition has distinct replicas and an unfenced leader, and spans as many racks as possible, unless there are too few brokers', async () => {
   const cluster = fc.array(fc.record({ rack: fc.constantFrom('a', 'b', 'c', null), fenced: fc.boolean() }), {
     minLength: 1,
     maxLength: 12,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       cluster,
       fc.integer({ min: 1, max: 12 }),
@@ -92,9 +92,9 @@ test('replicas follow broker id order until the first shuffle', () => {
   }
 });
 
-test('with one partition per broker on equal racks, every broker has one leader and equally many replicas', () => {
+test('with one partition per broker on equal racks, every broker has one leader and equally many replicas', async () => {
   const size = fc.integer({ min: 1, max: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(size, size, fc.integer({ min: 1, max: 6 }), fc.nat(), (racks, rackSize, replicas, seed) => {
       const usable = brokers(...Array.from({ length: racks * rackSize }, (_, id) => `rack${id % racks}`));
       const replicationFactor = Math.min(replicas, racks);
@@ -119,9 +119,9 @@ function workers(sizes: readonly number[], rackCount: number): UsableBroker[] {
   );
 }
 
-test('with workers, replicas are on separate machines and racks, and the unfenced workers lead equally', () => {
+test('with workers, replicas are on separate machines and racks, and the unfenced workers lead equally', async () => {
   const size = fc.integer({ min: 1, max: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { maxLength: 5 }), size, size, fc.nat(), (sizes, racks, replicas, seed) => {
       const random = new Random(seed);
       const usable = workers([2, ...sizes], racks).map((broker) => ({

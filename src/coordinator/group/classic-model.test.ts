@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
@@ -510,8 +510,8 @@ test('a group whose first write failed is dropped and can be recreated', () => {
   model.settle();
 });
 
-test('under random churn, write failures and restarts, partitions have one owner, generations never decrease, acknowledged commits survive and the group stabilizes', () => {
-  fc.assert(
+test('under random churn, write failures and restarts, partitions have one owner, generations never decrease, acknowledged commits survive and the group stabilizes', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.array(action, { maxLength: 120 }), (seed, actions) => {
       const model = new Model(seed);
       for (const step of actions) model.run(step);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { codecOf } from '../../protocol/codec.ts';
@@ -423,8 +423,8 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), graceful: fc.boolean() }) },
 );
 
-function checkModels(assignmentStepSize: number): void {
-  fc.assert(
+async function checkModels(assignmentStepSize: number): Promise<void> {
+  await fc.assert(
     fc.property(fc.integer(), fc.array(action, { minLength: 30, maxLength: 150 }), (seed, actions) => {
       const model = new Model(seed, assignmentStepSize);
       for (const nextAction of actions) model.run(nextAction);
@@ -434,12 +434,12 @@ function checkModels(assignmentStepSize: number): void {
   );
 }
 
-test('under random upgrades, downgrades, write failures and restarts, partitions have one owner and the group stabilizes', () => {
-  checkModels(2_000);
+test('under random upgrades, downgrades, write failures and restarts, partitions have one owner and the group stabilizes', async () => {
+  await checkModels(2_000);
 });
 
-test('the migration invariants also hold when assignments are computed in many small steps', () => {
-  checkModels(2);
+test('the migration invariants also hold when assignments are computed in many small steps', async () => {
+  await checkModels(2);
 });
 
 test('a member still expires if its join is uncommitted and its leave is rolled back after its session timeout', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
@@ -447,8 +447,8 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: constantKind('restart'), graceful: fc.boolean() }) },
 );
 
-function checkModels(assignmentStepSize: number): void {
-  fc.assert(
+async function checkModels(assignmentStepSize: number): Promise<void> {
+  await fc.assert(
     fc.property(fc.integer(), fc.array(action, { minLength: 30, maxLength: 150 }), (seed, actions) => {
       const model = new Model(seed, assignmentStepSize);
       for (const nextAction of actions) model.run(nextAction);
@@ -458,10 +458,10 @@ function checkModels(assignmentStepSize: number): void {
   );
 }
 
-test('under random churn, topic changes, write failures and restarts, partitions have one owner, epochs never decrease, acknowledged commits survive and the group stabilizes', () => {
-  checkModels(2_000);
+test('under random churn, topic changes, write failures and restarts, partitions have one owner, epochs never decrease, acknowledged commits survive and the group stabilizes', async () => {
+  await checkModels(2_000);
 });
 
-test('the invariants also hold when assignments are computed in many small steps', () => {
-  checkModels(3);
+test('the invariants also hold when assignments are computed in many small steps', async () => {
+  await checkModels(3);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { combineBatches, type StateBatch } from './state-batches.ts';
 
 const batches = fc.array(
@@ -24,8 +24,8 @@ function ranks(list: readonly StateBatch[], startOffset: number): [number, numbe
   return [...byOffset].sort(([a], [b]) => a - b);
 }
 
-test('each offset gets its highest delivery count and then its highest state, in the fewest batches', () => {
-  fc.assert(
+test('each offset gets its highest delivery count and then its highest state, in the fewest batches', async () => {
+  await fc.assert(
     fc.property(batches, fc.integer({ min: -1, max: 20 }), (list, startOffset) => {
       const combined = combineBatches(list, startOffset);
       assert.deepEqual(ranks(combined, -1), ranks(list, startOffset));

@@ -33,7 +33,7 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
   const combined: StateBatch[] = [];
   let covering: StateBatch[] = [];
   let offset = startOffset;
-  for (let next = 0; next < sorted.length || covering.length > 0; ) {
+  for (let next = 0; next < sorted.length || covering.length > 0;) {
     if (covering.length === 0) offset = Math.max(offset, (sorted[next] as StateBatch).firstOffset);
     while ((sorted[next]?.firstOffset ?? Infinity) <= offset) covering.push(sorted[next++] as StateBatch);
     const winner = covering.reduce((a, b) => (outranks(b, a) ? b : a));

@@ -3,8 +3,7 @@ import type { GatewayConfig, GatewayUrls } from '../config.ts';
 import type { LogMessage } from './log-forwarding.ts';
 
 export type HostMessage =
-  | { readonly type: 'start'; readonly config: GatewayConfig }
-  | { readonly type: 'close' };
+  { readonly type: 'start'; readonly config: GatewayConfig } | { readonly type: 'close' };
 
 /** After `failed` or `closed`, the host kills the process. */
 export type GatewayMessage =

@@ -4,21 +4,7 @@ import { ClientError } from '../../client/client-error.ts';
 import { TopicDataError } from '../../topic-data/topic-data-error.ts';
 
 export type ErrorStatus =
-  | 400
-  | 401
-  | 403
-  | 404
-  | 405
-  | 409
-  | 413
-  | 415
-  | 422
-  | 429
-  | 500
-  | 501
-  | 502
-  | 503
-  | 504;
+  400 | 401 | 403 | 404 | 405 | 409 | 413 | 415 | 422 | 429 | 500 | 501 | 502 | 503 | 504;
 
 /** Sent as `{ "error": { "code", "message" } }`. */
 export class ApiError extends Error {

@@ -1,5 +1,5 @@
 /** Streaming responses and their concurrency limits. */
-import type { UnderlyingSource } from 'node:stream/web';
+import type { UnderlyingDefaultSource } from 'node:stream/web';
 import type { Caller } from '../auth/caller.ts';
 import { ApiError } from './api-error.ts';
 import type { StreamBody, StreamEvents, StreamRoute } from './route.ts';
@@ -63,7 +63,7 @@ export function streamResponse(body: StreamBody, { produces, signal, onEnd }: St
     body.close?.();
     onEnd(error);
   };
-  const source: UnderlyingSource<Uint8Array> = {
+  const source: UnderlyingDefaultSource<Uint8Array> = {
     start(controller) {
       abort = () => {
         end();

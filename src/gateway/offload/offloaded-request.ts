@@ -100,7 +100,7 @@ export class OffloadedRequest {
 
   /** Outside its own lane, a pausable stream runs in turns until it has passed the large records. */
   async #runToEnd(): Promise<Uint8Array | undefined> {
-    for (let lane = this.#lane; ; ) {
+    for (let lane = this.#lane; ;) {
       const [sent, isResumed] = [this.#sent, this.#checkpoint !== undefined || this.#sent.sizeBytes > 0];
       try {
         const { json, turn } = await this.#run(lane);

@@ -1,8 +1,5 @@
 export type WorkerErrorCode =
-  | 'TIME_LIMIT_EXCEEDED'
-  | 'MEMORY_LIMIT_EXCEEDED'
-  | 'WORKERS_BUSY'
-  | 'WORKER_FAILED';
+  'TIME_LIMIT_EXCEEDED' | 'MEMORY_LIMIT_EXCEEDED' | 'WORKERS_BUSY' | 'WORKER_FAILED';
 
 /**
  * A task did not complete. A limit is reported only if the task alone exceeded it. After `WORKERS_BUSY` the

@@ -17,8 +17,8 @@ interface Program {
   readonly handles: string;
 }
 
-/** Injected by the bundler: the minimum Node version, such as `22.18`. */
-declare const ODRADEK_ENGINE: string;
+/** Injected by the bundler: the minimum major version of Node. */
+declare const ODRADEK_ENGINE: number;
 /** Injected by the bundler. The last program handles any argument. */
 declare const ODRADEK_PROGRAMS: readonly Program[];
 
@@ -33,9 +33,7 @@ const NAME_PREFIX = 'odradek-';
 /** Maximum cache files per user and Node version. Each program has up to two. */
 const MAX_CACHE_FILES = 12;
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const [minMajor = 0, minMinor = 0] = ODRADEK_ENGINE.split('.').map(Number);
-if (major > minMajor || (major === minMajor && minor >= minMinor)) {
+if (Number.parseInt(process.versions.node, 10) >= ODRADEK_ENGINE) {
   run(ODRADEK_PROGRAMS.find(({ handles }) => new RegExp(handles).test(process.argv[2] ?? '')) as Program);
 } else {
   console.error(

@@ -54,7 +54,7 @@ class Output {
   #send(bytes: Buffer, done: (error?: NodeJS.ErrnoException | null) => void): void {
     if (this.#stream !== null) return void this.#stream.write(bytes, done);
     try {
-      for (let sent = 0; sent < bytes.length; ) sent += writeSync(this.#descriptor, bytes, sent);
+      for (let sent = 0; sent < bytes.length;) sent += writeSync(this.#descriptor, bytes, sent);
     } catch (error) {
       return done(error as NodeJS.ErrnoException);
     }

@@ -1,5 +1,5 @@
 /** V8 prints an error for a flag that it does not know, so later versions keep their defaults. */
-const LAST_KNOWN_V8_MAJOR = 13;
+const LAST_KNOWN_V8_MAJOR = 14;
 
 const FLAGS = [
   // A minor GC has little to copy here and takes under a millisecond. A parallel one waits for its helper
@@ -10,11 +10,15 @@ const FLAGS = [
   '--invocation-count-for-turbofan=300',
 ];
 
+/** A small buffer pins its whole slab, and the memory budget does not count that. The default is 64 KiB. */
+const BUFFER_POOL_BYTES = 8 * 1024;
+
 /**
  * Tunes V8 for a server. The flags affect the whole process, so an embedded broker must not call this. V8
  * rejects a code cache that was saved with other flags, so call it only after `saveCodeCache` completes.
  */
 export function tuneV8(): void {
+  Buffer.poolSize = BUFFER_POOL_BYTES;
   // Bun reports a V8 version although it has another engine.
   if ('bun' in process.versions || Number.parseInt(process.versions.v8, 10) > LAST_KNOWN_V8_MAJOR) return;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');

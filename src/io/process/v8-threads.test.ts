@@ -27,10 +27,10 @@ test('V8 threads use batch scheduling and keep the same niceness as the event lo
   const output = execFileSync('nice', ['-n', '3', ...command], { encoding: 'utf8' });
   const { lowered, threads } = JSON.parse(output) as { lowered: number; threads: [string, number, number][] };
 
-  const workers = threads.filter(([name]) => name === 'V8Worker');
+  const workers = threads.filter(([name]) => name === 'node-V8Worker');
   // The event loop waits for them at the end of a GC, so they must not lose priority to other processes.
   for (const [, niceness] of workers) assert.equal(niceness, Math.min(getPriority() + 3, 19));
-  const policies = threads.map(([name, , policy]) => [name === 'V8Worker', policy]);
+  const policies = threads.map(([name, , policy]) => [name === 'node-V8Worker', policy]);
   const hasAddon = loadAddon().binding !== null;
   for (const [isV8Thread, policy] of policies) assert.equal(policy, isV8Thread && hasAddon ? SCHED_BATCH : 0);
   assert.equal(lowered, hasAddon ? workers.length : 0);

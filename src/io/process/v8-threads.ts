@@ -3,6 +3,7 @@ import { getPriority } from 'node:os';
 import { loadAddon } from '../node/addon/loader.ts';
 
 const TASK_DIRECTORY = '/proc/self/task';
+const V8_THREAD_NAME = 'node-V8Worker';
 
 /**
  * Prevents V8's compiler and GC threads from preempting the event loop when it wakes them, since clients are
@@ -17,7 +18,7 @@ export function deprioritizeV8Threads(): number {
   if (binding === null) return count;
   try {
     for (const thread of readdirSync(TASK_DIRECTORY)) {
-      if (readFileSync(`${TASK_DIRECTORY}/${thread}/comm`, 'utf8').trim() !== 'V8Worker') continue;
+      if (readFileSync(`${TASK_DIRECTORY}/${thread}/comm`, 'utf8').trim() !== V8_THREAD_NAME) continue;
       if (binding.threadYields(Number(thread), getPriority()) === 0) count++;
     }
   } catch {

@@ -11,7 +11,7 @@ const view = new BatchView();
 export function confirmedBatches(records: Buffer, expectsGaps: boolean): Buffer {
   let nextOffset = -1;
   let unconfirmedPosition = -1;
-  for (let position = 0; position + BATCH_HEADER_BYTES <= records.length; ) {
+  for (let position = 0; position + BATCH_HEADER_BYTES <= records.length;) {
     const { baseOffset, endOffset, sizeBytes, magic } = view.moveTo(records, position);
     // The append validates malformed batches and legacy entries.
     if (magic !== CURRENT_MAGIC || sizeBytes < BATCH_HEADER_BYTES || baseOffset < nextOffset) break;

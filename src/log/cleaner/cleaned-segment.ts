@@ -81,7 +81,7 @@ export class CleanedSegment {
   /** Like `addBatch` for consecutive batches with magic 2. Returns the number of their records. */
   addBatches(batches: Buffer): number {
     let totalRecords = 0;
-    for (let start = 0; start < batches.length; ) {
+    for (let start = 0; start < batches.length;) {
       const { sizeBytes, recordCount } = this.#view.moveTo(batches, start);
       this.#indexBatch(batches, start, sizeBytes);
       totalRecords += recordCount;

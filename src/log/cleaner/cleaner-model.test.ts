@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { CompactionHistory, type ReadRecord } from '../../../sim/actors/compaction-history.ts';
 import { VirtualCompute } from '../../../sim/virtual/compute.ts';
@@ -224,7 +224,7 @@ class ModelRun {
 
 function readEverything(harness: LogHarness, log: PartitionLog): ReadRecord[] {
   const records: ReadRecord[] = [];
-  for (let next = log.logStartOffset; next < log.logEndOffset; ) {
+  for (let next = log.logStartOffset; next < log.logEndOffset;) {
     const before = next;
     const options = { maxBytes: 2000, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     for (const batch of readBatches(log, next, options)) {
@@ -248,8 +248,8 @@ function readEverything(harness: LogHarness, log: PartitionLog): ReadRecord[] {
   return records;
 }
 
-test('compaction retains the latest value of every key across crashes, truncations and transactions', () => {
-  fc.assert(
+test('compaction retains the latest value of every key across crashes, truncations and transactions', async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const run = new ModelRun(seed);
       for (let i = 0; i < 120; i++) run.step();

@@ -81,7 +81,7 @@ function corruptAfterMapping(harness: LogHarness, position: number, bytes: Buffe
 
 function batches(log: PartitionLog): BatchView[] {
   const views: BatchView[] = [];
-  for (let next = log.logStartOffset; next < log.logEndOffset; ) {
+  for (let next = log.logStartOffset; next < log.logEndOffset;) {
     const options = { maxBytes: 1 << 20, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     for (const batch of readBatches(log, next, options)) {
       const view = new BatchView().moveTo(batch, 0);

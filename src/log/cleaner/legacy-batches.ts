@@ -39,7 +39,7 @@ export function* convertLegacy(buffer: Buffer, start: number, compute: Compute):
   const isLogAppendTime = (attributes & BatchAttribute.logAppendTime) !== 0;
   const messages = codec === 0 ? [{ offset, record }] : yield* innerMessages(buffer, start, codec, compute);
   const batches: Buffer[] = [];
-  for (let i = 0; i < messages.length; ) {
+  for (let i = 0; i < messages.length;) {
     let end = i + 1;
     while (messages[end]?.offset === (messages[end - 1] as Message).offset + 1) end++;
     const input = {
@@ -71,7 +71,7 @@ function* innerMessages(
   );
   if (block instanceof Error) throw corruptEntryError(buffer, start, block.message);
   const messages: Message[] = [];
-  for (let position = 0; position < block.length; ) {
+  for (let position = 0; position < block.length;) {
     const sizeBytes =
       position + BATCH_OVERHEAD_BYTES <= block.length
         ? block.readInt32BE(position + MessageField.length) + BATCH_OVERHEAD_BYTES

@@ -237,7 +237,7 @@ export class LogCleaner {
       this.#inProgress.add(log);
       try {
         yield* log.sealActive();
-        for (let range = log.cleaningRange(clock.wallMs()); range.cleanableBytes > 0; ) {
+        for (let range = log.cleaningRange(clock.wallMs()); range.cleanableBytes > 0;) {
           const { firstDirtyOffset } = range;
           yield* this.#clean({ log, range });
           range = log.cleaningRange(clock.wallMs());

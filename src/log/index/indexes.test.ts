@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { Random } from '../../base/random.ts';
@@ -25,8 +25,8 @@ function inMemoryAndReopened(disk: VirtualDisk, index: OffsetIndex): OffsetIndex
   return [index, reopened];
 }
 
-test('offset index lookups match a linear scan', () => {
-  fc.assert(
+test('offset index lookups match a linear scan', async () => {
+  await fc.assert(
     fc.property(increments, fc.array(fc.nat(80_000), { maxLength: 20 }), (steps, targets) => {
       const disk = new VirtualDisk();
       const built = OffsetIndex.create(disk, '/i', 100);
@@ -56,8 +56,8 @@ test('offset index lookups match a linear scan', () => {
   );
 });
 
-test('time index lookups match a linear scan', () => {
-  fc.assert(
+test('time index lookups match a linear scan', async () => {
+  await fc.assert(
     fc.property(increments, fc.array(fc.nat(14_000_000), { maxLength: 20 }), (steps, targets) => {
       const index = TimeIndex.create(new VirtualDisk(), '/t', 0);
       let timestamp = 0;

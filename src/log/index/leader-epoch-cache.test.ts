@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 
 const entries = (cache: LeaderEpochCache): number[][] => cache.entries.map((e) => [e.epoch, e.startOffset]);
@@ -79,9 +79,9 @@ test('truncating from either end keeps the epochs of the remaining records', () 
   assert.equal(cache.latestEpoch, -1);
 });
 
-test('every offset maps to the epoch it was written in, for any sequence of appends and truncations', () => {
+test('every offset maps to the epoch it was written in, for any sequence of appends and truncations', async () => {
   const step = fc.tuple(fc.nat(2), fc.nat(3), fc.nat(20));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const cache = new LeaderEpochCache();
       let log: number[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { LogHarness } from '../testing/log-harness.ts';
@@ -108,11 +108,11 @@ suite('transaction index', () => {
     assert.equal(open([1532, 1538, 1544], [1543, 1571, 1572]), null, 'a lookup would miss the second entry');
   });
 
-  test('lookups match a linear scan before and after a truncation', () => {
+  test('lookups match a linear scan before and after a truncation', async () => {
     const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 0, max: 30 })), {
       maxLength: 40,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         steps,
         fc.nat(200),

@@ -261,7 +261,7 @@ export class LogRepair {
    */
   *#findCorruptSegment(): Steps<Segment | null> {
     const { segments, offsets } = this.#core;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       // Retention may have deleted earlier segments, which changes the indexes.
       const i = Math.max(segments.floor(Math.max(this.verifiedOffset, offsets.localStart)), 0);
       const segment = segments.at(i) as Segment;
@@ -406,7 +406,7 @@ export class LogRepair {
     const startOffset = rewrite.nextOffset;
     let isRangeReplaced = false;
     let isCorrupt = false;
-    for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length; ) {
+    for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length;) {
       const { sizeBytes } = view.moveTo(records, position);
       const isFullBatch = position + sizeBytes <= records.length;
       // A partial batch is legal only after a complete one.

@@ -90,7 +90,7 @@ function* scan(core: LogCore, { startOffset, endOffset, fetchBatches }: Tail): S
   const { compute } = core;
   let local: BatchView[] | null = [];
   let index = 0;
-  for (let nextOffset = startOffset; nextOffset < endOffset; ) {
+  for (let nextOffset = startOffset; nextOffset < endOffset;) {
     const leader = yield* awaitResult<LeaderBatches>((done) => fetchBatches(nextOffset, READ_BYTES, done));
     if (leader.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && leader.logStartOffset > nextOffset) {
       nextOffset = leader.logStartOffset;
@@ -172,7 +172,7 @@ function startsWithLegacyEntry(records: Buffer, compute: Compute): boolean {
 /** The complete batches before any malformed or legacy one. None if their offsets overlap. */
 function* orderedBatches(records: Buffer): Steps<BatchView[]> {
   const batches: BatchView[] = [];
-  for (let position = 0; position + BATCH_HEADER_BYTES <= records.length; ) {
+  for (let position = 0; position + BATCH_HEADER_BYTES <= records.length;) {
     const batch = new BatchView().moveTo(records, position);
     if (batch.magic !== CURRENT_MAGIC || batch.sizeBytes < BATCH_HEADER_BYTES) break;
     if (batch.baseOffset < (batches.at(-1)?.endOffset ?? 0)) return [];
@@ -203,7 +203,7 @@ function* digestRecords(batch: BatchView, compute: Compute): Steps<Map<number, s
   yield;
   if (batch.recordCount === 0) return digests;
   const { buffer, start, end } = yield* decompressRecords(batch, compute);
-  for (const cursor = new BatchCursor(batch, buffer, start, end); cursor.next(); ) {
+  for (const cursor = new BatchCursor(batch, buffer, start, end); cursor.next();) {
     const crc = compute.crc32c(buffer, cursor.offsetDeltaEnd, cursor.recordEnd);
     digests.set(cursor.effectiveOffset, `${cursor.timestamp} ${crc}`);
     if (digests.size % STEP_SIZE === 0) yield;

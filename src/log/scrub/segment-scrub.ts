@@ -209,7 +209,7 @@ export class SegmentScrub {
   *#checksum(from: number, end: number): Steps<number> {
     const { compute } = this.#core.resources.environment;
     let crc = 0;
-    for (let position = from; position < end; ) {
+    for (let position = from; position < end;) {
       const start = yield* this.#load(position, 1);
       const lengthBytes = Math.min(end, this.#windowEnd) - position;
       crc = compute.crc32c(this.#context.window, start, start + lengthBytes, crc);

@@ -74,7 +74,7 @@ function findBatchAfter(
   const entry = offsetIndex.floorOfOffset(offset - 1) + 1;
   const end = entry < offsetIndex.count ? Math.min(offsetIndex.positionAt(entry), sizeBytes) : sizeBytes;
   const chunk = Buffer.allocUnsafe(LOOKUP_READ_BYTES);
-  for (let candidate = position; ; ) {
+  for (let candidate = position; ;) {
     candidate = skipToHeader(segment, candidate + 1, chunk);
     if (candidate >= end) return sizeBytes;
     scanner.over(file, candidate, end, LOOKUP_READ_BYTES);

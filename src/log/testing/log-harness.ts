@@ -275,7 +275,7 @@ export function readBatches(
   result.range.read(bytes, 0, 0, bytes.length);
   result.range.release();
   const batches: Buffer[] = [];
-  for (let position = 0; position + BATCH_OVERHEAD_BYTES <= bytes.length; ) {
+  for (let position = 0; position + BATCH_OVERHEAD_BYTES <= bytes.length;) {
     const sizeBytes = bytes.readInt32BE(position + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
     if (position + sizeBytes > bytes.length) break;
     batches.push(bytes.subarray(position, position + sizeBytes));

@@ -27,11 +27,9 @@ function failuresOf(
   let callbackCount = 0;
   for (const { lane, durationMs, sizeBytes = 0, kind } of flushes) {
     const start = (done: DiskCallback): void => void clock.schedule(startMs + durationMs, () => done(null));
-    watchdog.run(
-      lane,
-      { kind: kind ?? 'flush', path: lane.directory, sizeBytes, start },
-      () => void callbackCount++,
-    );
+    watchdog.run(lane, { kind: kind ?? 'flush', path: lane.directory, sizeBytes, start }, () => {
+      callbackCount++;
+    });
   }
   clock.runUntilTrue(() => false, 2 * HOUR_MS);
   assert.equal(callbackCount, flushes.length);

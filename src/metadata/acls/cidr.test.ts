@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { BlockList } from 'node:net';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeAddress } from '../../protocol/principal-bytes.ts';
 import { isInBlock, parseCidr } from './cidr.ts';
 
@@ -32,14 +32,14 @@ test('a block contains only addresses of its own family, and IPv4-mapped address
   assert.equal(contains('fe80::/10', 'fe80:0:0:0:0:0:0:1%eth0'), true);
 });
 
-test("membership agrees with Node's BlockList for addresses that differ in one bit", () => {
+test("membership agrees with Node's BlockList for addresses that differ in one bit", async () => {
   for (const [family, bytes] of [
     ['ipv4', 4],
     ['ipv6', 16],
   ] as const) {
     const bit = fc.nat(8 * bytes - 1);
     const address = fc.uint8Array({ minLength: bytes, maxLength: bytes, min: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(address, fc.nat(8 * bytes), bit, (network, prefixBits, flipped) => {
         const host = Buffer.from(network);
         host.writeUInt8(host.readUInt8(flipped >> 3) ^ (0x80 >> (flipped % 8)), flipped >> 3);

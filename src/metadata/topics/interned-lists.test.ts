@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { internBrokers, internDirectories } from './interned-lists.ts';
 
-test('an interned list always equals the original', () => {
-  fc.assert(
+test('an interned list always equals the original', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(fc.integer({ min: -1, max: 6 }), { maxLength: 4 }), { maxLength: 200 }),
       (lists) => {

@@ -55,7 +55,7 @@ export class BucketListing {
 
   /** @throws ObjectStoreError, SourceError */
   *load(store: ObjectStore): Steps<this> {
-    for (let afterKey = ''; ; ) {
+    for (let afterKey = ''; ;) {
       const keys = yield* completeStore<string[]>((done) => store.list(this.#keyPrefix, afterKey, done));
       this.requestCount++;
       for (const key of keys) {

@@ -182,7 +182,7 @@ export class PartitionRestore {
     if (!this.#isActive()) return null;
     const downloaded = yield* reader.read(yield* this.#context.admit(reader));
     const batches = downloaded.filter((batch) => batch.endOffset <= endOffset);
-    for (let first = 0; this.#isActive(); ) {
+    for (let first = 0; this.#isActive();) {
       while ((batches[first]?.endOffset ?? Infinity) <= this.#sink.fetchOffset) first++;
       if (first === batches.length) break;
       // A copy, because the sink may also modify the batches that it does not append.

@@ -12,7 +12,9 @@ export async function checkBucket(
     for (const { name } of report.topics)
       report.sizes.set(name, { bytes: catalog.sizeBytes(name), isSampled: false });
     if (selection.settings.includesAcl !== null)
-      await report.attempt('the ACLs', async () => void (await catalog.acls()));
+      await report.attempt('the ACLs', async () => {
+        await catalog.acls();
+      });
   } finally {
     catalog.close();
   }

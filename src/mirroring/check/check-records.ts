@@ -63,7 +63,7 @@ async function sampleLog(read: LogReader, target: SourcePartition, report: Sourc
   const step = Math.ceil((highWatermark - logStartOffset) / SAMPLES_PER_PARTITION);
   const batch = new BatchView();
   let bytes = 0;
-  for (let offset = logStartOffset; offset < highWatermark; ) {
+  for (let offset = logStartOffset; offset < highWatermark;) {
     const chunk = await read(offset);
     if ('missingEndOffset' in chunk) {
       offset = chunk.missingEndOffset;

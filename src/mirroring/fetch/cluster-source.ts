@@ -92,7 +92,7 @@ export class ClusterSource implements RecordSource {
 
   *#run(): Steps<void> {
     const { clock } = this.#cluster.ports;
-    for (let refreshMs = 0; !this.#cluster.closed; ) {
+    for (let refreshMs = 0; !this.#cluster.closed;) {
       this.#isIdle = this.#unassigned.size === 0;
       if (this.#isIdle) yield* this.#sleeper.sleep(Math.max(0, refreshMs - clock.monotonicMs()));
       this.#isIdle = false;

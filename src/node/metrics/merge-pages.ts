@@ -8,7 +8,7 @@ export function mergePages(pages: readonly (readonly Buffer[])[]): Buffer[] {
   const families = new Map<string, Buffer[]>();
   let parts: Buffer[] = [];
   for (const chunk of pages.flat()) {
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const end = chunk.indexOf(FAMILY_START, start) + 1 || chunk.length;
       if (chunk.toString('latin1', start, start + 1) === '#') {
         const header = chunk.subarray(start, chunk.indexOf('\n', chunk.indexOf('\n', start) + 1) + 1);

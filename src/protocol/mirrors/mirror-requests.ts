@@ -77,7 +77,7 @@ export function* encodeItems(items: Iterable<object>): Steps<Buffer> {
 /** Returns null unless every line is a JSON object. */
 export function* decodeItems(bytes: Buffer): Steps<object[] | null> {
   const items: object[] = [];
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf('\n', start);
     const item = end < 0 ? null : parseObject(bytes.toString('utf8', start, end));
     if (item === null) return null;

@@ -45,7 +45,7 @@ export function createPrincipalMapper(
  */
 export function parseMappingRules(text: string): Rule[] {
   const rules: Rule[] = [];
-  for (let position = 0; position < text.length; ) {
+  for (let position = 0; position < text.length;) {
     const rest = text.slice(position);
     const ruleStart = /^[\s,]*/.exec(rest)?.[0].length ?? 0;
     const match =

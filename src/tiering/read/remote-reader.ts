@@ -123,7 +123,7 @@ export class RemoteReader implements RemoteReads {
       query.skipEmptyLastBatch === true &&
       this.#segments.isEmptyFrom(segment, offset) &&
       this.#segments.hasMoreData(log, endOffset, query.upperBoundOffset);
-    for (let offset = query.fetchOffset; offset < query.upperBoundOffset; ) {
+    for (let offset = query.fetchOffset; offset < query.upperBoundOffset;) {
       if (offset >= log.localStartOffset) return 'local';
       const match = this.#segments.require(log, offset, waiter);
       if (typeof match === 'string') return match;

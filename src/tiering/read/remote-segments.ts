@@ -130,7 +130,7 @@ export class RemoteSegments {
 
   /** Whether the segments from `fromOffset` on may have a batch below `endOffset`. */
   hasMoreData(log: PartitionLog, fromOffset: number, endOffset: number): boolean {
-    for (let offset = fromOffset; offset < endOffset; ) {
+    for (let offset = fromOffset; offset < endOffset;) {
       const match = this.find(log, offset);
       if (match === null || match.segment.sizeBytes > 0) return true;
       offset = match.endOffset;

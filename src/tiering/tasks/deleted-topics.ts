@@ -90,7 +90,7 @@ export class DeletedTopics {
       ]);
     const isResponsible = (): boolean =>
       remote.deletion?.brokerId === brokerId && catalog.get(remote) === remote;
-    for (let hasMore = !remote.isEmpty; hasMore && isResponsible(); ) {
+    for (let hasMore = !remote.isEmpty; hasMore && isResponsible();) {
       // Comes before the last segments, whose records make a broker resume the cleanup after a crash.
       if (remote.finished.length + this.#deleter.backlog(remote).length <= MAX_SEGMENTS_PER_ROUND)
         yield* pools.expiration.run(this.#deletePrefix(remote));
@@ -116,7 +116,7 @@ export class DeletedTopics {
     const { store, keyPrefix } = this.#context;
     const prefix = partitionPrefix(keyPrefix, remote);
     yield* abortUploads(store, prefix);
-    for (let afterKey = ''; ; ) {
+    for (let afterKey = ''; ;) {
       const keys = yield* completeStore<string[]>((done) => store.list(prefix, afterKey, done));
       for (const key of keys) yield* completeStore((done) => store.delete(key, done));
       if (keys.length < MAX_LISTED_KEYS) return;

@@ -59,7 +59,7 @@ function* hasManifestBelow(
   offset: number,
 ): Steps<boolean> {
   const prefix = partitionPrefix(keyPrefix, remote);
-  for (let afterKey = ''; ; ) {
+  for (let afterKey = ''; ;) {
     const keys = yield* completeStore<string[]>((done) => store.list(prefix, afterKey, done));
     for (const { startOffset, id } of keys.flatMap((key) => parseManifestKey(key) ?? [])) {
       if (startOffset >= offset) return false;
@@ -73,7 +73,7 @@ function* hasManifestBelow(
 
 /** @throws TieringError unless every offset below the local start offset has a remote segment */
 export function* checkContiguous(remote: RemotePartition, log: PartitionLog): Steps<void> {
-  for (let offset = log.logStartOffset; offset < log.localStartOffset; ) {
+  for (let offset = log.logStartOffset; offset < log.localStartOffset;) {
     const match = findSegment(remote, log, offset);
     if (match === null) throw missingRecords(offset, gapEnd(remote, log, offset));
     yield;

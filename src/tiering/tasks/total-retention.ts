@@ -64,7 +64,7 @@ export function startOffsetAfterCorruption(log: PartitionLog, nowMs: number): nu
 }
 
 function* extentsFrom(remote: RemotePartition, log: PartitionLog, startOffset: number): Generator<Extent> {
-  for (let offset = startOffset; ; ) {
+  for (let offset = startOffset; ;) {
     const match = findSegment(remote, log, offset);
     if (match === null) return;
     const { segment, endOffset } = match;

@@ -32,7 +32,7 @@ export class Rewrite {
   #emit(node: ASTNode): void {
     for (const part of this.#templateOf(node)) {
       if (typeof part !== 'string') this.#emit(part);
-      else for (this.text += part; this.origins.length < this.text.length; ) this.origins.push(node.pos);
+      else for (this.text += part; this.origins.length < this.text.length;) this.origins.push(node.pos);
     }
   }
 

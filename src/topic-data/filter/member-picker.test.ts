@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { memberName, pickMembers } from './member-picker.ts';
 import { printValue } from './values.ts';
 
@@ -24,7 +24,7 @@ test('only the selected top-level members remain', () => {
   assert.equal(pick(' {"ab":{"a":1}, "a":[2.50], "c":"\\"b\\":3"}'), '{"a":[2.5]}');
 });
 
-test('picking changes neither the selected members nor whether the JSON is valid', () => {
+test('picking changes neither the selected members nor whether the JSON is valid', async () => {
   const member = fc
     .tuple(fc.constantFrom('a', 'b', 'ab', 'c', '\\u0061'), fc.jsonValue({ maxDepth: 6 }), fc.nat(1))
     .map(([name, value, indent]) => `"${name}":${JSON.stringify(value, null, indent)}`);
@@ -59,7 +59,7 @@ test('picking changes neither the selected members nor whether the JSON is valid
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test('deep nesting and invalid UTF-8 are left to the codec', () => {

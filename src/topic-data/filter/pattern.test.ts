@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Pattern } from './pattern.ts';
 
 const CHARACTERS = ['a', 'b', 'K', 'k', '\u212a', 's', 'ſ', '1', 'é', 'É', 'σ', 'ς', '😀', '\n', '\ufffd'];
@@ -9,7 +9,7 @@ function mayOccur(pattern: Pattern, bytes: Buffer): boolean {
   return pattern.mayOccurIn(bytes.subarray(), 0, bytes.length);
 }
 
-test('the probes never exclude data that the regex matches', () => {
+test('the probes never exclude data that the regex matches', async () => {
   const { regex } = fc.letrec<{ regex: string }>((tie) => ({
     regex: fc.oneof(
       { maxDepth: 4 },
@@ -35,7 +35,7 @@ test('the probes never exclude data that the regex matches', () => {
       counts.excluded += Number(!isCandidate);
     }
   });
-  fc.assert(property, { seed: 28, numRuns: 600 });
+  await fc.assert(property, { seed: 28, numRuns: 600 });
   assert.ok(counts.matched > 1000 && counts.excluded > 1000, JSON.stringify(counts));
 });
 

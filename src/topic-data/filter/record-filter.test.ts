@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeClock } from '../../io/node/clock.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
@@ -133,7 +133,7 @@ test('February 30 is not a day in March', async () => {
 });
 
 test('64-bit integers and long decimals compare exactly, whether or not they are quoted', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.bigInt(-(2n ** 63n), 2n ** 64n),
     fc.bigInt(-1n, 1n),
     fc.nat(20),
@@ -244,7 +244,7 @@ test('any fragment of a displayed payload is found, and passes the prefilter', a
       const bytes = Buffer.from(array);
       return { bytes, format, shown: decodePlain(bytes, format).text };
     });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.oneof(json, binary),
     fc.nat(),
     fc.integer({ min: 1, max: 20 }),

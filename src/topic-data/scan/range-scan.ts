@@ -198,7 +198,7 @@ export class RangeScan {
     const pending = this.#pending;
     const moved = pending.pop() as PartitionScan;
     let low = 0;
-    for (let high = pending.length; low < high; ) {
+    for (let high = pending.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#compare(pending[middle] as PartitionScan, moved) > 0) low = middle + 1;
       else high = middle;

@@ -16,7 +16,7 @@ export async function findVisibleByTime(
   const { partition, from, to } = range;
   const scanner = new BatchScanner(reader, null);
   const batch = new BatchView();
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     // The first batch usually has the record.
     const target = { partition, offset, maxBytes: offset === from ? 1 : MAX_FETCH_BYTES };
     const chunk = (await reader.fetch([target])).get(partition) as Fetched | ClientError;

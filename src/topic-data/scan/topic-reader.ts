@@ -384,7 +384,7 @@ export class TopicReader {
     const { clock } = this.ports;
     const results: ByPartition<T> = new Map();
     let deadlineMs: number | undefined;
-    for (let pending = partitions; pending.length > 0; ) {
+    for (let pending = partitions; pending.length > 0;) {
       this.throwIfCancelled();
       for (const [partition, result] of await attempt(pending)) results.set(partition, result);
       pending = pending.filter((partition) => {

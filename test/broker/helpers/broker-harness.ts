@@ -28,7 +28,7 @@ export function batchOf(
 export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
   const records: RecordView[] = [];
   const view = new BatchView();
-  for (let position = 0; bytes !== null && position + BATCH_HEADER_BYTES <= bytes.length; ) {
+  for (let position = 0; bytes !== null && position + BATCH_HEADER_BYTES <= bytes.length;) {
     view.moveTo(bytes, position);
     if (position + view.sizeBytes > bytes.length) break;
     records.push(...readRecords(bytes, position).filter(({ offset }) => offset >= fromOffset));
@@ -156,7 +156,7 @@ export class BrokerHarness {
   /** Fetches from offset 0 up to the high watermark and returns all values. */
   async readAll(topic: string, partition = 0): Promise<string[]> {
     const values: string[] = [];
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const { errorCode, highWatermark, records } = await this.fetch(topic, offset, { partition });
       if (errorCode !== 0) throw new Error(`fetch at offset ${offset} failed with error ${errorCode}`);
       const fetched = recordsIn(records, offset);

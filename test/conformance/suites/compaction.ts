@@ -113,7 +113,7 @@ async function comparePass(
   const outcome = { retained: [] as Buffer[], declined: 0 };
   const decide = (): number => random.below(16) & ~(random.chance(0.8) ? BatchDecision.discardRecords : 0);
   for (const phase of ['map', 'filter'] as const) {
-    for (let rest = log; rest.length > 0; ) {
+    for (let rest = log; rest.length > 0;) {
       const job = { ...jobOf(rest), ...settings, phase, decisions: Uint8Array.from(rest, decide) };
       const { status, batchCount, output } = await compareJob(compact, job);
       if (status === 'map-full') break;

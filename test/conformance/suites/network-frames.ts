@@ -58,7 +58,7 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       const sizes = [0, 1, 100, 4096, 70_000, 65_532, 65_536, 300_000, 3_000_000];
       const frames = Array.from({ length: 120 }, (_, i) => pattern(random.below(random.pick(sizes) + 1), i));
       const stream = framed(...frames);
-      for (let position = 0; position < stream.length; ) {
+      for (let position = 0; position < stream.length;) {
         const end = Math.min(stream.length, position + random.between(1, 200_000));
         const chunk = stream.subarray(position, end);
         client.withoutCallbacks(() => env.client.send(clientId, [chunk]));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ComputeEnv } from '../support/compute-helpers.ts';
 
 interface TestRecord {
@@ -27,9 +27,9 @@ export function recordWalkSuite(name: string, createEnv: () => ComputeEnv): void
 }
 
 function validSuite(name: string, createEnv: () => ComputeEnv): void {
-  test(`${name} compute: walkRecords reports the count, timestamps, offsets and null keys of valid records`, () => {
+  test(`${name} compute: walkRecords reports the count, timestamps, offsets and null keys of valid records`, async () => {
     const { compute } = createEnv();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(record, { maxLength: 6 }),
         fc.boolean(),
@@ -61,9 +61,9 @@ function validSuite(name: string, createEnv: () => ComputeEnv): void {
 }
 
 function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
-  test(`${name} compute: a wrong record count or truncated input is corrupt`, () => {
+  test(`${name} compute: a wrong record count or truncated input is corrupt`, async () => {
     const { compute } = createEnv();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, position) => {
         const encoded = Buffer.concat(records.map(encodeRecord));
         const status = (end: number, count: number): string =>
@@ -75,9 +75,9 @@ function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
     );
   });
 
-  test(`${name} compute: walkRecords does not throw on random bytes`, () => {
+  test(`${name} compute: walkRecords does not throw on random bytes`, async () => {
     const { compute } = createEnv();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
         const { status } = compute.walkRecords(Buffer.from(array), 0, array.length, count);
         // A valid result has zero records if and only if the input is empty.

@@ -9,7 +9,7 @@ import { type RunOptions, type RunResult, run } from '../run.ts';
 const JAVA_DIRECTORY = join(ROOT_DIRECTORY, 'test', 'java');
 
 /** The Maven goal that copies jars, pinned for reproducibility. */
-const COPY_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
+const COPY_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
 
 /** A cold cache requires a download of about 55 MB. */
 const DOWNLOAD_TIMEOUT_MS = 600_000;

@@ -225,7 +225,7 @@ export async function readWithBuiltInClient(topic: NumberedTopic): Promise<strin
   consumer.assign([{ topic: topic.topic, partition: 0, offset: 'earliest' }]);
   const deadlineMs = performance.now() + STEP_TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
-    for (let next = 0; next < topic.count; ) {
+    for (let next = 0; next < topic.count;) {
       if (performance.now() > deadlineMs) return `timed out after receiving ${next} records`;
       for (const { records } of await consumer.fetch(5_000)) {
         for (const { offset, value } of records) {

@@ -16,7 +16,7 @@ export class RawConnection {
     const wake = () => {
       for (const waiter of this.#waiters.splice(0)) waiter();
     };
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#received = Buffer.concat([this.#received, chunk]);
       wake();
     });

@@ -1,6 +1,8 @@
+import { join } from 'node:path';
 import process from 'node:process';
 import type { KafkaTools } from '../brokers/kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../brokers/odradek-broker.ts';
+import { nodeOf } from '../environment.ts';
 import { run } from '../run.ts';
 import { IS_FULL } from '../rounds.ts';
 
@@ -102,6 +104,7 @@ function storageToolOptions(formatOptions: FormatOptions): readonly string[] {
  * @param path the bundled entry point.
  */
 export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
+  const node = nodeOf(join(path, '../..'));
   return {
     name,
     startTimeoutMs: 30_000,
@@ -116,10 +119,10 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
         ...(release === undefined ? [] : ['--release-version', release]),
         ...storageToolOptions(formatOptions),
       ];
-      await run(process.execPath, [path, ...args], { timeoutMs: 30_000 });
+      await run(node, [path, ...args], { timeoutMs: 30_000 });
     },
     command: (propertiesFile) => ({
-      command: process.execPath,
+      command: node,
       args: [...NODE_FLAGS, path, 'start', '--config', propertiesFile],
     }),
   };

@@ -31,7 +31,7 @@ export function corruptBatch(
 ): void {
   for (const path of segmentsOf(cluster, id, topic)) {
     const bytes = readFileSync(path);
-    for (let batchStart = 0; batchStart + BATCH_HEADER_BYTES <= bytes.length; ) {
+    for (let batchStart = 0; batchStart + BATCH_HEADER_BYTES <= bytes.length;) {
       const sizeBytes = bytes.readInt32BE(batchStart + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
       const baseOffset = Number(bytes.readBigInt64BE(batchStart));
       const lastOffset = baseOffset + bytes.readInt32BE(batchStart + BatchField.lastOffsetDelta);

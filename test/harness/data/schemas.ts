@@ -1,6 +1,6 @@
 /** Enumerates all protocol schemas and generates values for them, for tests that cover every schema. */
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { FieldSpec, MessageSpec, PrimitiveName, StructSpec } from '../../../src/protocol/schema.ts';
 import { hasVersion, parseVersions } from '../../../src/protocol/versions.ts';
 import { codePoint } from './code-points.ts';

@@ -106,8 +106,9 @@ export class GroupMembers {
       protocolName: 'range',
       assignments,
     });
-    return async () =>
-      void (await this.#send(LEAVE_GROUP, { groupId, memberId: '', members: [{ memberId }] }));
+    return async () => {
+      await this.#send(LEAVE_GROUP, { groupId, memberId: '', members: [{ memberId }] });
+    };
   }
 
   joinConsumer(groupId: string, topic: string): Promise<Leave> {

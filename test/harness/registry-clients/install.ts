@@ -16,7 +16,7 @@ import { run } from '../run.ts';
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
-  'grpcio-tools==1.86.0',
+  'grpcio-tools==1.86.1',
 ];
 const NPM_PACKAGES = ['@confluentinc/schemaregistry@1.10.1', '@bufbuild/protobuf@2.17.0'];
 const GO_SOURCE = join(import.meta.dirname, 'go');

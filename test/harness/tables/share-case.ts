@@ -97,7 +97,7 @@ export class ShareCase {
   async drain(memberId = 'z'): Promise<void> {
     const member = await this.member(memberId);
     const counts: number[] = [];
-    for (let isEmpty = false; !isEmpty; ) {
+    for (let isEmpty = false; !isEmpty;) {
       const { responses } = await member.fetchResponse({ maxWaitMs: DRAIN_WAIT_MS });
       const ranges = responses.flatMap(({ partitions }) => partitions.flatMap((p) => p.acquiredRecords));
       for (const { firstOffset, lastOffset, deliveryCount } of ranges)

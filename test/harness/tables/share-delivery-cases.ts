@@ -164,7 +164,7 @@ async function randomWalk(c: ShareCase, seed: number): Promise<void> {
     c.note(`fetch ${maxRecords}`, fetched);
     const parts: string[] = [];
     for (const [, first, last, count] of fetched.matchAll(/(\d+)-(\d+)(#\d+)?/g)) {
-      for (let offset = Number(first); offset <= Number(last); ) {
+      for (let offset = Number(first); offset <= Number(last);) {
         const end = Math.min(offset + random.below(8), Number(last));
         // Later deliveries are throttled, which is a listed deviation.
         const release = count === '#3' ? 'reject' : 'release';

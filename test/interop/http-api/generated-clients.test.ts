@@ -71,7 +71,7 @@ const LIMIT = { timeoutMs: 120_000 };
 const TSC = join(import.meta.dirname, '../../../node_modules/.bin/tsc');
 
 const python = await providePython([
-  'openapi-generator-cli==7.26.0',
+  'openapi-generator-cli==7.29.0',
   'pydantic==2.14.4',
   'python-dateutil==4.0.0',
   'urllib3==2.8.1',

@@ -26,7 +26,7 @@ import {
 
 const NPM_VERSIONS = IS_FULL ? ['10', '11'] : ['11'];
 /** Other dependencies of the test project. */
-const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
+const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@26'];
 /** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
 

@@ -12,7 +12,7 @@ const toolPath = (name: string) => join(tools, 'node_modules/.bin', name);
 
 before(async () => {
   await runIn(tools, 'npm', ['install', '--no-audit', '--no-fund', 'pnpm@10', 'bun@1']);
-  const packages = ['jest@30', 'vitest@5', 'kafkajs@2', 'typescript@5', '@types/node@22'];
+  const packages = ['jest@30', 'vitest@5', 'kafkajs@2', 'typescript@5', '@types/node@26'];
   await runIn(project, toolPath('pnpm'), ['add', await createTarball(), ...packages]);
   cpSync(join(ROOT_DIRECTORY, 'testdata/package/runners'), project, { recursive: true });
 });

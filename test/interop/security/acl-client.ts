@@ -29,7 +29,7 @@ export async function sendRequestFrom(
       resolve(response);
     };
     socket.on('connect', () => socket.write(Buffer.concat(parts)));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
       // A frame starts with its size as an int32.
       if (received.length >= 4 && received.length >= 4 + received.readInt32BE(0))

@@ -151,7 +151,9 @@ test('SCRAM and certificate users of a secure node need ACLs to produce', async 
   const options = { ...RUN_OPTIONS, input: TEXT, expectCodes: 'any' } as const;
   const messages = LINES.map((value) => ({ value }));
   const writers = [
-    async () => void (await ben.send({ topic: 'lines', messages })),
+    async () => {
+      await ben.send({ topic: 'lines', messages });
+    },
     async () => {
       const { code, stderr } = await run(kcat, [...anna, '-P', '-t', 'lines'], options);
       assert.equal(code, 0, stderr);

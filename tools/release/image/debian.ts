@@ -5,7 +5,7 @@ import { runTool } from '../command.ts';
 import type { Component } from '../release.ts';
 
 /** The release of the Dockerfile's base image. */
-export const DEBIAN_SUITE = 'bookworm';
+export const DEBIAN_SUITE = 'trixie';
 
 const MERGE_USR = 'for name in bin sbin lib lib64; do mkdir -p "$1/usr/$name"; ln -s "usr/$name" "$1"; done';
 /** Vulnerability scanners read dpkg's database. */

@@ -1,14 +1,7 @@
 /** Text that is laid out as rows on demand, so that a viewer pays only for the rows on screen. */
 
 export type TokenKind =
-  | 'plain'
-  | 'key'
-  | 'string'
-  | 'number'
-  | 'literal'
-  | 'punctuation'
-  | 'keyword'
-  | 'comment';
+  'plain' | 'key' | 'string' | 'number' | 'literal' | 'punctuation' | 'keyword' | 'comment';
 
 export interface Token {
   readonly kind: TokenKind;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { finishLayout, type TextDocument } from './document.ts';
 import { layOutHex } from './hex-document.ts';
 import { revealHidden } from './hidden-characters.ts';
@@ -32,29 +32,29 @@ test('numbers, escapes, key order and duplicate keys are shown as written', () =
   );
 });
 
-test('JSON is indented like JSON.stringify, whatever whitespace it has', () => {
+test('JSON is indented like JSON.stringify, whatever whitespace it has', async () => {
   const property = fc.property(
     fc.jsonValue({ maxDepth: 5 }),
     fc.constantFrom('', '\t', ' \r\n'),
     (value, gap) =>
       assert.equal(formatJson(JSON.stringify(value, null, gap)), JSON.stringify(value, null, 2)),
   );
-  fc.assert(property, PROPERTY);
+  await fc.assert(property, PROPERTY);
 });
 
-test('text is accepted exactly if JSON.parse accepts it', () => {
+test('text is accepted exactly if JSON.parse accepts it', async () => {
   const pieces = fc.constantFrom(...'{ } [ ] , : " "a" \\ \\n \\u12 0 1 - . e true nul \n'.split(' '), ' ');
   const property = fc.property(fc.array(pieces, { maxLength: 6 }), (parts) => {
     const source = parts.join('');
     if (formatJson(source) === null) assert.throws(() => JSON.parse(source));
     else JSON.parse(source);
   });
-  fc.assert(property, { ...PROPERTY, numRuns: 5_000 });
+  await fc.assert(property, { ...PROPERTY, numRuns: 5_000 });
   for (const source of ['', '[1,]', '{"a":1,}', '{"a" 1}', '[1}', '01', '1 2', '1,2', '"\t"', '{1:2}'])
     assert.equal(formatJson(source), null, source);
 });
 
-test('wrapping JSON loses nothing and keeps each token highlighted', () => {
+test('wrapping JSON loses nothing and keeps each token highlighted', async () => {
   const long = fc.string({ unit: 'binary', maxLength: 80, size: 'max' });
   const digits = fc.bigInt({ min: 0n, max: 10n ** 70n });
   const property = fc.property(
@@ -77,7 +77,7 @@ test('wrapping JSON loses nothing and keeps each token highlighted', () => {
       );
     },
   );
-  fc.assert(property, PROPERTY);
+  await fc.assert(property, PROPERTY);
 });
 
 test('a large document is laid out in many steps, and its last row is addressable', () => {

@@ -99,7 +99,7 @@ class FixtureProcess:
             for line in stdout:
                 try:
                     self._complete(json.loads(line))
-                except (KeyError, TypeError, ValueError):
+                except KeyError, TypeError, ValueError:
                     self._fail_calls(f"invalid response from odradek: {line[:200]!r}")
                     return
         self._fail_calls(self._describe_exit())

@@ -8,14 +8,14 @@ import pytest
 from ._broker import Broker
 
 
-def pytest_configure(config: "pytest.Config") -> None:
+def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers", "odradek(**options): arguments of odradek.Broker for the kafka fixture"
     )
 
 
 @pytest.fixture
-def kafka(request: "pytest.FixtureRequest") -> Iterator[Broker]:
+def kafka(request: pytest.FixtureRequest) -> Iterator[Broker]:
     """A new broker for each test. A test's ``odradek`` marker overrides those of its class and module."""
     options: dict[str, Any] = {}
     for marker in request.node.iter_markers("odradek"):

@@ -38,7 +38,7 @@ export class BackupCleanup {
     const expired = yield* this.#expire();
     yield* store.delete([...documents, ...expired].slice(0, MAX_DELETIONS_PER_ROUND));
     if (--this.#roundsUntilSweep > 0) return;
-    for (let afterKey = '', count = documents.length; count < MAX_DELETIONS_PER_ROUND; ) {
+    for (let afterKey = '', count = documents.length; count < MAX_DELETIONS_PER_ROUND;) {
       const keys = yield* completeStore<string[]>((done) =>
         this.#context.store.list(store.copiesDirectory, afterKey, done),
       );

@@ -49,7 +49,7 @@ export class LogScan {
     const view = new BatchView();
     let startOffset = this.offset;
     let maxTimestampMs = -1;
-    for (let sizeBytes = 0; !this.isDone && sizeBytes < PART_BYTES; ) {
+    for (let sizeBytes = 0; !this.isDone && sizeBytes < PART_BYTES;) {
       const buffer = yield* this.#read();
       if (buffer === null) {
         this.offset = this.#endOffset;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { finishSteps } from '../../../base/steps.ts';
 import { NO_PARTITIONS, partitionCountOf, type Partitions } from '../modern/partitions.ts';
 import { WorkBudget } from '../../../base/work-budget.ts';
@@ -31,8 +31,8 @@ const subscriptions = fc.oneof(
     .map(([topics, size]) => Array<string[]>(size).fill(topics)),
 );
 
-test('after any change, every partition has a subscriber and every member a partition', () => {
-  fc.assert(
+test('after any change, every partition has a subscriber and every member a partition', async () => {
+  await fc.assert(
     fc.property(
       subscriptions,
       counts,

@@ -10,8 +10,7 @@ const { EMPTY } = MetadataImage;
 
 /** A test topic: either a partition count or a full description. */
 export type TopicSpec =
-  | number
-  | { readonly id?: Uuid; readonly partitions: number; readonly racks?: readonly string[] };
+  number | { readonly id?: Uuid; readonly partitions: number; readonly racks?: readonly string[] };
 
 /** Derives a topic id by padding the topic's name. */
 export function topicIdOf(name: string): Uuid {

@@ -121,7 +121,7 @@ export class TransactionHarness {
   }
 
   #settle(): void {
-    for (let batch = this.#shard.takeBatch(this.nowMs); batch !== null; ) {
+    for (let batch = this.#shard.takeBatch(this.nowMs); batch !== null;) {
       this.#log.push({ baseOffset: batch.baseOffset, records: [...batch.records] });
       this.#endOffset = batch.endOffset;
       assert.ok(this.#shard.appended(batch.baseOffset));

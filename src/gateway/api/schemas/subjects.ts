@@ -43,7 +43,7 @@ async function addLatestVersions(
 ): Promise<boolean> {
   // A registry without contexts would take the wildcard literally.
   const scope = (await registry.contexts()).length > 1 ? { subjectPrefix: CONTEXT_WILDCARD } : {};
-  for (let offset = 0; offset < MAX_LISTED_SUBJECTS; ) {
+  for (let offset = 0; offset < MAX_LISTED_SUBJECTS;) {
     const page = await registry.schemas({
       ...scope,
       latestOnly: true,

@@ -10,12 +10,7 @@ export interface Source extends SchemaSource {
  * text that would be stored for a Protobuf schema's descriptor.
  */
 export type Form =
-  | 'canonical'
-  | 'normalized'
-  | 'inlined'
-  | 'inlinedNormalized'
-  | 'descriptor'
-  | 'descriptorText';
+  'canonical' | 'normalized' | 'inlined' | 'inlinedNormalized' | 'descriptor' | 'descriptorText';
 
 /** Two schemas with an equal spelling are the same schema. */
 export interface Spelling {

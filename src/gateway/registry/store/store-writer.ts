@@ -104,7 +104,7 @@ export class StoreWriter {
       throw registryError('OPERATION_NOT_PERMITTED', reader.readOnlyReason ?? '');
     const restoredVersions = lostVersions(retained, reader.image.state).length;
     const restoredChanges = lostChanges(retained, reader.image).length;
-    for (let isDone = false; !isDone; )
+    for (let isDone = false; !isDone;)
       isDone = await this.#enqueue(() => {
         const records = takeBatch(this.#restoration(), MAX_BATCH_WRITES);
         return { records, response: records.length === 0 };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Random } from '../../../base/random.ts';
 import { crc32c as portableCrc } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
@@ -163,9 +163,9 @@ function walkBoth(bytes: Buffer, start: number, end: number, count: number): str
   return status;
 }
 
-test('well-formed records give the same result as the portable walk', { skip }, () => {
+test('well-formed records give the same result as the portable walk', { skip }, async () => {
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record, { maxLength: 8 }), (records) => {
       const bytes = encode(records);
       seen.add(walkBoth(bytes, 0, bytes.length, records.length));
@@ -177,10 +177,10 @@ test('well-formed records give the same result as the portable walk', { skip }, 
 
 test('corrupt records give the same result as the portable walk', {
   skip,
-}, () => {
+}, async () => {
   const corruptions = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 });
   let corrupt = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(record, { minLength: 1, maxLength: 5 }),
       corruptions,

@@ -187,7 +187,7 @@ test('writes that are slow without blocking, as when the thread is preempted, st
   const operations = new AddonFileOperations({
     ...binding,
     fileWrite: (_, data) => {
-      for (const endMs = performance.now() + 5; performance.now() < endMs; );
+      for (const endMs = performance.now() + 5; performance.now() < endMs;);
       return data.length;
     },
     threadSleepCount: () => 7,

@@ -125,7 +125,7 @@ export class AddonFileOperations implements FileOperations {
   }
 
   writeSync(descriptor: number, data: Buffer, position: number): void {
-    for (let offset = 0; offset < data.length; ) {
+    for (let offset = 0; offset < data.length;) {
       offset += checkResult(this.#binding.fileWrite(descriptor, data, offset, position + offset), 'write');
     }
   }

@@ -63,7 +63,6 @@ test('threads start for large batches, up to the limit, and exit when idle', { s
     for (const result of await results) assert.deepEqual(result, { value: 1, inline: false });
     assert.ok([1, 2].includes(countIoThreads()));
     t.mock.timers.tick(1000);
-    // The mock timers of Node 22 keep firing an interval that cleared itself.
     t.mock.timers.reset();
     await waitUntil(() => countIoThreads() === 0, 'the threads to exit');
   }

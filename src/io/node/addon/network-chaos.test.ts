@@ -117,7 +117,7 @@ function runClient(random: Random, port: number): Promise<{ received: Buffer; wr
   const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
   const chunks: Buffer[] = [];
   const written: Buffer[] = [];
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     if (!random.chance(0.1)) return;
     socket.pause();

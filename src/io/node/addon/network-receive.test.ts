@@ -48,7 +48,7 @@ test('frames of all sizes arrive intact under random chunking', { skip }, async 
   for (let i = 0; i < 60; i++)
     sent.push(pattern(i < sizes.length ? (sizes[i] as number) : random.below(20_000), i));
   const stream = Buffer.concat(sent.map(framed));
-  for (let position = 0; position < stream.length; ) {
+  for (let position = 0; position < stream.length;) {
     const length = random.chance(0.3) ? random.between(1, 3000) : random.between(1, 400_000);
     client.socket.write(stream.subarray(position, position + length));
     position += length;
@@ -192,7 +192,7 @@ test('memory grows with the bytes received, not with the size prefix', { skip },
   client.socket.write(Buffer.concat([prefix, Buffer.alloc(100)]));
   await waitUntil(() => limits.budget.usedBytes > 0, 'the first bytes');
   assert.ok(limits.budget.usedBytes <= 1024, `${limits.budget.usedBytes} bytes allocated for 100 received`);
-  for (let receivedBytes = 100; receivedBytes < 4 << 20; ) {
+  for (let receivedBytes = 100; receivedBytes < 4 << 20;) {
     client.socket.write(Buffer.alloc(300_000));
     receivedBytes += 300_000;
     await waitUntil(() => limits.budget.usedBytes >= receivedBytes, 'the next bytes');

@@ -40,7 +40,9 @@ function rangeWithoutDescriptor(bytes: Buffer, released: { count: number }, fail
     trailingZeroBytes: 0,
     revoked: false,
     retain: () => {},
-    release: () => void released.count++,
+    release: () => {
+      released.count++;
+    },
     released: false,
     onRevoked: () => {},
     read: (target, targetStart, offset, lengthBytes) => {

@@ -221,7 +221,7 @@ export class Sender {
     connection.isFeedScheduled = false;
     if (this.#isShutDown || queue === null) return;
     try {
-      for (let fedBytes = 0; fedBytes < FEED_BYTES; ) {
+      for (let fedBytes = 0; fedBytes < FEED_BYTES;) {
         const bytes = queue.take(FEED_CHUNK_BYTES, (lengthBytes) => Buffer.allocUnsafeSlow(lengthBytes));
         if (bytes === null) break;
         this.#sendBytes(connection, bytes);

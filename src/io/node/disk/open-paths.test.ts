@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { OpenPaths, type PathNode } from './open-paths.ts';
 
-test('matches a plain list of paths under arbitrary renames and removals', () => {
+test('matches a plain list of paths under arbitrary renames and removals', async () => {
   const path = fc
     .array(fc.constantFrom('a', 'b', 'c'), { minLength: 1, maxLength: 3 })
     .map((names) => `/${names.join('/')}`);
@@ -13,7 +13,7 @@ test('matches a plain list of paths under arbitrary renames and removals', () =>
     fc.record({ kind: fc.constant('detach' as const), from: path, to: path }),
     fc.record({ kind: fc.constant('close' as const), from: path, to: path }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const paths = new OpenPaths<number>();
       const nodes = new Map<number, PathNode<number>>();

@@ -74,7 +74,9 @@ export class SpaceReclaimer {
     const device = attempt(() => fs.fstatSync(descriptor).dev) ?? -1;
     queueOf(this.#closeQueues, device).run(
       (onFinished) => this.#run(device, start, onFinished),
-      () => void this.#heldCount--,
+      () => {
+        this.#heldCount--;
+      },
     );
   }
 

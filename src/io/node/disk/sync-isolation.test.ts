@@ -94,7 +94,10 @@ test('portable flushes reserve one libuv pool thread for a prioritized directory
   const { fdatasync } = fs;
   let blockedThreads = 0;
   t.mock.method(fs, 'fdatasync', (descriptor: number, done: fs.NoParamCallback) => {
-    if (isSegment(descriptor)) return void blockedThreads++;
+    if (isSegment(descriptor)) {
+      blockedThreads++;
+      return;
+    }
     assert.ok(blockedThreads < 4, 'queued behind segments');
     return fdatasync(descriptor, done);
   });

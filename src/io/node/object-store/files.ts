@@ -72,7 +72,7 @@ export async function withFile<T>(
 }
 
 export async function readFully(file: OpenFile, target: Buffer, position: number): Promise<void> {
-  for (let offset = 0; offset < target.length; ) {
+  for (let offset = 0; offset < target.length;) {
     const { bytesRead } = await file.handle
       .read(target, { offset, position: position + offset })
       .catch(file.fail);
@@ -82,7 +82,7 @@ export async function readFully(file: OpenFile, target: Buffer, position: number
 }
 
 export async function writeFully(file: OpenFile, bytes: Buffer, position: number): Promise<void> {
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const writing = file.handle.write(bytes, offset, bytes.length - offset, position + offset);
     offset += (await writing.catch(file.fail)).bytesWritten;
   }

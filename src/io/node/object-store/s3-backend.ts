@@ -76,7 +76,7 @@ export class S3Backend implements Backend {
         // Writes are synchronous, so none is in flight when an attempt is abandoned.
         this.#readRange(key, target, (bytes, position) => {
           try {
-            for (let offset = 0; offset < bytes.length; )
+            for (let offset = 0; offset < bytes.length;)
               offset += writeSync(file.handle.fd, bytes, offset, bytes.length - offset, position + offset);
           } catch (error) {
             file.fail(error);

@@ -61,7 +61,7 @@ export class PortableFileOperations implements FileOperations {
   }
 
   writeSync(descriptor: number, data: Buffer, position: number): void {
-    for (let offset = 0; offset < data.length; ) {
+    for (let offset = 0; offset < data.length;) {
       offset += fs.writeSync(descriptor, data, offset, data.length - offset, position + offset);
     }
   }

@@ -154,7 +154,7 @@ function deriveKey(
   const input = Buffer.concat([repeatToBlockSize(salt, blockBytes), repeatToBlockSize(secret, blockBytes)]);
   const diversifier = Buffer.alloc(blockBytes, purpose);
   const key: Buffer[] = [];
-  for (let length = 0; length < keyBytes; ) {
+  for (let length = 0; length < keyBytes;) {
     let block = digest(diversifier, input);
     for (let round = 1; round < iterations; round++) block = digest(block);
     key.push(block);

@@ -127,12 +127,9 @@ test('both sides send the intermediate CA of their certificate', async (t) => {
 test("without a truststore, only Node's default CAs are trusted", async (t) => {
   const accepts = () => isAccepted(t, 'client', { server: {}, client: { trustStore: null } });
   assert.equal(await accepts(), false);
-  // Node 22.18 cannot change them.
-  const { setDefaultCACertificates }: { setDefaultCACertificates?: (pem: string[]) => void } = tls;
-  if (setDefaultCACertificates === undefined) return;
   const original = tls.getCACertificates('default');
-  t.after(() => setDefaultCACertificates(original));
-  setDefaultCACertificates([testCa.certificate]);
+  t.after(() => tls.setDefaultCACertificates(original));
+  tls.setDefaultCACertificates([testCa.certificate]);
   assert.equal(await accepts(), true);
 });
 

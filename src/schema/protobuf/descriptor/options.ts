@@ -18,15 +18,7 @@ import {
 } from '../types.ts';
 
 export type OptionsKind =
-  | 'File'
-  | 'Message'
-  | 'Field'
-  | 'Oneof'
-  | 'ExtensionRange'
-  | 'Enum'
-  | 'EnumValue'
-  | 'Service'
-  | 'Method';
+  'File' | 'Message' | 'Field' | 'Oneof' | 'ExtensionRange' | 'Enum' | 'EnumValue' | 'Service' | 'Method';
 
 export interface InterpretedOptions {
   readonly message: Message;

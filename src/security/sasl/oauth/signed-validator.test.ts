@@ -308,7 +308,9 @@ test('reloads a key set file after it changes', async (t) => {
 
 test('a key is withdrawn without a login, and a silent provider delays none', async (t) => {
   let keys: string | null = await keySetOf({ first, second });
-  const { url } = await serve(t, (response) => void (keys === null || response.end(keys)));
+  const { url } = await serve(t, (response) => {
+    if (keys !== null) response.end(keys);
+  });
   const host = new ManualHost();
   const validator = createValidator(url, {}, {}, host);
   await host.settle();

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LineSplitter } from './line-splitter.ts';
 
-test('splits lines identically for any chunking of the input', () => {
-  fc.assert(
+test('splits lines identically for any chunking of the input', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom('', 'a', 'bc', '\u00fc', 'x\r', '\r'), { maxLength: 8 }),
       fc.array(fc.nat(20), { maxLength: 8 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { findEncoding, Utf8Converter } from './text-encoding.ts';
 
@@ -38,8 +38,8 @@ test('detects UTF-16 without a BOM but not other text that contains zero bytes',
     assert.equal(convert(Buffer.from(other), 1000), other);
 });
 
-test('passes both valid and invalid UTF-8 through unchanged', () => {
-  fc.assert(
+test('passes both valid and invalid UTF-8 through unchanged', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), fc.integer({ min: 1, max: 30 }), (array, size) => {
       const content = Buffer.concat([Buffer.from('x'), array, Buffer.from('no text')]);
       const converter = new Utf8Converter(null);

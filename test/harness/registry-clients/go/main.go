@@ -41,8 +41,7 @@ func main() {
 		response := map[string]any{"result": result}
 		if err != nil {
 			response = map[string]any{"error": err.Error()}
-			var rejected *sr.ResponseError
-			if errors.As(err, &rejected) {
+			if rejected, ok := errors.AsType[*sr.ResponseError](err); ok {
 				response["errorCode"] = rejected.ErrorCode
 			}
 		}

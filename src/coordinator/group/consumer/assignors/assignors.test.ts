@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rounds } from '../../../../../test/harness/rounds.ts';
 import { finishSteps } from '../../../../base/steps.ts';
 import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
@@ -128,25 +128,25 @@ function checkHistory(assign: (spec: GroupSpec) => Targets, groups: readonly Gro
   }
 }
 
-test('uniform assigns every partition to exactly one subscriber', () => {
+test('uniform assigns every partition to exactly one subscriber', async () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(history, (groups) => checkHistory(assignUniform, groups)),
     { numRuns: rounds(400) },
   );
 });
 
-test('range assigns every partition to exactly one subscriber', () => {
+test('range assigns every partition to exactly one subscriber', async () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(history, (groups) => checkHistory(assignRange, groups)),
     { numRuns: rounds(400) },
   );
 });
 
-test('with identical subscriptions, uniform keeps loads within one of each other and a balanced assignment unchanged', () => {
+test('with identical subscriptions, uniform keeps loads within one of each other and a balanced assignment unchanged', async () => {
   const history = fc.array(homogeneous, { minLength: 2, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(history, (groups) => {
       let before: ReadonlyMap<string, Partitions> = new Map();
       for (const group of groups) {

@@ -156,7 +156,7 @@ export class RegexResolver {
   #step(groupId: string): void {
     const job = this.#jobs.get(groupId);
     if (job === undefined) return;
-    for (let remaining = COST_PER_STEP; remaining > 0; ) {
+    for (let remaining = COST_PER_STEP; remaining > 0;) {
       const { value: topic, done } = job.topics.next();
       if (done === true) {
         this.#jobs.delete(groupId);
