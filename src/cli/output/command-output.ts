@@ -21,6 +21,9 @@ export function configureOutput(command: Command, usageHint: (command: Command) 
         `${text
           .trim()
           .replace(/^error:/, 'odradek:')
+          // A misplaced argument or the value of a misspelled option may be a password.
+          .replace(/(too many arguments.*? but got \d+):.*/s, '$1')
+          .replace(/(unknown option '--[^=']*)=.*'/s, "$1'")
           .replaceAll('\n', ' ')}; ${usageHint(command)}`,
       ),
   });
