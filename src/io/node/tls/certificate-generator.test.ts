@@ -19,3 +19,14 @@ test('generated certificates pass strict RFC 5280 verification', async (t) => {
     assert.match((await run('openssl', args, { timeoutMs: 10_000, input })).stdout, /OK/);
   }
 });
+
+test('a CA whose name would change in the issued certificate is rejected', async (t) => {
+  if (toolOrSkip(t, 'openssl') === null) return;
+  const args = 'req -x509 -newkey rsa:2048 -noenc -keyout - -subj /CN=ca+O=example'.split(' ');
+  const { stdout } = await run('openssl', args, { timeoutMs: 30_000 });
+  const [key = '', certificate = ''] = stdout.split(/(?=-----BEGIN CERTIFICATE)/);
+  assert.throws(
+    () => issueCertificate({ name: 'node', days: 1, hosts: [] }, { key, certificate }),
+    /the CA's name is not supported/,
+  );
+});

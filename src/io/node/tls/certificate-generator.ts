@@ -30,7 +30,7 @@ export function createCa(name: string, days: number): KeyPair {
 
 /**
  * Issues a certificate that is valid for both server and client authentication.
- * @throws Error if the CA's key or certificate cannot be parsed
+ * @throws Error if the CA's key or certificate cannot be parsed, or its name cannot be reproduced
  */
 export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyPair {
   const { isIP } = process.getBuiltinModule('node:net');
@@ -51,7 +51,7 @@ function generate(
   ca: KeyPair | null,
   extensions: readonly object[],
 ): KeyPair {
-  const { generateKeyPairSync, randomBytes } = process.getBuiltinModule('node:crypto');
+  const { generateKeyPairSync, randomBytes, X509Certificate } = process.getBuiltinModule('node:crypto');
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: KEY_BITS });
   const { pki } = forge;
   const certificate = pki.createCertificate();
@@ -72,7 +72,11 @@ function generate(
   ]);
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   certificate.sign(pki.privateKeyFromPem(ca?.key ?? key), forge.md.sha256.create());
-  return { key, certificate: pki.certificateToPem(certificate).replaceAll('\r', '') };
+  const pem = pki.certificateToPem(certificate).replaceAll('\r', '');
+  // node-forge changes a non-ASCII or multi-valued name when it encodes it again.
+  if (ca !== null && new X509Certificate(pem).issuer !== new X509Certificate(ca.certificate).subject)
+    throw new Error("the CA's name is not supported");
+  return { key, certificate: pem };
 }
 
 /** RFC 5280 requires the issuer's key identifier, and strict verifiers such as Python's enforce that. */
