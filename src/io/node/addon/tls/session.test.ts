@@ -347,7 +347,12 @@ async function connectWithPartialTicket(t: TestContext, threads: number) {
     },
   });
   wire.on('data', (chunk: Buffer) => tap.push(chunk));
-  const secureContext = tls.createSecureContext({ key: node.key, cert: node.certificate });
+  // Without a session ID context, OpenSSL sends a short ticket that cannot be resumed.
+  const secureContext = tls.createSecureContext({
+    key: node.key,
+    cert: node.certificate,
+    sessionIdContext: 'a',
+  });
   const socket: tls.TLSSocket = new tls.TLSSocket(tap, { isServer: true, requestCert: true, secureContext });
   socket.setMaxSendFragment(512);
   socket.on('data', (chunk: Buffer) => plaintext.push(chunk));
