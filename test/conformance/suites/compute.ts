@@ -139,6 +139,15 @@ function outputLimitSuite(name: string, createEnv: () => ComputeEnv): void {
     }
   });
 
+  test(`${name} compute: gzip ignores a partial trailing header, but not a complete one`, async () => {
+    const env = createEnv();
+    const member = await compressed(env, GZIP, Buffer.from('x'), null);
+    for (let end = 1; end < member.length; end++) {
+      const result = await decompressed(env, GZIP, Buffer.concat([member, member.subarray(0, end)]), 1000);
+      assert.equal(Buffer.isBuffer(result) ? String(result) : result.reason, end < 10 ? 'x' : 'corrupt');
+    }
+  });
+
   test(`${name} compute: an unknown codec is unsupported`, async () => {
     const env = createEnv();
     const result = await decompressed(env, 5 as CompressionCodec, pattern(10), 100);

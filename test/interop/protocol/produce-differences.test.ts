@@ -36,6 +36,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'attributes: snappy': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
   'attributes: lz4': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
   'attributes: zstd': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
+  'gzip: a trailing member header': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
   'gzip: a corrupt trailing member': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
   'gzip: a wrong checksum': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
   'gzip: truncated': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports corruption',
