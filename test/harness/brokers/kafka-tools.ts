@@ -95,6 +95,9 @@ export class KafkaTools {
   javaArguments(mainClass: string, args: readonly string[], flags: readonly string[] = TOOL_FLAGS): string[] {
     return [
       ...flags,
+      // The codecs use JNI and `Unsafe`, about which the JVM would warn on stderr.
+      '--enable-native-access=ALL-UNNAMED',
+      '--sun-misc-unsafe-memory-access=allow',
       `-Dlog4j2.configurationFile=${join(JAVA_DIRECTORY, 'log4j2.xml')}`,
       '-cp',
       join(this.#jarDirectory, '*'),

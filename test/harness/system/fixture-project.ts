@@ -1,7 +1,15 @@
 /** A project outside the checkout, in which a non-root user without Node installs a fixture package. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { findTool, IN_CI, ROOT_DIRECTORY } from '../environment.ts';
@@ -111,6 +119,9 @@ function linkTools(bin: string): void {
     const path = findTool(name);
     if (path !== null) tools.set(name, path);
   }
+  // A version manager's shim may be inaccessible to the user.
+  const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
+  tools.set('python3', realpathSync(python.trim()));
   mkdirSync(bin);
   for (const [name, path] of tools) symlinkSync(path, join(bin, name));
 }

@@ -125,13 +125,13 @@ class ReadmeRunner {
 
 /** Installs the oldest Node that the README's examples allow, and returns the directory of the binary. */
 async function installRequiredNode(readme: string): Promise<string> {
-  const version = /^## Examples\n[^`]*Node\.js (\d+\.\d+) or later/m.exec(readme)?.[1];
+  const version = /^## Examples\n[^`]*Node\.js (\d+) or later/m.exec(readme)?.[1];
   assert.equal(`>=${version}`, manifest.engines.node);
   const project = createProject('node');
   await runIn(project, 'npm', [
     'install',
     '--no-audit',
-    `node-${process.platform}-${process.arch}@${version}.0`,
+    `node-${process.platform}-${process.arch}@${version}.0.0`,
   ]);
   return join(project, 'node_modules/.bin');
 }
