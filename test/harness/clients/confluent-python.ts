@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CACHE_DIRECTORY, findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
-const VERSION = '2.16.1';
+const VERSION = '2.16.2';
 
 /** Returns a Python interpreter that has confluent-kafka. It is cached outside the repository. */
 export async function provideConfluentPython(): Promise<string> {
