@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
-  chmodSync,
   copyFileSync,
   cpSync,
   existsSync,
@@ -23,8 +22,6 @@ import { codecPackage, packageDirectory } from './platform-packages.ts';
 import type { Artifact, Component, Executable, Input, Release } from './release.ts';
 import { writeTarball } from './tarball.ts';
 
-/** The marker in Node's binary that postject flips to activate the embedded script. */
-const SEA_FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CODECS = ['snappy', 'lz4-napi'];
 const PROGRAM = 'program.js';
 const CODE_CACHE = 'program.cache';
@@ -35,7 +32,6 @@ const WARM_UP = [
 ];
 /** The files that the manual uses to set up a server. */
 const DEPLOYMENT_FILES = ['deploy/odradek.service', 'deploy/server.properties', 'deploy/monitoring'];
-const BLOB = 'odradek.blob';
 
 interface Bundler {
   readonly subprocessFiles: readonly string[];
@@ -61,10 +57,8 @@ export async function buildExecutable(arch: string, node: Input, directory: stri
   mkdirSync(directory, { recursive: true });
   const work = mkdtempSync(join(directory, 'sea-'));
   try {
-    const components = [...node.components, ...(await writeBlob(arch, work))];
-    copyFileSync(node.path, path);
-    chmodSync(path, 0o755);
-    await inject(join(work, BLOB), path);
+    const components = [...node.components, ...(await buildSea(arch, node.path, path, work))];
+    if (process.platform === 'darwin') await runTool('codesign', ['--force', '--sign', '-', path]);
     const licensesPath = join(directory, 'licenses.txt');
     const ownLicense = readFileSync(join(ROOT, 'LICENSE'), 'utf8');
     writeFileSync(licensesPath, `Odradek\n\n${ownLicense}\n\n${licenseTexts(components)}`);
@@ -74,8 +68,13 @@ export async function buildExecutable(arch: string, node: Input, directory: stri
   }
 }
 
-/** Packs the script and its assets into `BLOB`, and returns the libraries among them. */
-async function writeBlob(arch: string, directory: string): Promise<Component[]> {
+/** Copies `executable` to `output` with the script and its assets, and returns the libraries among them. */
+async function buildSea(
+  arch: string,
+  executable: string,
+  output: string,
+  directory: string,
+): Promise<Component[]> {
   const bundler = (await import(new URL('../bundle.mjs', import.meta.url).href)) as Bundler;
   const main = 'odradek.sea.js';
   const bundled = await bundler.bundleStandalone({
@@ -86,7 +85,8 @@ async function writeBlob(arch: string, directory: string): Promise<Component[]> 
   copyFileSync(join(ROOT, 'tools/package/executable-main.cjs'), join(directory, main));
   const config = {
     main,
-    output: BLOB,
+    executable,
+    output,
     assets: {
       ...(await nativeAssets(arch)),
       ...Object.fromEntries([PROGRAM, CODE_CACHE, ...bundler.subprocessFiles].map((name) => [name, name])),
@@ -97,7 +97,7 @@ async function writeBlob(arch: string, directory: string): Promise<Component[]> 
   // V8 accepts a code cache only on the architecture that created it.
   if (arch === process.arch) await recordCodeCache(directory);
   else writeFileSync(join(directory, CODE_CACHE), '');
-  await runTool(process.execPath, ['--experimental-sea-config', 'config.json'], directory);
+  await runTool(process.execPath, ['--build-sea', 'config.json'], directory);
   return [...bundled, ...CODECS.map((codec) => npmComponent(join(ROOT, 'node_modules', codec)))];
 }
 
@@ -128,12 +128,4 @@ async function nativeAssets(arch: string): Promise<Record<string, string>> {
     assets[`${codec}.node`] = join(cwd, binary);
   }
   return assets;
-}
-
-async function inject(blob: string, executable: string): Promise<void> {
-  const postject = join(ROOT, 'node_modules/postject/dist/cli.js');
-  const options = ['--sentinel-fuse', SEA_FUSE, '--macho-segment-name', 'NODE_SEA'];
-  if (process.platform === 'darwin') await runTool('codesign', ['--remove-signature', executable]);
-  await runTool(process.execPath, [postject, executable, 'NODE_SEA_BLOB', blob, ...options]);
-  if (process.platform === 'darwin') await runTool('codesign', ['--sign', '-', executable]);
 }
