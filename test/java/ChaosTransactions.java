@@ -26,7 +26,7 @@ public class ChaosTransactions {
     Thread reader = new Thread(() -> consume(args[0], config));
     reader.setDaemon(true);
     reader.start();
-    // Java 17's source launcher fails to print an exception without a stack trace, such as an ApiException.
+    // Java's source launcher fails to print an exception without a stack trace, such as an ApiException.
     try {
       produce(args[0], config);
     } catch (Exception error) {
