@@ -23,7 +23,7 @@ export function streamsSuite(name: string, createEnv: () => ComputeEnv): void {
       const plain = mixedBytes(lengthBytes);
       for (const [codec, trailers] of [
         [GZIP, [1, 4, 8, 40].map((zeros) => Buffer.alloc(zeros))],
-        [GZIP, [junk, junk.subarray(0, 4), gzipSync('x').subarray(0, 10), gzipSync('x').subarray(0, 3)]],
+        [GZIP, [junk, junk.subarray(0, 4), gzipSync('x').subarray(0, 9), gzipSync('x').subarray(0, 3)]],
         [SNAPPY, [Buffer.alloc(1), Buffer.from('abc')]],
         [LZ4, [Buffer.alloc(1), Buffer.alloc(40), junk]],
       ] as const) {
