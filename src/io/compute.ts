@@ -24,6 +24,16 @@ export class ComputeError extends Error {
   }
 }
 
+/** A gzip or zstd stream is unreadable after `output`, which may or may not be all of its content. */
+export class IncompleteStreamError extends ComputeError {
+  readonly output: Buffer;
+
+  constructor(message: string, output: Buffer) {
+    super('corrupt', message);
+    this.output = output;
+  }
+}
+
 /** Called exactly once, synchronously or asynchronously. Exactly one argument is null. */
 export type ComputeCallback = (error: ComputeError | null, output: Buffer | null) => void;
 

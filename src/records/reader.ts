@@ -1,5 +1,10 @@
 import { readVarint, varintEnd } from '../base/varint.ts';
-import type { Compute } from '../io/compute.ts';
+import {
+  type CompressionCodec,
+  type Compute,
+  type ComputeCallback,
+  IncompleteStreamError,
+} from '../io/compute.ts';
 import { BATCH_HEADER_BYTES, BatchView, isKnownCodec } from './batch.ts';
 import { BatchCursor } from './batch-cursor.ts';
 import type { RecordCursor } from './record-cursor.ts';
@@ -88,14 +93,33 @@ export function openBlock(
   if (!isKnownCodec(codec)) return done(new RecordFormatError(`unknown compression codec ${codec}`), null);
   // A compacted batch may have no records, in which case it has no compression frame either.
   if (start + BATCH_HEADER_BYTES === end) return done(null, { buffer, start: end, end });
-  return compute.decompress(
-    codec,
+  return decompressBlock(view, compute, MAX_DECOMPRESSED_BYTES, (error, output) =>
+    output === null ? done(error, null) : done(null, { buffer: output, start: 0, end: output.length }),
+  );
+}
+
+/**
+ * Decompresses the records of a stored batch, whose codec must be known. Unlike Produce, it accepts an
+ * incomplete stream that has all of the batch's records, because 0.3.0 and Kafka on Java 17 store some.
+ */
+export function decompressBlock(
+  { buffer, start, sizeBytes, codec, recordCount }: BatchView,
+  compute: Compute,
+  maxOutputBytes: number,
+  done: ComputeCallback,
+): void {
+  const blockStart = start + BATCH_HEADER_BYTES;
+  compute.decompress(
+    codec as CompressionCodec,
     buffer,
-    start + BATCH_HEADER_BYTES,
-    end,
-    MAX_DECOMPRESSED_BYTES,
-    (error, output) =>
-      output === null ? done(error, null) : done(null, { buffer: output, start: 0, end: output.length }),
+    blockStart,
+    start + sizeBytes,
+    maxOutputBytes,
+    (error, output) => {
+      if (!(error instanceof IncompleteStreamError)) return done(error, output);
+      const { status } = compute.walkRecords(error.output, 0, error.output.length, recordCount);
+      return status === 'corrupt' ? done(error, null) : done(null, error.output);
+    },
   );
 }
 

@@ -12,7 +12,7 @@ import {
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import { BLOCK_BUDGET_BYTES } from '../../records/block-budget.ts';
 import { replaceBlock } from '../../records/builder.ts';
-import type { RecordBlock } from '../../records/reader.ts';
+import { decompressBlock, type RecordBlock } from '../../records/reader.ts';
 import { RecordCursor } from '../../records/record-cursor.ts';
 import { renumberOffsets } from '../../records/record-inspection.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -44,13 +44,9 @@ export function deleteHorizonOf(batch: BatchView): number | null {
  */
 export function* decompressRecords(batch: BatchView, compute: Compute): Steps<RecordBlock> {
   const { buffer, start, codec, sizeBytes } = batch;
-  const recordsStart = start + BATCH_HEADER_BYTES;
-  const end = start + sizeBytes;
-  if (codec === 0) return { buffer, start: recordsStart, end };
+  if (codec === 0) return { buffer, start: start + BATCH_HEADER_BYTES, end: start + sizeBytes };
   if (!isKnownCodec(codec)) throw corruptBatchError(batch, `unknown compression codec ${codec}`);
-  const block = yield* awaitBytes((done) =>
-    compute.decompress(codec, buffer, recordsStart, end, BLOCK_BUDGET_BYTES, done),
-  );
+  const block = yield* awaitBytes((done) => decompressBlock(batch, compute, BLOCK_BUDGET_BYTES, done));
   if (block instanceof Error) throw corruptBatchError(batch, block.message);
   return { buffer: block, start: 0, end: block.length };
 }

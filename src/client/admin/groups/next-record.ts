@@ -6,6 +6,7 @@ import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isKnownCodec } from '../../../records/batch.ts';
 import { BatchCursor } from '../../../records/batch-cursor.ts';
+import { decompressBlock } from '../../../records/reader.ts';
 import { FETCH } from '../../apis.ts';
 import { ClientError, responseError } from '../../client-error.ts';
 import { AbortedTransactionFilter } from '../../consumer/aborted-transaction-filter.ts';
@@ -205,15 +206,12 @@ async function findInBatch(
 }
 
 /** Returns null if the records are corrupt or too large to decompress. */
-function recordsOf({ buffer, start, sizeBytes, codec }: BatchView, compute: Compute): Promise<Buffer | null> {
-  const block = buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeBytes);
+function recordsOf(batch: BatchView, compute: Compute): Promise<Buffer | null> {
+  const { buffer, start, sizeBytes, codec } = batch;
   return new Promise((resolve) => {
-    if (codec === 0) resolve(block);
+    if (codec === 0) resolve(buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeBytes));
     else if (!isKnownCodec(codec)) resolve(null);
-    else
-      compute.decompress(codec, block, 0, block.length, MAX_DECOMPRESSED_BYTES, (_error, output) =>
-        resolve(output),
-      );
+    else decompressBlock(batch, compute, MAX_DECOMPRESSED_BYTES, (_error, output) => resolve(output));
   });
 }
 

@@ -1,6 +1,6 @@
 import type * as zlibModule from 'node:zlib';
 import { finishSteps, type Steps } from '../../../base/steps.ts';
-import { type ComputeCallback, ComputeError } from '../../compute.ts';
+import { type ComputeCallback, ComputeError, IncompleteStreamError } from '../../compute.ts';
 import { findDeflateData, GZIP_TRAILER_BYTES } from './gzip-members.ts';
 import { ChunkedOutput } from './chunked-output.ts';
 import { asComputeError, type CodecSteps, runIncrementally, tooLarge } from './steps.ts';
@@ -16,6 +16,7 @@ interface Inflated {
 interface InflateOptions {
   readonly maxOutputLength: number;
   readonly info: true;
+  readonly finishFlush?: number;
 }
 type InflateSync = (input: Buffer, options: InflateOptions) => Inflated;
 type InflateAsync = (
@@ -24,7 +25,8 @@ type InflateAsync = (
   done: (error: Error | null, result: Inflated) => void,
 ) => void;
 
-type Format = 'gzip' | 'deflate' | 'zstd';
+/** `zstd-prefix` is the start of a frame. */
+type Format = 'gzip' | 'deflate' | 'zstd' | 'zstd-prefix';
 
 /** Limits and execution mode of one decompression. */
 interface Job {
@@ -92,15 +94,16 @@ function* gunzip(input: Buffer, job: Job): CodecSteps {
   try {
     return (yield* inflate('gzip', input, job)).buffer;
   } catch (error) {
-    if (!(error instanceof ComputeError) || error.reason !== 'corrupt') throw error;
+    if (!isCorrupt(error)) throw error;
     const endPosition = yield* endOfMembers(input, job);
     if (endPosition === 0 || endPosition >= input.length) throw error;
-    const members = input.subarray(0, endPosition);
-    return (yield* inflate('gzip', members, job)).buffer;
+    const { buffer } = yield* inflate('gzip', input.subarray(0, endPosition), job);
+    if (findDeflateData(input.subarray(endPosition)) === null) return buffer;
+    throw new IncompleteStreamError('a gzip member is invalid or truncated', buffer);
   }
 }
 
-/** Returns the position after the last consecutive gzip member, or 0 if there is none. */
+/** Returns the position after the last consecutive, complete gzip member, or 0 if there is none. */
 function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   let endPosition = 0;
   for (let count = 0; ; count++) {
@@ -108,8 +111,15 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
     const start = findDeflateData(rest);
     if (start === null) return endPosition;
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
-    const { engine } = yield* inflate('deflate', rest.subarray(start), job);
-    endPosition += start + engine.bytesWritten + GZIP_TRAILER_BYTES;
+    try {
+      const { engine } = yield* inflate('deflate', rest.subarray(start), job);
+      const memberBytes = start + engine.bytesWritten + GZIP_TRAILER_BYTES;
+      if (memberBytes > rest.length) return endPosition;
+      endPosition += memberBytes;
+    } catch (error) {
+      if (!isCorrupt(error)) throw error;
+      return endPosition;
+    }
   }
 }
 
@@ -123,7 +133,10 @@ function* unzstd(input: Buffer, job: Job): CodecSteps {
   for (let count = 0; count === 0 || rest.length > 0; count++) {
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
     const frameBytes = zstdFrameBytes(rest);
-    if (frameBytes === null) throw new ComputeError('corrupt', 'a zstd frame is invalid or truncated');
+    if (frameBytes === null) {
+      output.add((yield* inflate('zstd-prefix', rest, job, output.remainingBytes)).buffer);
+      throw new IncompleteStreamError('a zstd frame is truncated', output.toBuffer());
+    }
     const { buffer } = yield* inflate('zstd', rest.subarray(0, frameBytes), job, output.remainingBytes);
     output.add(buffer);
     rest = rest.subarray(frameBytes);
@@ -141,7 +154,7 @@ function* inflate(
   job: Job,
   remainingBytes = job.maxOutputBytes,
 ): Steps<Inflated> {
-  const options = optionsFor(remainingBytes);
+  const options = optionsFor(format, remainingBytes);
   try {
     return job.isAsync ? yield* inflateInPool(format, input, options) : syncInflater(format)(input, options);
   } catch (error) {
@@ -161,16 +174,15 @@ function* inflateInPool(format: Format, input: Buffer, options: InflateOptions):
 }
 
 function syncInflater(format: Format): InflateSync {
-  const { gunzipSync, inflateRawSync, zstdDecompressSync } = zlib();
-  const functions = { gzip: gunzipSync, deflate: inflateRawSync, zstd: zstdDecompressSync };
+  const { gunzipSync: gzip, inflateRawSync: deflate, zstdDecompressSync: zstd } = zlib();
   // The types of node:zlib omit the result of `info: true`.
-  return functions[format] as unknown as InflateSync;
+  return { gzip, deflate, zstd, 'zstd-prefix': zstd }[format] as unknown as InflateSync;
 }
 
 function asyncInflater(format: Format): InflateAsync {
   const { gunzip: gzip, inflateRaw: deflate, zstdDecompress: zstd } = zlib();
   // The types of node:zlib omit the result of `info: true`.
-  return { gzip, deflate, zstd }[format] as unknown as InflateAsync;
+  return { gzip, deflate, zstd, 'zstd-prefix': zstd }[format] as unknown as InflateAsync;
 }
 
 function maxFramesFor(input: Buffer): number {
@@ -181,9 +193,14 @@ function tooManyFrames(maxFrames: number): ComputeError {
   return new ComputeError('limit-exceeded', `input has more than ${maxFrames} frames`);
 }
 
-function optionsFor(remainingBytes: number): InflateOptions {
+function isCorrupt(error: unknown): boolean {
+  return error instanceof ComputeError && error.reason === 'corrupt';
+}
+
+function optionsFor(format: Format, remainingBytes: number): InflateOptions {
   // `node:zlib` rejects a limit of 0.
-  return { maxOutputLength: Math.max(1, remainingBytes), info: true };
+  const options = { maxOutputLength: Math.max(1, remainingBytes), info: true } as const;
+  return format === 'zstd-prefix' ? { ...options, finishFlush: zlib().constants.ZSTD_e_flush } : options;
 }
 
 function zstdOptions(level: number | null): zlibModule.ZstdOptions {
