@@ -10,6 +10,7 @@ import type {
 import type { BudgetGate } from '../../receive-budget.ts';
 import { type SharedReceiveState, ReceiveSide, type ReceiveSource } from '../../receive-side.ts';
 import { SendQueue } from '../../send-queue.ts';
+import { normalizeAddress } from '../ip-address.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 
 /** Once the socket has buffered this many bytes, further data stays in the send queue. */
@@ -261,9 +262,4 @@ export class PortableConnection implements ReceiveSource {
     const { reason, detail } = this.#closeCause as { reason: CloseReason; detail: string };
     this.#handler.onClose(this.id, reason, detail);
   }
-}
-
-/** Strips the IPv4-mapped prefix that dual-stack sockets report, as in `::ffff:10.0.0.1`. */
-export function normalizeAddress(address: string | undefined): string {
-  return (address ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }

@@ -2,7 +2,7 @@ import type net from 'node:net';
 import type { Handshake, NetworkHandler, Peer } from '../../network.ts';
 import type { TlsServer } from '../../tls.ts';
 import { peerOf, TlsAcceptor } from '../tls/acceptor.ts';
-import { normalizeAddress } from './connection.ts';
+import { normalizeAddress } from '../ip-address.ts';
 
 /** Receives a socket whose handshake has succeeded. */
 type OnSecure = (socket: net.Socket, peer: Pick<Peer, 'subject' | 'handshake'>) => void;

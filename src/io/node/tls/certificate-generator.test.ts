@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -18,6 +19,15 @@ test('generated certificates pass strict RFC 5280 verification', async (t) => {
     const args = ['verify', '-x509_strict', '-CAfile', join(path, 'ca.crt')];
     assert.match((await run('openssl', args, { timeoutMs: 10_000, input })).stdout, /OK/);
   }
+});
+
+test('an IPv4-mapped address is certified as IPv4, and an IPv6 address without its zone', () => {
+  const request = { name: 'node', days: 1, hosts: ['::ffff:10.0.0.1', 'fe80::1%eth0'] };
+  const { certificate } = issueCertificate(request, createCa('ca', 1));
+  assert.equal(
+    new X509Certificate(certificate).subjectAltName,
+    'IP Address:10.0.0.1, IP Address:FE80:0:0:0:0:0:0:1',
+  );
 });
 
 test('a CA whose name would change in the issued certificate is rejected', async (t) => {

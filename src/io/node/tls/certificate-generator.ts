@@ -1,5 +1,6 @@
 /** Generates a CA and certificates for development use. */
 import forge from 'node-forge';
+import { canonicalAddress, isIpAddress } from '../ip-address.ts';
 
 const KEY_BITS = 2048;
 const DAY_MS = 86_400_000;
@@ -33,10 +34,9 @@ export function createCa(name: string, days: number): KeyPair {
  * @throws Error if the CA's key or certificate cannot be parsed, or its name cannot be reproduced
  */
 export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyPair {
-  const { isIP } = process.getBuiltinModule('node:net');
   // GeneralName types from RFC 5280: 2 is dNSName and 7 is iPAddress.
   const altNames = request.hosts.map((host) =>
-    isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host },
+    isIpAddress(host) ? { type: 7, ip: canonicalAddress(host) } : { type: 2, value: host },
   );
   return generate(request, ca, [
     { name: 'basicConstraints', cA: false, critical: true },
