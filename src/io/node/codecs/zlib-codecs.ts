@@ -110,11 +110,11 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
     const rest = input.subarray(endPosition);
     const start = findDeflateData(rest);
     if (start === null) return endPosition;
-    if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
     try {
       const { engine } = yield* inflate('deflate', rest.subarray(start), job);
       const memberBytes = start + engine.bytesWritten + GZIP_TRAILER_BYTES;
       if (memberBytes > rest.length) return endPosition;
+      if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
       endPosition += memberBytes;
     } catch (error) {
       if (!isCorrupt(error)) throw error;
