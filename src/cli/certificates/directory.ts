@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
-import { isAddress } from '../../config/validation/unauthenticated-listeners.ts';
 import { formatProperties, parseProperties } from '../../config/sources/properties.ts';
+import { canonicalAddress, isIpAddress } from '../../io/node/ip-address.ts';
 import { workingDirectory } from '../../io/process/process.ts';
 import {
   type CertificateRequest,
@@ -220,7 +220,8 @@ function expiresSoon({ validTo }: Certificate, { nowMs }: CertificateRequirement
 function needsRenewal(certificate: Certificate, ca: KeyPair, requirements: CertificateRequirements): boolean {
   const issuer = parseCertificate(ca.certificate);
   const coversHost = (host: string) =>
-    (isAddress(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
+    (isIpAddress(host) ? certificate.checkIP(canonicalAddress(host)) : certificate.checkHost(host)) !==
+    undefined;
   return (
     issuer?.publicKey === undefined ||
     !certificate.verify(issuer.publicKey) ||

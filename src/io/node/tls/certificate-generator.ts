@@ -36,7 +36,7 @@ export function createCa(name: string, days: number): KeyPair {
 export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyPair {
   // GeneralName types from RFC 5280: 2 is dNSName and 7 is iPAddress.
   const altNames = request.hosts.map((host) =>
-    isIpAddress(host) ? { type: 7, ip: canonicalAddress(host) } : { type: 2, value: host },
+    isIpAddress(host) ? { type: 7, ip: withoutDottedTail(canonicalAddress(host)) } : { type: 2, value: host },
   );
   return generate(request, ca, [
     { name: 'basicConstraints', cA: false, critical: true },
@@ -44,6 +44,11 @@ export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyP
     { name: 'extKeyUsage', serverAuth: true, clientAuth: true },
     ...(altNames.length === 0 ? [] : [{ name: 'subjectAltName', altNames }]),
   ]);
+}
+
+/** node-forge cannot parse an IPv6 address that ends in dotted notation. */
+function withoutDottedTail(address: string): string {
+  return address.includes(':') ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
 
 function generate(
