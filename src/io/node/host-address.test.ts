@@ -12,3 +12,8 @@ test('an IP literal resolves to the form in which a peer has it', async () => {
   ] as const)
     assert.equal(await new Promise((resolve) => resolveHost(literal, resolve)), expected);
 });
+
+test('a malformed host has no address', async () => {
+  for (const host of ['', 'a\0b'])
+    assert.equal(await new Promise((resolve) => resolveHost(host, resolve)), null);
+});

@@ -1,3 +1,4 @@
+import { systemLookup } from './host-resolver.ts';
 import { canonicalAddress } from './ip-address.ts';
 
 /**
@@ -5,8 +6,9 @@ import { canonicalAddress } from './ip-address.ts';
  * to null if it has none.
  */
 export function resolveHost(host: string, done: (address: string | null) => void): void {
-  process.getBuiltinModule('node:dns').lookup(host, (error, address) => {
+  systemLookup(host, (error, addresses) => {
+    const first = error === null ? addresses[0] : undefined;
     // The resolver returns a literal unchanged.
-    done(error === null ? canonicalAddress(address) : null);
+    done(first === undefined ? null : canonicalAddress(first.address));
   });
 }

@@ -20,8 +20,13 @@ export interface LookupOptions {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-function systemLookup(host: string, done: ResolveCallback): void {
-  process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
+/** Always calls `done` asynchronously, even for a host that Node rejects, such as an empty one. */
+export function systemLookup(host: string, done: ResolveCallback): void {
+  try {
+    process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
+  } catch (cause) {
+    setImmediate(done, Object.assign(new Error('invalid host name', { cause }), { code: 'ENOTFOUND' }), []);
+  }
 }
 
 /**

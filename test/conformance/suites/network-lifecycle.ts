@@ -60,6 +60,23 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       assert.equal((await listenOn(env.server, sameAddress)).port, listener.port, 'the port is free again');
     }));
 
+  test(`${name} network: a connection to a malformed address fails like any other`, (context) =>
+    withNetwork(context, factory, async (env) => {
+      const { listener, client } = await connectPair(env);
+      const { port } = listener;
+      listener.close();
+      await env.advance(1);
+      for (const address of [
+        { host: 'a\0b', port },
+        { host: '', port },
+        { host: env.host, port: port + 65_536 },
+      ]) {
+        const id = env.client.connect({ ...address, limits: limits(), handler: client });
+        await env.waitUntil(() => client.closed.has(id), 'the connection to fail');
+        assert.equal(client.closed.get(id)?.reason, 'connect');
+      }
+    }));
+
   test(`${name} network: a paused listener closes or queues new connections`, (context) =>
     withNetwork(context, factory, async (env) => {
       const { listener, server, client, clientId } = await connectPair(env);

@@ -133,11 +133,7 @@ export class PortableNetwork implements Network {
     tls?: TlsClient | null;
   }): ConnectionId {
     const { host, port, tls = null } = options;
-    const target = { host, port, ...this.#resolver.socketOptions };
-    const socket =
-      tls === null
-        ? process.getBuiltinModule('node:net').connect({ ...target, allowHalfOpen: true })
-        : this.#connector.connect(tls, target);
+    const socket = this.#openSocket(host, port, tls);
     this.#resolver.watch(host, socket);
     const connection = this.#add(socket, options);
     socket.once(tls === null ? 'connect' : 'secureConnect', () => {
@@ -145,6 +141,19 @@ export class PortableNetwork implements Network {
       if (!socket.destroyed) connection.onEstablished();
     });
     return connection.id;
+  }
+
+  /** Node throws on a malformed host or port, which may come from a peer. It becomes the socket's error. */
+  #openSocket(host: string, port: number, tls: TlsClient | null): net.Socket {
+    const { connect, Socket } = process.getBuiltinModule('node:net');
+    const target = { host, port, ...this.#resolver.socketOptions };
+    try {
+      return tls === null
+        ? connect({ ...target, allowHalfOpen: true })
+        : this.#connector.connect(tls, target);
+    } catch (error) {
+      return new Socket().destroy(error as Error);
+    }
   }
 
   send(connection: ConnectionId, parts: readonly SendPart[]): number {
