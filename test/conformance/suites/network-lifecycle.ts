@@ -15,6 +15,7 @@ import { listenOn } from '../../../src/io/testing/network-fixture.ts';
 export function networkLifecycleSuite(name: string, factory: NetworkFactory): void {
   listenSuite(name, factory);
   connectSuite(name, factory);
+  malformedAddressSuite(name, factory);
   closeSuite(name, factory);
   idleSuite(name, factory);
 }
@@ -58,23 +59,6 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       await env.waitUntil(() => server.frames.length === 1, 'a frame');
       const sameAddress = { host: env.host, port: listener.port, limits: limits(), handler: server };
       assert.equal((await listenOn(env.server, sameAddress)).port, listener.port, 'the port is free again');
-    }));
-
-  test(`${name} network: a connection to a malformed address fails like any other`, (context) =>
-    withNetwork(context, factory, async (env) => {
-      const { listener, client } = await connectPair(env);
-      const { port } = listener;
-      listener.close();
-      await env.advance(1);
-      for (const address of [
-        { host: 'a\0b', port },
-        { host: '', port },
-        { host: env.host, port: port + 65_536 },
-      ]) {
-        const id = env.client.connect({ ...address, limits: limits(), handler: client });
-        await env.waitUntil(() => client.closed.has(id), 'the connection to fail');
-        assert.equal(client.closed.get(id)?.reason, 'connect');
-      }
     }));
 
   test(`${name} network: a paused listener closes or queues new connections`, (context) =>
@@ -147,6 +131,25 @@ function connectSuite(name: string, factory: NetworkFactory): void {
       await env.advance(5);
       assert.equal(client.closed.get(id)?.reason, 'local');
       assert.ok(!client.opened.has(id));
+    }));
+}
+
+function malformedAddressSuite(name: string, factory: NetworkFactory): void {
+  test(`${name} network: a connection to a malformed address fails like any other`, (context) =>
+    withNetwork(context, factory, async (env) => {
+      const { listener, client } = await connectPair(env);
+      const { port } = listener;
+      listener.close();
+      await env.advance(1);
+      for (const address of [
+        { host: 'a\0b', port },
+        { host: '', port },
+        { host: env.host, port: port + 65_536 },
+      ]) {
+        const id = env.client.connect({ ...address, limits: limits(), handler: client });
+        await env.waitUntil(() => client.closed.has(id), 'the connection to fail');
+        assert.equal(client.closed.get(id)?.reason, 'connect');
+      }
     }));
 }
 
