@@ -117,7 +117,9 @@ export class KafkaTools {
     options: RunOptions,
     archive?: string,
   ): Promise<RunResult> {
-    const flags = archive === undefined ? TOOL_FLAGS : [...TOOL_FLAGS, `-XX:SharedArchiveFile=${archive}`];
+    // The JVM would report on stdout that the JDK's base archive lacks `--enable-native-access`.
+    const archiveFlags = archive === undefined ? [] : [`-XX:SharedArchiveFile=${archive}`, '-Xlog:cds=off'];
+    const flags = [...TOOL_FLAGS, ...archiveFlags];
     return await run(this.java, this.javaArguments(mainClass, args, flags), options);
   }
 
