@@ -2,6 +2,7 @@
 import { createServer, type RequestListener, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { getRequestListener } from '@hono/node-server';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { BrokerError } from '../../base/broker-error.ts';
@@ -175,6 +176,8 @@ class ResponseWriter implements WebClient {
         await this.#write(next.value);
       this.#outgoing.end();
     } catch {
+      // Node coalesces the chunks of one tick before it passes them to the socket. The last may be the error.
+      await nextIteration();
       closeIncomplete(this.#outgoing);
     }
   }
