@@ -8,6 +8,7 @@ import { after, test } from 'node:test';
 import { createServer } from 'node:tls';
 import { Broker } from '../../src/index.ts';
 import { createCa, type KeyPair } from '../../src/io/node/tls/certificate-generator.ts';
+import { startWebServer } from '../../src/io/node/web-server.ts';
 import { type ApiResponse, basicAuth, jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
 import { getUnread, recordsWithHeaders, wordRecords } from '../harness/gateway/loads.ts';
 import { NEEDS_PROC, onlySubprocessOf, subprocessesOf } from '../harness/gateway/processes.ts';
@@ -15,6 +16,7 @@ import { certificateFor, keyStoreOf, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { sleep } from '../harness/wait.ts';
 
+const GET = 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n';
 const SCHEMA = { type: 'AVRO', schema: '"string"', references: [], normalize: false };
 const NODE_PASSWORD = 'n"o\\de';
 const NODE = basicAuth('node', NODE_PASSWORD);
