@@ -115,7 +115,7 @@ async function copyGoCache(target: string): Promise<void> {
 function linkTools(bin: string): void {
   const tools = new Map(readdirSync('/usr/bin').map((name) => [name, join('/usr/bin', name)]));
   for (const name of ['node', 'nodejs']) tools.delete(name);
-  for (const name of ['go', 'java', 'mvn']) {
+  for (const name of ['go', 'java', 'javac', 'mvn']) {
     const path = findTool(name);
     if (path !== null) tools.set(name, path);
   }
