@@ -1,5 +1,6 @@
 // JS bindings for the reactor. Called by src/io/node/addon/network.ts and documented in binding.ts.
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -143,6 +144,9 @@ static bool read_limits(napi_env env, struct reactor *reactor, const napi_value 
   return true;
 }
 
+// A port may come from a peer, so an invalid one is an error of the socket instead of an exception.
+static bool is_port(int64_t value) { return value >= 0 && value <= UINT16_MAX; }
+
 // networkListen(handle, host, port, backlog, ...limits) -> index * 65536 + port, or -errno
 static napi_value network_listen(napi_env env, napi_callback_info info) {
   napi_value arguments[8];
@@ -151,10 +155,12 @@ static napi_value network_listen(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
-  uint16_t port = (uint16_t)addon_integer(env, arguments[2]), bound = 0;
+  int64_t port = addon_integer(env, arguments[2]);
   int backlog = (int)addon_integer(env, arguments[3]);
   if (!read_limits(env, reactor, arguments + 4, &limits)) return nullptr;
-  int index = listener_open(reactor, host, port, backlog, &limits, &bound);
+  if (!is_port(port)) return addon_make_number(env, -EINVAL);
+  uint16_t bound = 0;
+  int index = listener_open(reactor, host, (uint16_t)port, backlog, &limits, &bound);
   return addon_make_number(env, index < 0 ? index : (double)index * 65536 + bound);
 }
 
@@ -201,9 +207,10 @@ static napi_value network_connect(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
-  uint16_t port = (uint16_t)addon_integer(env, arguments[2]);
+  int64_t port = addon_integer(env, arguments[2]);
   if (!read_limits(env, reactor, arguments + 3, &limits)) return nullptr;
-  int error = connection_connect(reactor, host, port, &limits, &connection);
+  if (!is_port(port)) return addon_make_number(env, -EINVAL);
+  int error = connection_connect(reactor, host, (uint16_t)port, &limits, &connection);
   if (error == 0) {
     reactor->results[0] = connection->slot;
     reactor->results[1] = connection->generation;

@@ -139,17 +139,18 @@ function malformedAddressSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (env) => {
       const { listener, client } = await connectPair(env);
       const { port } = listener;
-      listener.close();
-      await env.advance(1);
-      for (const address of [
-        { host: 'a\0b', port },
-        { host: '', port },
-        { host: env.host, port: port + 65_536 },
-      ]) {
+      const assertFails = async (address: { host: string; port: number }) => {
         const id = env.client.connect({ ...address, limits: limits(), handler: client });
         await env.waitUntil(() => client.closed.has(id), 'the connection to fail');
         assert.equal(client.closed.get(id)?.reason, 'connect');
-      }
+      };
+      await assertFails({ host: `${env.host}\0b`, port });
+      await assertFails({ host: env.host, port: port + 65_536 });
+      await assertFails({ host: env.host, port: port - 65_536 });
+      // Node takes an empty host for localhost.
+      listener.close();
+      await env.advance(1);
+      await assertFails({ host: '', port });
     }));
 }
 

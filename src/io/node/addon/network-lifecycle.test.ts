@@ -92,6 +92,7 @@ test('listen errors name their cause, and a wildcard listener accepts connection
   );
   assert.throws(() => listen('192.0.2.1', 0), /EADDRNOTAVAIL/);
   assert.throws(() => listen('no-such-host.invalid', 0), /cannot be resolved/);
+  assert.throws(() => listen('127.0.0.1', 65_536), /EINVAL/);
   const wildcard = listen('', 0);
   await connectClient(t, wildcard.port);
   await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
