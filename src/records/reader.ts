@@ -100,7 +100,7 @@ export function openBlock(
 
 /**
  * Decompresses the records of a stored batch, whose codec must be known. Unlike Produce, it accepts an
- * incomplete stream that has all of the batch's records, because 0.3.0 and Kafka on Java 17 store some.
+ * incomplete stream that has all of the batch's records, because 0.3.0 stored some.
  */
 export function decompressBlock(
   { buffer, start, sizeBytes, codec, recordCount }: BatchView,
