@@ -76,11 +76,14 @@ void *addon_external(napi_env env, napi_value value) {
   return pointer;
 }
 
-bool addon_string(napi_env env, napi_value value, char *text, size_t capacity) {
+bool addon_try_string(napi_env env, napi_value value, char *text, size_t capacity) {
   size_t length = 0;
-  if (napi_get_value_string_utf8(env, value, nullptr, 0, &length) == napi_ok && length < capacity &&
-      napi_get_value_string_utf8(env, value, text, capacity, &length) == napi_ok && strlen(text) == length)
-    return true;
+  return napi_get_value_string_utf8(env, value, nullptr, 0, &length) == napi_ok && length < capacity &&
+         napi_get_value_string_utf8(env, value, text, capacity, &length) == napi_ok && strlen(text) == length;
+}
+
+bool addon_string(napi_env env, napi_value value, char *text, size_t capacity) {
+  if (addon_try_string(env, value, text, capacity)) return true;
   addon_throw(env, "expected a string within the length limit and without NUL characters");
   return false;
 }

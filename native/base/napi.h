@@ -28,8 +28,10 @@ struct bytes addon_bytes(napi_env env, napi_value value);
 // Converts the three arguments `buffer, start, end`. Also throws if the range is out of bounds.
 struct bytes addon_range(napi_env env, const napi_value *values);
 void *addon_external(napi_env env, napi_value value);
-// Copies a JS string into `text`. Throws and returns false if the value is not a string or is longer than
-// `capacity - 1` bytes.
+// Copies a JS string into `text`. Returns false if the value is not a string, contains a NUL or is longer
+// than `capacity - 1` bytes.
+bool addon_try_string(napi_env env, napi_value value, char *text, size_t capacity);
+// Like `addon_try_string`, but also throws if it fails.
 bool addon_string(napi_env env, napi_value value, char *text, size_t capacity);
 bool addon_exception_pending(napi_env env);
 napi_value addon_make_number(napi_env env, double number);

@@ -144,23 +144,31 @@ static bool read_limits(napi_env env, struct reactor *reactor, const napi_value 
   return true;
 }
 
-// A port may come from a peer, so an invalid one is an error of the socket instead of an exception.
-static bool is_port(int64_t value) { return value >= 0 && value <= UINT16_MAX; }
+struct endpoint {
+  char host[256];
+  uint16_t port;
+};
+
+// Parses the arguments host and port. They may come from a peer, so a malformed value does not throw.
+static bool read_endpoint(napi_env env, const napi_value *values, struct endpoint *endpoint) {
+  int64_t port = addon_integer(env, values[1]);
+  endpoint->port = (uint16_t)port;
+  return endpoint->port == port && addon_try_string(env, values[0], endpoint->host, sizeof endpoint->host);
+}
 
 // networkListen(handle, host, port, backlog, ...limits) -> index * 65536 + port, or -errno
 static napi_value network_listen(napi_env env, napi_callback_info info) {
   napi_value arguments[8];
-  char host[256];
+  struct endpoint endpoint;
   struct limits limits;
   if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
-  int64_t port = addon_integer(env, arguments[2]);
+  if (!reactor) return nullptr;
   int backlog = (int)addon_integer(env, arguments[3]);
   if (!read_limits(env, reactor, arguments + 4, &limits)) return nullptr;
-  if (!is_port(port)) return addon_make_number(env, -EINVAL);
+  if (!read_endpoint(env, arguments + 1, &endpoint)) return addon_make_number(env, -EINVAL);
   uint16_t bound = 0;
-  int index = listener_open(reactor, host, (uint16_t)port, backlog, &limits, &bound);
+  int index = listener_open(reactor, endpoint.host, endpoint.port, backlog, &limits, &bound);
   return addon_make_number(env, index < 0 ? index : (double)index * 65536 + bound);
 }
 
@@ -201,16 +209,14 @@ static napi_value network_idle(napi_env env, napi_callback_info info) {
 // networkConnect(handle, host, port, ...limits) -> 0 with slot and generation in the results, or -errno
 static napi_value network_connect(napi_env env, napi_callback_info info) {
   napi_value arguments[7];
-  char host[64];
+  struct endpoint endpoint;
   struct limits limits;
   struct connection *connection;
   if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return nullptr;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return nullptr;
-  int64_t port = addon_integer(env, arguments[2]);
-  if (!read_limits(env, reactor, arguments + 3, &limits)) return nullptr;
-  if (!is_port(port)) return addon_make_number(env, -EINVAL);
-  int error = connection_connect(reactor, host, (uint16_t)port, &limits, &connection);
+  if (!reactor || !read_limits(env, reactor, arguments + 3, &limits)) return nullptr;
+  if (!read_endpoint(env, arguments + 1, &endpoint)) return addon_make_number(env, -EINVAL);
+  int error = connection_connect(reactor, endpoint.host, endpoint.port, &limits, &connection);
   if (error == 0) {
     reactor->results[0] = connection->slot;
     reactor->results[1] = connection->generation;

@@ -145,6 +145,8 @@ function malformedAddressSuite(name: string, factory: NetworkFactory): void {
         assert.equal(client.closed.get(id)?.reason, 'connect');
       };
       await assertFails({ host: `${env.host}\0b`, port });
+      // An IPv6 literal, which skips the resolver, may have a zone of any length.
+      for (const length of [60, 300]) await assertFails({ host: `::1%${'a'.repeat(length)}`, port: 0 });
       await assertFails({ host: env.host, port: port + 65_536 });
       await assertFails({ host: env.host, port: port - 65_536 });
       // Node takes an empty host for localhost.

@@ -24,9 +24,14 @@ export function bind(server: net.Server, { host, port, backlog }: BindOptions): 
     server.once('close', () => fail('the listener was closed'));
     // Like Java, prefer IPv4 for localhost. `exclusive` keeps a cluster worker from sharing the port.
     const address = host === '' ? {} : { host: host === 'localhost' ? '127.0.0.1' : host };
-    server.listen({ ...address, port, backlog, exclusive: true }, () =>
-      resolve((server.address() as net.AddressInfo).port),
-    );
+    try {
+      server.listen({ ...address, port, backlog, exclusive: true }, () =>
+        resolve((server.address() as net.AddressInfo).port),
+      );
+    } catch (error) {
+      // Node throws on a malformed host or port.
+      server.emit('error', error);
+    }
   });
 }
 
