@@ -227,3 +227,18 @@ test('after a transient read error, a node resumes from its last published image
     assert.equal(quorum.members.get(4)?.image?.topics.size, 21);
   }
 });
+
+test('a controller goes offline if a Raft effect throws inside a request handler', () => {
+  const quorum = new QuorumHarness(1, 3);
+  quorum.createTopic('before');
+  const { controller, requestHandler } = quorum.members.get(quorum.leaderId()) as Member;
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
+  const request = { apiKey: ApiKey.DESCRIBE_QUORUM, apiVersion: 2, body: { topics } };
+  const respond = () => {
+    throw new Error('cannot respond');
+  };
+  assert.throws(() => requestHandler?.(request, respond), /cannot respond/);
+  assert.equal(controller?.state, 'offline');
+  assert.ok(quorum.clock.runUntilTrue(() => quorum.leader !== null, 60_000));
+  quorum.createTopic('after');
+});

@@ -326,8 +326,15 @@ export class RaftClient {
     if (this.#isDraining) return;
     const { machine } = this;
     this.#isDraining = true;
-    for (let effects = machine.takeEffects(); effects.length > 0; effects = machine.takeEffects()) {
-      for (const effect of effects) if (!this.#closed) this.#execute(effect);
+    try {
+      for (let effects = machine.takeEffects(); effects.length > 0; effects = machine.takeEffects()) {
+        for (const effect of effects) if (!this.#closed) this.#execute(effect);
+      }
+    } catch (error) {
+      // The remaining effects are lost. A request handler would only log the exception, and leave a node that
+      // is running but no longer takes part in the quorum.
+      this.#listener.onFatalError(error as Error);
+      throw error;
     }
     this.#isDraining = false;
   }
