@@ -242,3 +242,28 @@ test('a controller goes offline if a Raft effect throws inside a request handler
   assert.ok(quorum.clock.runUntilTrue(() => quorum.leader !== null, 60_000));
   quorum.createTopic('after');
 });
+
+test('UpdateRaftVoter rejects endpoints that are too large to store', () => {
+  const quorum = new QuorumHarness(1, 3);
+  quorum.createTopic('committed');
+  const { requestHandler } = quorum.members.get(quorum.leaderId()) as Member;
+  const update = (hosts: string[]) => {
+    const body = {
+      clusterId: null,
+      currentLeaderEpoch: (quorum.leader as QuorumController).epoch,
+      voterId: 2,
+      voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAZw',
+      listeners: hosts.map((host, i) => ({ name: i === 0 ? 'CONTROLLER' : `L${i}`, host, port: 9093 })),
+      kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
+    };
+    let errorCode: number | undefined;
+    requestHandler?.({ apiKey: ApiKey.UPDATE_RAFT_VOTER, apiVersion: 0, body }, (response) => {
+      errorCode = response?.errorCode;
+    });
+    return errorCode;
+  };
+  // 20,000 bytes of invalid UTF-8 decode to this.
+  assert.equal(update(['\ufffd'.repeat(20_000)]), ErrorCode.INVALID_REQUEST);
+  assert.equal(update(Array.from({ length: 320 }, () => 'h'.repeat(1000))), ErrorCode.INVALID_REQUEST);
+  assert.equal(update(['node2', 'h'.repeat(253)]), ErrorCode.NONE);
+});

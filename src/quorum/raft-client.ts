@@ -333,7 +333,8 @@ export class RaftClient {
     } catch (error) {
       // The remaining effects are lost. A request handler would only log the exception, and leave a node that
       // is running but no longer takes part in the quorum.
-      this.#listener.onFatalError(error as Error);
+      const message = 'unexpected error in the Raft client; please report this as a bug';
+      this.#listener.onFatalError(new Error(message, { cause: error }));
       throw error;
     }
     this.#isDraining = false;

@@ -119,7 +119,13 @@ testInEnvs("AddRaftVoter fails with Kafka's error codes for invalid or unreachab
   const harness = await BrokerHarness.open(env, CONTROLLER);
   const clusterId = harness.broker.clusterId;
   const add = (
-    overrides: { clusterId?: string; voterId?: number; voterDirectoryId?: string; name?: string },
+    overrides: {
+      clusterId?: string;
+      voterId?: number;
+      voterDirectoryId?: string;
+      name?: string;
+      host?: string;
+    },
     version = 1,
   ) =>
     env.wait(
@@ -128,7 +134,7 @@ testInEnvs("AddRaftVoter fails with Kafka's error codes for invalid or unreachab
         timeoutMs: 1000,
         voterId: overrides.voterId ?? 7,
         voterDirectoryId: overrides.voterDirectoryId ?? OTHER_DIRECTORY,
-        listeners: [{ name: overrides.name ?? 'CONTROLLER', host: '127.0.0.1', port: 1 }],
+        listeners: [{ name: overrides.name ?? 'CONTROLLER', host: overrides.host ?? '127.0.0.1', port: 1 }],
         ackWhenCommitted: true,
       }),
     );
@@ -137,6 +143,7 @@ testInEnvs("AddRaftVoter fails with Kafka's error codes for invalid or unreachab
   assert.equal((await add({ clusterId: 'elsewhere' })).errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
   assert.equal((await add({ voterId: -1 })).errorCode, ErrorCode.INVALID_REQUEST);
   assert.equal((await add({ name: 'OTHER' })).errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal((await add({ host: 'h'.repeat(32_767) })).errorCode, ErrorCode.INVALID_REQUEST);
   assert.equal((await add({ voterId: 1 })).errorCode, ErrorCode.DUPLICATE_VOTER);
   assert.equal((await add({})).errorCode, ErrorCode.REQUEST_TIMED_OUT);
   await harness.createTopic('still-here');

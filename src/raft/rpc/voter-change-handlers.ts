@@ -12,13 +12,18 @@ import type { RaftApis, RaftRequest } from '../raft-api.ts';
 import type { LeaderState, PendingVoterChange } from '../role-states.ts';
 import { syncReplicaStates, recordContact } from '../roles/leader.ts';
 import { nodeDestination, send } from './send-request.ts';
-import { formatKey, type Voter, type VoterSet } from '../voter-set.ts';
+import { formatKey, type Endpoint, type Voter, type VoterSet } from '../voter-set.ts';
 
 /**
  * A replica can be added only if it has caught up at least once and has fetched within this time, as in
  * Kafka.
  */
 const CAUGHT_UP_WITHIN_MS = 3_600_000;
+/** Ensures that each string can be encoded, and that a voter set fits in a batch. */
+const MAX_ENDPOINTS_BYTES = 32_767;
+/** The port, the string lengths and the tagged fields of an encoded endpoint. */
+const ENDPOINT_OVERHEAD_BYTES = 9;
+
 interface VoterChangeResult {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
@@ -84,6 +89,10 @@ function validateAddVoter(
     const errorMessage = `the voter has no endpoint for listener ${quorum.options.listenerName}`;
     return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
   }
+  if (areOversized(body.listeners)) {
+    const errorMessage = `the voter's endpoints exceed ${MAX_ENDPOINTS_BYTES} bytes`;
+    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
+  }
   const stateError = validateChangeAllowed(quorum);
   if (stateError !== null) return stateError;
   if (quorum.voters.get(body.voterId) !== null) {
@@ -91,6 +100,14 @@ function validateAddVoter(
     return { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage };
   }
   return null;
+}
+
+/** The request's own limits do not suffice: decoding triples the size of invalid UTF-8. */
+function areOversized(endpoints: readonly Endpoint[]): boolean {
+  let sizeBytes = 0;
+  for (const { name, host } of endpoints)
+    sizeBytes += Buffer.byteLength(name) + Buffer.byteLength(host) + ENDPOINT_OVERHEAD_BYTES;
+  return sizeBytes > MAX_ENDPOINTS_BYTES;
 }
 
 /**
@@ -228,6 +245,7 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
     body.voterId >= 0 &&
     body.voterDirectoryId !== ZERO_UUID &&
     pickEndpoint(quorum, body.listeners) !== null &&
+    !areOversized(body.listeners) &&
     minSupportedVersion >= 0 &&
     maxSupportedVersion >= minSupportedVersion &&
     minSupportedVersion <= kraftVersion &&
