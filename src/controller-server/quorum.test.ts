@@ -229,6 +229,7 @@ test('after a transient read error, a node resumes from its last published image
 });
 
 test('a controller goes offline if a Raft effect throws inside a request handler', () => {
+  expectErrors(/unexpected error in the Raft client/);
   const quorum = new QuorumHarness(1, 3);
   quorum.createTopic('before');
   const { controller, requestHandler } = quorum.members.get(quorum.leaderId()) as Member;
