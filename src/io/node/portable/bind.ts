@@ -15,13 +15,14 @@ export interface BindOptions {
  */
 export function bind(server: net.Server, { host, port, backlog }: BindOptions): Promise<number> {
   return new Promise((resolve, reject) => {
-    const fail = (code: string): void => {
-      const message = `cannot listen on ${host || 'all addresses'}, port ${port}: ${describeError(code)}`;
+    const fail = (error: NodeJS.ErrnoException): void => {
+      const reason = describeError(error.code ?? error.message);
+      const message = `cannot listen on ${host || 'all addresses'}, port ${port}: ${reason}`;
       reject(new BrokerError('LISTEN_FAILED', message));
     };
     // Once the server is listening, an error affects only a single accept, and the client sees that failure.
-    server.on('error', ({ code, message }: NodeJS.ErrnoException) => fail(code ?? message));
-    server.once('close', () => fail('the listener was closed'));
+    server.on('error', fail);
+    server.once('close', () => fail(new Error('the listener was closed')));
     // Like Java, prefer IPv4 for localhost. `exclusive` keeps a cluster worker from sharing the port.
     const address = host === '' ? {} : { host: host === 'localhost' ? '127.0.0.1' : host };
     try {
@@ -30,7 +31,7 @@ export function bind(server: net.Server, { host, port, backlog }: BindOptions): 
       );
     } catch (error) {
       // Node throws on a malformed host or port.
-      server.emit('error', error);
+      fail(error as Error);
     }
   });
 }
