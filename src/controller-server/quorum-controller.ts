@@ -531,10 +531,14 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       event: 'controller.offline',
       error: cause,
     });
-    this.#stop('offline', ErrorCode.KAFKA_STORAGE_ERROR);
-    const error = metadataLogFailure(this.#options, cause);
-    if (this.#onOpened === null) this.#options.onFailed?.(error);
-    else this.#reportOpened(error);
+    try {
+      this.#stop('offline', ErrorCode.KAFKA_STORAGE_ERROR);
+    } finally {
+      // If the cause was a failed rollback, stopping fails in the same way. The node must still shut down.
+      const error = metadataLogFailure(this.#options, cause);
+      if (this.#onOpened === null) this.#options.onFailed?.(error);
+      else this.#reportOpened(error);
+    }
   }
 
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {

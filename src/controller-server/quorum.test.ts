@@ -232,7 +232,8 @@ test('a controller goes offline if a Raft effect throws inside a request handler
   expectErrors(/unexpected error in the Raft client/);
   const quorum = new QuorumHarness(1, 3);
   quorum.createTopic('before');
-  const { controller, requestHandler } = quorum.members.get(quorum.leaderId()) as Member;
+  const leader = quorum.members.get(quorum.leaderId()) as Member;
+  const { controller, requestHandler } = leader;
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
   const request = { apiKey: ApiKey.DESCRIBE_QUORUM, apiVersion: 2, body: { topics } };
   const respond = () => {
@@ -240,8 +241,23 @@ test('a controller goes offline if a Raft effect throws inside a request handler
   };
   assert.throws(() => requestHandler?.(request, respond), /cannot respond/);
   assert.equal(controller?.state, 'offline');
+  assert.match(leader.failure?.message ?? '', /unexpected error in the Raft client/);
   assert.ok(quorum.clock.runUntilTrue(() => quorum.leader !== null, 60_000));
   quorum.createTopic('after');
+});
+
+test('a controller that cannot end its leadership reports a fatal error', (t) => {
+  expectErrors(/unexpected error in the Raft client/);
+  const quorum = new QuorumHarness(1, 3);
+  quorum.createTopic('before');
+  const leaderId = quorum.leaderId();
+  const leader = quorum.members.get(leaderId) as Member;
+  t.mock.method((leader.controller as QuorumController).commitLatency, 'abandon', () => {
+    throw new Error('cannot roll back');
+  });
+  quorum.isolated.add(leaderId);
+  assert.throws(() => quorum.clock.runUntilTrue(() => false, 60_000), /cannot roll back/);
+  assert.match(leader.failure?.message ?? '', /unexpected error in the Raft client/);
 });
 
 test('UpdateRaftVoter rejects endpoints that are too large to store', () => {
@@ -263,8 +279,9 @@ test('UpdateRaftVoter rejects endpoints that are too large to store', () => {
     });
     return errorCode;
   };
-  // 20,000 bytes of invalid UTF-8 decode to this.
-  assert.equal(update(['\ufffd'.repeat(20_000)]), ErrorCode.INVALID_REQUEST);
+  const longestHost = 'h'.repeat(32_748);
+  assert.equal(update([`${longestHost}h`]), ErrorCode.INVALID_REQUEST);
+  assert.equal(update([longestHost]), ErrorCode.NONE);
   assert.equal(update(Array.from({ length: 320 }, () => 'h'.repeat(1000))), ErrorCode.INVALID_REQUEST);
   assert.equal(update(['node2', 'h'.repeat(253)]), ErrorCode.NONE);
 });

@@ -45,6 +45,8 @@ export interface Member {
   image: MetadataImage | null;
   /** The first image published since the member last started. */
   firstImage: MetadataImage | null;
+  /** The fatal error that the controller reported, if any. */
+  failure?: Error;
   requestHandler: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
 }
 
@@ -134,7 +136,10 @@ export class QuorumHarness {
     openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
       if (directory === undefined) throw error ?? new Error('failed to open the log directory');
       member.directory = directory;
-      QuorumController.open({ environment, config, directory, quorum }, (failure, controller) => {
+      const onFailed = (failure: Error): void => {
+        member.failure = failure;
+      };
+      QuorumController.open({ environment, config, directory, quorum, onFailed }, (failure, controller) => {
         if (controller === null) throw failure ?? new Error('failed to open the controller');
         member.controller = controller;
         controller.subscribe({
