@@ -14,6 +14,7 @@ import { ListOffsetsRequest, ListOffsetsResponse } from './messages/list-offsets
 import { MetadataRequest } from './messages/metadata.ts';
 import { OffsetFetchRequest } from './messages/offset-fetch.ts';
 import { ProduceRequest } from './messages/produce.ts';
+import { StreamsGroupHeartbeatResponse } from './messages/streams-group-heartbeat.ts';
 import { UnregisterBrokerResponse } from './messages/unregister-broker.ts';
 import { ProtocolError, type ProtocolErrorReason } from './protocol-error.ts';
 import { ConfigRecord } from './records/config-record.ts';
@@ -330,12 +331,39 @@ suite('strings', () => {
     assert.equal(decoded.memberId, 'a');
   });
 
+  test('invalid UTF-8 is rejected if the decoded string cannot be encoded again', () => {
+    for (const current of [codec, classicCodec]) {
+      const decodeWith = (suffix: string) => {
+        const placeholder = '~'.repeat(10_922);
+        const bytes = current.encode({ groupId: placeholder + suffix, generationId: 1, memberId: 'm' });
+        const start = bytes.indexOf(placeholder);
+        return current.decode(bytes.fill(0xff, start, start + placeholder.length));
+      };
+      assert.equal(Buffer.byteLength(decodeWith('x').groupId), 32_767);
+      assertFails('length', /groupId.*invalid UTF-8/, () => decodeWith('xx'));
+    }
+  });
+
   test('an oversized error message is truncated', () => {
     const response = codecOf(UnregisterBrokerResponse, 0);
     const roundTrip = (errorMessage: string) =>
       response.decode(response.encode({ throttleTimeMs: 0, errorCode: 1, errorMessage })).errorMessage;
     assert.equal(roundTrip('x'.repeat(32_767))?.length, 32_767);
     assert.equal(roundTrip('€'.repeat(20_000)), '€'.repeat(10_922));
+  });
+
+  test('an oversized status detail is truncated', () => {
+    const response = codecOf(StreamsGroupHeartbeatResponse, 0);
+    const status = [{ statusCode: 1, statusDetail: 'x'.repeat(40_000) }];
+    const member = { memberId: 'm', memberEpoch: 1, heartbeatIntervalMs: 1, taskOffsetIntervalMs: 1 };
+    const zeros = {
+      throttleTimeMs: 0,
+      errorCode: 0,
+      acceptableRecoveryLagLegacy: 0,
+      endpointInformationEpoch: 0,
+    };
+    const bytes = response.encode({ ...member, ...zeros, status });
+    assert.equal(response.decode(bytes).status?.[0]?.statusDetail, 'x'.repeat(10_922));
   });
 
   test('a lone surrogate is encoded as U+FFFD', () => {

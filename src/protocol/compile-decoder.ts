@@ -198,7 +198,9 @@ else { ${target} = readLength(b, p, ${end}, ${pathRef}); p = varintEnd(); }`;
 /** Emits a read of the `n` bytes of a string, bytes or records field. */
 function spanContent(type: FieldLayout['type'], target: string, end: string, pathRef: string): string {
   const limit = type === 'string' ? ` || n > ${decoding.MAX_STRING_BYTES}` : '';
-  const read = { string: 'readString(b, p, p + n)', bytes: 'copyBytes(b, p, p + n)' }[type as string];
+  const read = { string: `readString(b, p, p + n, ${pathRef})`, bytes: 'copyBytes(b, p, p + n)' }[
+    type as string
+  ];
   return `if (n > ${end} - p${limit}) throw badLength(${pathRef}, n);
 ${target} = ${read ?? 'b.subarray(p, p + n)'};
 p += n;`;

@@ -55,8 +55,8 @@ export function sizeStatements(field: FieldLayout, total: string, paths: PathTab
 
 /** Returns the expression to encode for the string, bytes or records in `v`. */
 export function spanValue({ name, type }: FieldLayout): string {
-  // An oversized error message is truncated, so that the error response can still be sent.
-  return type === 'string' && /errorMessage$/i.test(name) ? 'truncateErrorMessage(v)' : 'v';
+  // An oversized error message or status detail is truncated, so that the response can still be sent.
+  return type === 'string' && /errorMessage$|^statusDetail$/i.test(name) ? 'truncateErrorMessage(v)' : 'v';
 }
 
 function nullSize(field: FieldLayout): number {

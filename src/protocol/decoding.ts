@@ -9,6 +9,9 @@ import { ProtocolError } from './protocol-error.ts';
 /** Maximum string length in bytes, for both compact and classic encodings. */
 export const MAX_STRING_BYTES = 32767;
 
+/** A string of up to this many UTF-16 code units is within the limit, because each takes at most 3 bytes. */
+export const SAFE_STRING_LENGTH: number = Math.floor(MAX_STRING_BYTES / 3);
+
 /**
  * Maximum number of heap objects per message, counting array elements (structs, strings, bytes) and unknown
  * tagged fields. A struct can be a hundred times larger in memory than on the wire, so the frame size limit
@@ -35,8 +38,13 @@ interface SliceBuffer extends Buffer {
 const STRING_CACHE_SIZE = 512;
 const stringCache: string[] = Array.from({ length: STRING_CACHE_SIZE }, () => '');
 
-/** Decodes the UTF-8 string in `[start, end)`. Invalid bytes become U+FFFD, as in Kafka. */
-export function readString(buffer: Buffer, start: number, end: number): string {
+/**
+ * Decodes the UTF-8 string in `[start, end)`. Invalid bytes become U+FFFD, as in Kafka, which triples their
+ * size. Unlike Kafka, this rejects a string that grows past the limit: once stored, it would fail every
+ * response that includes it.
+ * @throws ProtocolError if the string cannot be encoded again.
+ */
+export function readString(buffer: Buffer, start: number, end: number, path: string): string {
   if (end - start <= ASCII_SCAN_BYTES) {
     let allBits = 0;
     let hash = 0;
@@ -48,7 +56,15 @@ export function readString(buffer: Buffer, start: number, end: number): string {
     // Only ASCII is cached. Fold the higher hash bits into the 9 bits that select the slot.
     if (allBits < 0x80) return readAscii(buffer, start, end, (hash ^ (hash >>> 9)) & (STRING_CACHE_SIZE - 1));
   }
-  return (buffer as SliceBuffer).utf8Slice(start, end);
+  const text = (buffer as SliceBuffer).utf8Slice(start, end);
+  if (!fitsInString(text))
+    throw new ProtocolError('length', `${path}: invalid UTF-8 expands past the maximum string length`);
+  return text;
+}
+
+/** Whether `text` can be encoded as a protocol string. */
+export function fitsInString(text: string): boolean {
+  return text.length <= SAFE_STRING_LENGTH || Buffer.byteLength(text) <= MAX_STRING_BYTES;
 }
 
 function readAscii(buffer: Buffer, start: number, end: number, slot: number): string {

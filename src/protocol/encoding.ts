@@ -1,5 +1,5 @@
 import { unsignedVarintSize, writeUnsignedVarint } from '../base/varint.ts';
-import { MAX_STRING_BYTES } from './decoding.ts';
+import { fitsInString, MAX_STRING_BYTES, SAFE_STRING_LENGTH } from './decoding.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { RecordsInput, RecordsRange, UnknownTaggedField } from './schema.ts';
 
@@ -11,7 +11,6 @@ import type { RecordsInput, RecordsRange, UnknownTaggedField } from './schema.ts
 
 /** Up to this length, writing character by character is faster than calling the UTF-8 encoder. */
 const ASCII_WRITE_LENGTH = 48;
-const MAX_UTF8_BYTES_PER_UNIT = 3;
 
 /**
  * Records smaller than this are always copied into the message, which is cheaper than sending an extra part.
@@ -89,10 +88,7 @@ export function stringSize(text: string, path: string): number {
 
 /** Truncates an error message that exceeds the string limit, for example because it quotes a long name. */
 export function truncateErrorMessage(text: string): string {
-  const maxLength = Math.floor(MAX_STRING_BYTES / MAX_UTF8_BYTES_PER_UNIT);
-  return text.length <= maxLength || Buffer.byteLength(text) <= MAX_STRING_BYTES
-    ? text
-    : text.slice(0, maxLength);
+  return fitsInString(text) ? text : text.slice(0, SAFE_STRING_LENGTH);
 }
 
 /** Undeclared `Buffer` method that encodes without parsing options. */

@@ -48,7 +48,7 @@ export function decodeRequestHeader(buffer: Buffer, start: number, end: number):
   // A negative length means a null client ID.
   let bodyStart = clientIdStart + Math.max(0, length);
   if (bodyStart > end) throw badLength('request header clientId', length);
-  const clientId = readString(buffer, clientIdStart, bodyStart);
+  const clientId = readString(buffer, clientIdStart, bodyStart, 'request header clientId');
   const api = apiByKey(apiKey);
   if (api === null) throw new ProtocolError('version', `unknown API key ${apiKey}`);
   if (apiVersion >= api.flexibleFrom) bodyStart = skipTaggedSection(buffer, bodyStart, end);

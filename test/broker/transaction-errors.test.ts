@@ -4,21 +4,17 @@ import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
 import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
-import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
-import type { InputOf, MessageOf, MessageSpec } from '../../src/protocol/schema.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import {
   ConsumerGroupHeartbeat,
   FindCoordinator,
   IncrementalAlterConfigs,
-  InitProducerId,
   OffsetCommit,
 } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
-import type { TestApi, TestClient } from './helpers/test-client.ts';
+import type { TestClient } from './helpers/test-client.ts';
 import {
   writeAbortMarker,
   addPartitions,
@@ -33,7 +29,6 @@ import {
 import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 
 const OFFSETS = '__consumer_offsets';
-const LONG_NAME = 'z'.repeat(20_000);
 const JOIN = {
   groupId: 'g',
   memberId: 'm',
@@ -297,42 +292,6 @@ test('DeleteGroups with 150,000 names gets a result for each', async () => {
     await env.end();
   }
 });
-
-/**
- * Sends a request with `LONG_NAME` replaced by invalid UTF-8. Each invalid byte is decoded as U+FFFD, so the
- * name triples in size when the broker encodes it again.
- */
-async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>(
-  client: TestClient,
-  api: TestApi<Q, R>,
-  version: number,
-  body: InputOf<Q>,
-): Promise<MessageOf<R>> {
-  const correlationId = 1_000;
-  const bytes = Buffer.concat(encodeRequest(api, version, correlationId, 'test', body) as Buffer[]);
-  const start = bytes.indexOf(LONG_NAME);
-  const response = client.expectResponse(correlationId);
-  client.sendRaw(bytes.fill(0xff, start, start + LONG_NAME.length));
-  const frame = await response;
-  return codecOf(api.response, version).decode(
-    frame,
-    responseBodyStart(api, version, frame, 0, frame.length),
-  );
-}
-
-brokerTest(
-  'a name that fits in a request but not in a record fails only that request',
-  async ({ env, client }) => {
-    const initialized = callWithInvalidName(client, InitProducerId, 4, {
-      transactionalId: LONG_NAME,
-      transactionTimeoutMs: 1_000,
-    });
-    assert.equal(errorName((await env.wait(initialized)).errorCode), 'UNKNOWN_SERVER_ERROR');
-    const joined = callWithInvalidName(client, ConsumerGroupHeartbeat, 1, { ...JOIN, groupId: LONG_NAME });
-    assert.equal(errorName((await env.wait(joined)).errorCode), 'INVALID_GROUP_ID');
-    assert.equal((await env.wait(initProducer(client, 'second'))).error, 'NONE');
-  },
-);
 
 brokerTest('partition verification can be toggled dynamically', async ({ env, client, producer }) => {
   const writeWith = async (value: string, topic: string) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { encodeRequest } from '../../src/protocol/headers.ts';
+import { ControllerLink } from '../../src/broker/cluster/controller-link.ts';
 import { CreateTopics } from '../broker/helpers/apis.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
@@ -105,21 +105,20 @@ for (const seed of [1, 2, 3])
     );
   });
 
-test('a request that cannot be re-encoded fails immediately, whichever broker receives it', async () => {
+test('a request that cannot be encoded fails immediately, whichever broker forwards it', async (t) => {
   const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [1] });
-  const value = 'v'.repeat(20_000);
-  const configs = [{ name: 'cleanup.policy', value }];
-  const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
-  const frame = Buffer.concat(encodeRequest(CreateTopics, 4, 99, 'test', { topics }) as Buffer[]);
-  // Each invalid byte decodes to U+FFFD, which re-encodes to three bytes and exceeds the maximum string
-  // length.
-  const start = frame.indexOf(value);
-  frame.fill(0xff, start, start + value.length);
+  const topics = (name: string) => [
+    { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] },
+  ];
+  const forward = Reflect.get(ControllerLink.prototype, 'forward');
+  function forwardOversized(this: ControllerLink, ...args: Parameters<typeof forward>) {
+    Object.assign(args[2], { topics: topics('t'.repeat(40_000)) });
+    forward.apply(this, args);
+  }
+  t.mock.method(ControllerLink.prototype, 'forward', forwardOversized);
   for (const node of cluster.nodes) {
     const client = await cluster.connect(node.id);
-    const response = client.expectResponse(99);
-    client.sendRaw(frame);
-    assert.ok((await cluster.timed(response)) < 100);
+    assert.ok((await cluster.timed(client.call(CreateTopics, 4, { topics: topics('t') }))) < 100);
     assert.ok(node.loggedEvents('warn').includes('broker.controller_request_failed'));
   }
 });

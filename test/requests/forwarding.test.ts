@@ -3,12 +3,14 @@ import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { PatternType } from '../../src/metadata/acls/acl-index.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
+import { DispatchTable } from '../../src/server/dispatch-table.ts';
 import { DeleteTopics, SaslHandshake } from '../broker/helpers/apis.ts';
 import { PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -105,17 +107,19 @@ test('a token that the metadata log cannot store is rejected', async () => {
   await cluster.stop();
 });
 
-test('a handler failure in a forwarded request returns UNKNOWN_SERVER_ERROR instead of closing the connection', async () => {
+test('a handler failure in a forwarded request returns UNKNOWN_SERVER_ERROR instead of closing the connection', async (t) => {
   expectErrors('request.forwarded_failed');
   const cluster = await AclCluster.start();
   const broker = await cluster.connectAs(CONTROLLER_NODE, null, 'CONTROLLER');
-  const name = 'x'.repeat(20_000);
   const request = envelope(
-    encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames: [name], timeoutMs: 5_000 }),
+    encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames: ['t'], timeoutMs: 5_000 }),
   );
-  // Invalid UTF-8 triples in size when decoded, so the name no longer fits in the response.
-  const start = request.requestData.indexOf(name);
-  request.requestData.fill(0xff, start, start + name.length);
+  const encode = Reflect.get(DispatchTable.prototype, 'encode');
+  const failingEncode: typeof encode = function (this: DispatchTable, context, body) {
+    if (context.apiKey === ApiKey.DELETE_TOPICS) throw new Error('injected failure');
+    return encode.call(this, context, body);
+  };
+  t.mock.method(DispatchTable.prototype, 'encode', failingEncode);
   const response = await cluster.call(broker, 'Envelope', 0, request);
   assert.equal(errorName(Number(response['errorCode'])), 'UNKNOWN_SERVER_ERROR');
   assert.deepEqual(

@@ -27,8 +27,6 @@ import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-config
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 
 const MINUTE_MS = 60_000;
-/** Record keys encode the group id with an int16 length prefix. */
-const MAX_GROUP_ID_BYTES = 0x7fff;
 
 /** Broker services shared by all coordinators. */
 export type GroupCoordinatorServices = Pick<
@@ -122,9 +120,7 @@ export class GroupCoordinator implements MetadataPublisher {
     operation: (shard: GroupShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    // The id does not fit in a record key, so the group could be created in memory but never deleted.
-    if (Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES) done(ErrorCode.INVALID_GROUP_ID, null);
-    else this.#host.write(this.partitionFor(groupId), operation, done);
+    this.#host.write(this.partitionFor(groupId), operation, done);
   }
 
   /** The request must already have passed `validateStreamsHeartbeat`. */

@@ -16,7 +16,6 @@ import type {
   AddPartitionsToTxnResponse,
 } from '../../protocol/messages/add-partitions-to-txn.ts';
 import type { MessageOf } from '../../protocol/schema.ts';
-import { MAX_STRING_BYTES } from '../../protocol/decoding.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
 /** The first AddPartitionsToTxn version that brokers use, and that supports `verifyOnly`. */
@@ -136,9 +135,6 @@ export class TransactionVerifier {
   /** `done` is called once, in a later event loop iteration, and must not throw. */
   verify(verification: VerificationRequest, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
-    // Decoding expands invalid UTF-8. An id that cannot be encoded again would fail the whole request.
-    if (Buffer.byteLength(verification.transactionalId) > MAX_STRING_BYTES)
-      return clock.defer(() => done(() => ErrorCode.INVALID_PRODUCER_ID_MAPPING));
     const retry = { backoffMs: 0, deadlineMs: clock.monotonicMs() + maxRetryMs };
     return this.#enqueue({ verification, retry, done, expiryMs: clock.monotonicMs() + MAX_TIMEOUT_MS });
   }

@@ -1,5 +1,6 @@
 /** Validates the JSON of mirror commands and requests. Unknown fields are allowed, for later releases. */
 import { isValidUuid } from '../../base/uuid.ts';
+import { fitsInString } from '../decoding.ts';
 import type { BrokerCommand, MirrorCommand, OperatorCommand, PartitionUpdate } from './mirror-commands.ts';
 import { type MirrorRequest, parseObject } from './mirror-requests.ts';
 import type { MirrorPartitionState, MirrorSeal, MirrorStop } from './mirror-state.ts';
@@ -13,9 +14,7 @@ type Variants<T extends { readonly type: string }> = {
   readonly [V in T as V['type']]: Fields<Omit<V, 'type'>>;
 };
 
-const MAX_STRING_BYTES = 32_767;
-
-const text = when((value) => typeof value === 'string' && Buffer.byteLength(value) <= MAX_STRING_BYTES);
+const text = when((value) => typeof value === 'string' && fitsInString(value));
 const flag = when((value) => typeof value === 'boolean');
 const uuid = when((value) => typeof value === 'string' && isValidUuid(value));
 const time = when(Number.isFinite);

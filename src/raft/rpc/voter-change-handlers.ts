@@ -19,7 +19,7 @@ import { formatKey, type Endpoint, type Voter, type VoterSet } from '../voter-se
  * Kafka.
  */
 const CAUGHT_UP_WITHIN_MS = 3_600_000;
-/** Ensures that each string can be encoded, and that a voter set fits in a batch. */
+/** The limit for all endpoints of a voter, so that a voter set fits in a batch. */
 const MAX_ENDPOINTS_BYTES = 32_767;
 /** The port, the string lengths and the tagged fields of an encoded endpoint. */
 const ENDPOINT_OVERHEAD_BYTES = 9;
@@ -102,7 +102,6 @@ function validateAddVoter(
   return null;
 }
 
-/** The request's own limits do not suffice: decoding triples the size of invalid UTF-8. */
 function areOversized(endpoints: readonly Endpoint[]): boolean {
   let sizeBytes = 0;
   for (const { name, host } of endpoints)

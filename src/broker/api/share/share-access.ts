@@ -15,8 +15,6 @@ export interface ShareApiServices extends Services {
 }
 
 const MAX_MEMBER_ID_LENGTH = 36;
-/** Record keys encode the group id with an int16 length prefix. */
-export const MAX_GROUP_ID_BYTES = 0x7fff;
 
 export function shareError(errorCode: ErrorCode, errorMessage: string | null = null): ShareError {
   return { errorCode, errorMessage };
@@ -47,8 +45,7 @@ export function checkMember(
   context: RequestContext,
   { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
 ): ShareError | null {
-  if (groupId === null || Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES)
-    return shareError(ErrorCode.INVALID_REQUEST, 'Invalid group id in the request.');
+  if (groupId === null) return shareError(ErrorCode.INVALID_REQUEST, 'Invalid group id in the request.');
   const isValid = memberId !== null && memberId !== '' && memberId.length <= MAX_MEMBER_ID_LENGTH;
   return (
     checkGroup(services, context, AclOperation.READ, groupId) ??

@@ -10,7 +10,7 @@ import type { RequestContext } from '../../../server/request-context.ts';
 import { STATE_MESSAGES, type StateRequest } from '../../coordinators/share-state-calls.ts';
 import { countdown, replyOnce } from '../groups/handler-helpers.ts';
 import { canReplicate } from '../records/partition-fetcher.ts';
-import { MAX_GROUP_ID_BYTES, type ShareApiServices } from './share-access.ts';
+import type { ShareApiServices } from './share-access.ts';
 
 type Kind = StateOperation['kind'];
 
@@ -44,8 +44,7 @@ function handle(
 ): void {
   const reply = replyOnce(context);
   const isAuthorized = canReplicate(services, context);
-  if (isAuthorized && (groupId === '' || Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES))
-    return reply({ results: [] });
+  if (isAuthorized && groupId === '') return reply({ results: [] });
   const results = topics.map(({ topicId }) => ({ topicId, partitions: [] as object[] }));
   const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const onResult = countdown(count, () => reply({ results }));

@@ -5,9 +5,6 @@ import type { CopiedGroup, OffsetCopy, OffsetCopyResult } from '../../../protoco
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 
-/** The offset record encodes its metadata with an int16 length. */
-const MAX_METADATA_BYTES = 0x7fff;
-
 /** Runs on the coordinator of the request's groups and shards, and resolves once the writes are committed. */
 export async function applyOffsetCopy(
   groups: GroupCoordinator,
@@ -31,8 +28,6 @@ function copyGroup(
   offsets: MirroredOffsets,
   group: CopiedGroup,
 ): Promise<OffsetCopyResult> {
-  if (group.offsets.some(({ metadata }) => Buffer.byteLength(metadata) > MAX_METADATA_BYTES))
-    return Promise.resolve({ errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE, conflicts: [] });
   return new Promise((resolve) => {
     groups.write(
       group.groupId,

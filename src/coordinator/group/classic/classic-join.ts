@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { randomUuid } from '../../../base/uuid.ts';
+import { fitsInString } from '../../../protocol/decoding.ts';
 import type { JoinGroupRequest } from '../../../protocol/messages/join-group.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import { appendErrorToResponseError } from '../../runtime/append-error.ts';
@@ -158,7 +159,10 @@ export class ClassicJoin {
       return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }
     const { groupInstanceId } = request;
-    const memberId = `${groupInstanceId ?? client.clientId}-${formatUuid(randomUuid(this.#state.context.random))}`;
+    const uuid = formatUuid(randomUuid(this.#state.context.random));
+    const prefixed = `${groupInstanceId ?? client.clientId}-${uuid}`;
+    // An id that cannot be encoded would fail every response that lists the group's members.
+    const memberId = fitsInString(prefixed) ? prefixed : uuid;
     if (groupInstanceId !== null) {
       const existing = group.members.get(group.staticMembers.get(groupInstanceId) ?? '');
       return existing === undefined

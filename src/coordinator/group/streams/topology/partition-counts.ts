@@ -4,15 +4,11 @@ import { Rejection } from '../../modern/rejection.ts';
 import { type Status, StatusCode } from '../status.ts';
 import { inputTopicsOf, type Subtopology, type Topology } from './topology.ts';
 
-/** A status detail must fit in a string field, however many topics it lists. */
-const MAX_DETAIL_LENGTH = 10_000;
-
 export function invalidTopology(message: string): Rejection {
   return new Rejection(ErrorCode.STREAMS_INVALID_TOPOLOGY, message);
 }
 
-export function incorrectlyPartitioned(detail: string): Status {
-  const statusDetail = detail.slice(0, MAX_DETAIL_LENGTH);
+export function incorrectlyPartitioned(statusDetail: string): Status {
   return { statusCode: StatusCode.INCORRECTLY_PARTITIONED_TOPICS, statusDetail };
 }
 
