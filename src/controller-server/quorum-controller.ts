@@ -542,9 +542,13 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {
-    this.#renounce(state, errorCode);
-    this.#raftClient?.close();
-    this.#activeController.cancelTimer();
+    try {
+      if (this.#state === 'offline') this.#state = state;
+      else this.#renounce(state, errorCode);
+    } finally {
+      this.#raftClient?.close();
+      this.#activeController.cancelTimer();
+    }
   }
 
   /** Ends the leadership: rolls back uncommitted state and fails pending requests with `errorCode`. */

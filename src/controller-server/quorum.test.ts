@@ -246,7 +246,7 @@ test('a controller goes offline if a Raft effect throws inside a request handler
   quorum.createTopic('after');
 });
 
-test('a controller that cannot end its leadership reports a fatal error', (t) => {
+test('a controller that cannot end its leadership reports a fatal error and can be closed', (t) => {
   expectErrors(/unexpected error in the Raft client/);
   const quorum = new QuorumHarness(1, 3);
   quorum.createTopic('before');
@@ -257,7 +257,8 @@ test('a controller that cannot end its leadership reports a fatal error', (t) =>
   });
   quorum.isolated.add(leaderId);
   assert.throws(() => quorum.clock.runUntilTrue(() => false, 60_000), /cannot roll back/);
-  assert.match(leader.failure?.message ?? '', /unexpected error in the Raft client/);
+  assert.equal(leader.failure?.code, 'INTERNAL');
+  assert.ok(quorum.stop(leaderId) < 1_000);
 });
 
 test('UpdateRaftVoter rejects endpoints that are too large to store', () => {

@@ -334,7 +334,7 @@ export class RaftClient {
       // The remaining effects are lost. A request handler would only log the exception, and leave a node that
       // is running but no longer takes part in the quorum.
       const message = 'unexpected error in the Raft client; please report this as a bug';
-      this.#listener.onFatalError(new Error(message, { cause: error }));
+      this.#listener.onFatalError(new BrokerError('INTERNAL', message, { cause: error }));
       throw error;
     }
     this.#isDraining = false;

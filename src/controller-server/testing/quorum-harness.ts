@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { HostClock, VirtualClock } from '../../../sim/virtual/clock.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
+import type { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
@@ -46,7 +47,7 @@ export interface Member {
   /** The first image published since the member last started. */
   firstImage: MetadataImage | null;
   /** The fatal error that the controller reported, if any. */
-  failure?: Error;
+  failure?: BrokerError;
   requestHandler: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
 }
 
@@ -136,7 +137,7 @@ export class QuorumHarness {
     openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
       if (directory === undefined) throw error ?? new Error('failed to open the log directory');
       member.directory = directory;
-      const onFailed = (failure: Error): void => {
+      const onFailed = (failure: BrokerError): void => {
         member.failure = failure;
       };
       QuorumController.open({ environment, config, directory, quorum, onFailed }, (failure, controller) => {
