@@ -86,7 +86,7 @@ export function stringSize(text: string, path: string): number {
   return size;
 }
 
-/** Truncates an error message that exceeds the string limit, for example because it quotes a long name. */
+/** Truncates an error message or status detail that is too long, for example because it quotes a name. */
 export function truncateErrorMessage(text: string): string {
   return fitsInString(text) ? text : text.slice(0, SAFE_STRING_LENGTH);
 }
