@@ -198,11 +198,10 @@ else { ${target} = readLength(b, p, ${end}, ${pathRef}); p = varintEnd(); }`;
 /** Emits a read of the `n` bytes of a string, bytes or records field. */
 function spanContent(type: FieldLayout['type'], target: string, end: string, pathRef: string): string {
   const limit = type === 'string' ? ` || n > ${decoding.MAX_STRING_BYTES}` : '';
-  const read = { string: `readString(b, p, p + n, ${pathRef})`, bytes: 'copyBytes(b, p, p + n)' }[
-    type as string
-  ];
+  const readers = { string: `readString(b, p, p + n, ${pathRef})`, bytes: 'copyBytes(b, p, p + n)' };
+  const read = type === 'string' || type === 'bytes' ? readers[type] : 'b.subarray(p, p + n)';
   return `if (n > ${end} - p${limit}) throw badLength(${pathRef}, n);
-${target} = ${read ?? 'b.subarray(p, p + n)'};
+${target} = ${read};
 p += n;`;
 }
 
