@@ -3,6 +3,7 @@
 // disk operation.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { disableFastApiCalls } from '../src/io/process/v8-flags.ts';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
 import { RACK_LOSS_BROKERS, RACK_LOSS_SCENARIO } from './availability/rack-loss-scenario.ts';
@@ -28,6 +29,8 @@ import { SCENARIOS, type ScenarioName } from './broker/scenario.ts';
 import { SHARE_SCENARIO } from './share/share-scenario.ts';
 import { TIERING_SCENARIO } from './tiering/tiering-scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
+
+disableFastApiCalls();
 
 const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm run sim:raft -- --help)
 

@@ -221,6 +221,7 @@ function launcherOptions(root, minVersion, launcher, programs) {
   return {
     entryPoints: [join(root, 'src/io/process/launcher.ts')],
     outfile: join(root, 'dist', launcher),
+    bundle: true,
     format: isModule ? 'esm' : 'cjs',
     target: 'es2020',
     minifySyntax: true,

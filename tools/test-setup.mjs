@@ -2,10 +2,13 @@
 import { registerHooks } from 'node:module';
 import { relative } from 'node:path';
 import process from 'node:process';
+import { disableFastApiCalls } from '../src/io/process/v8-flags.ts';
 import './direct-imports.mjs';
 import './exit-after-tests.mjs';
 
 const seeded = new URL('./seeded-fast-check.ts', import.meta.url).href;
+
+disableFastApiCalls();
 
 // Skip the parent process of the test runner, which has no tests.
 if (process.env.NODE_TEST_CONTEXT !== undefined) {

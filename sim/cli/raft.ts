@@ -3,12 +3,15 @@
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { disableFastApiCalls } from '../../src/io/process/v8-flags.ts';
 import { Violation } from '../checkers/checker.ts';
 import { isFaultName } from '../raft/faults.ts';
 import { describeFailure } from '../raft/report.ts';
 import { DEFAULT_EVENTS, type RaftResult, type RaftRun, simulateRaft } from '../raft/run.ts';
 import { RAFT_SCENARIOS, type RaftScenarioName } from '../raft/scenario.ts';
 import { shrink } from '../raft/shrink.ts';
+
+disableFastApiCalls();
 
 const HELP = `npm run sim:raft -- [options]
 

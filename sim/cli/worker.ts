@@ -1,9 +1,11 @@
 // Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
+import { disableFastApiCalls } from '../../src/io/process/v8-flags.ts';
 import { ignoreCrashRejections } from './crash-rejections.ts';
 import { toReport, type Task } from '../runner/report.ts';
 import { simulate } from '../runner/simulate.ts';
 
+disableFastApiCalls();
 ignoreCrashRejections();
 process.on('message', (task: Task) => {
   simulate(task).then(

@@ -4,10 +4,13 @@
 import { fork } from 'node:child_process';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+import { disableFastApiCalls } from '../../src/io/process/v8-flags.ts';
 import { Random } from '../../src/base/random.ts';
 import { formatCorruption, allCorruptions, parseCorruption } from './corruptions.ts';
 import { SHUTDOWN_MODES, type ShutdownMode, createSample } from './sample.ts';
 import { verifyStartup } from './verify-startup.ts';
+
+disableFastApiCalls();
 
 const HELP = `npm run corruption -- [options]
 

@@ -3,6 +3,9 @@
 const { getRawAsset } = require('node:sea');
 const { compileFunction, Script } = require('node:vm');
 
+// The cache was recorded after `disableFastApiCalls`, and V8 rejects a cache with other flags.
+require('node:v8').setFlagsFromString('--no-turbo-fast-api-calls');
+
 const asset = (name) => Buffer.from(getRawAsset(name));
 const subprocess = process.argv[3] === 'remote-storage' ? 'remote-storage.cjs' : 'gateway.cjs';
 // src/io/process/subprocess.ts starts its processes with this argument.

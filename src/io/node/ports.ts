@@ -8,6 +8,7 @@ import type { Kerberos } from '../kerberos.ts';
 import type { Network } from '../network.ts';
 import type { OpenObjectStore } from '../object-store.ts';
 import type { SampleProcessUsage } from '../process-usage.ts';
+import { disableFastApiCalls } from '../process/v8-flags.ts';
 import type { Resources } from '../resources.ts';
 import type { Secrets } from '../secrets.ts';
 import { AddonCompute } from './addon/compute.ts';
@@ -69,6 +70,7 @@ export interface PortsOptions {
 
 /** Creates the ports backed by the real system. */
 export function createPorts(options: PortsOptions = {}): Ports {
+  disableFastApiCalls();
   const { prefer = 'addon', nodeTls = false, debugPoison = false, background = false, ...limits } = options;
   const clock = new NodeClock({ background });
   const http = new NodeHttpServer({ background });

@@ -1,6 +1,6 @@
 /**
  * Entry point of the CLI. An unsupported Node version must be able to parse this file to print the version
- * error, so it has no imports and is bundled as ES2020.
+ * error, so it imports no built-in module and is bundled as ES2020.
  *
  * It then runs the bundled program from the same directory, using the V8 code cache saved after the last
  * broker startup. Node's built-in compile cache only covers top-level module code; without this cache,
@@ -8,6 +8,7 @@
  */
 import type * as Fs from 'node:fs';
 import type * as Vm from 'node:vm';
+import { disableFastApiCalls } from './v8-flags.ts';
 
 interface Program {
   readonly file: string;
@@ -51,6 +52,8 @@ function run(program: Program): void {
   // Importing `node:fs` would load all of Node's stream modules.
   const fs = process.getBuiltinModule('node:fs');
   const { createRequire, enableCompileCache, getCompileCacheDir } = process.getBuiltinModule('node:module');
+  // The program would set this flag before it saves a cache, and V8 rejects a cache with other flags.
+  disableFastApiCalls();
   enableCompileCache();
   // Node's compile cache directory, which is specific to the version, flags and user. Undefined if caching is
   // disabled.

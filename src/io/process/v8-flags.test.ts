@@ -20,3 +20,32 @@ test('buffer slabs shrink to 8 KiB, and this version of V8 recognizes the flags'
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.deepEqual({ stdout, stderr }, { stdout: 'true 8\n', stderr: '' });
 });
+
+/**
+ * Optimized code depends on the shape of an object that then dies. Flattening a concatenated string inside
+ * `utf8Write` triggers a full GC, which deoptimizes the caller.
+ */
+const DEOPTIMIZING_PROGRAM = `
+  (await import(process.argv[1])).createPorts({ prefer: 'portable', background: true });
+  const buffer = Buffer.allocUnsafeSlow(100);
+  const write = (object, text) => (object === null ? 0 : object.value) + buffer.utf8Write(text, 0, 50);
+  (() => {
+    const object = new (class { value = 1 })();
+    %PrepareFunctionForOptimization(write);
+    for (let i = 0; i < 300; i++) write(object, 'a') + write(null, 'a');
+    %OptimizeFunctionOnNextCall(write);
+    write(object, 'a');
+  })();
+  const large = 'x'.repeat(4 << 20);
+  let writtenBytes = 0;
+  for (let i = 0; i < 20; i++) writtenBytes += write(null, large + i);
+  console.log(writtenBytes);
+`;
+
+test('a process that has created its ports survives a deoptimization during a Buffer call', () => {
+  const flags = ['--allow-natives-syntax', '--gc-global', '--no-incremental-marking', '--no-warnings'];
+  const module = join(import.meta.dirname, '../node/ports.ts');
+  const args = [...flags, '--input-type=module', '-e', DEOPTIMIZING_PROGRAM, module];
+  const { stdout, signal } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  assert.deepEqual({ stdout, signal }, { stdout: '1000\n', signal: null });
+});

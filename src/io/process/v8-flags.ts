@@ -14,13 +14,26 @@ const FLAGS = [
 const BUFFER_POOL_BYTES = 8 * 1024;
 
 /**
+ * Works around a bug in Node 26's V8, which aborts the process if a garbage collection deoptimizes the caller
+ * of a fast API call such as `Buffer.copy`. Code that is already optimized keeps its fast calls, so every
+ * process must call this before it does any work. A code cache must be both saved and loaded after the call.
+ */
+export function disableFastApiCalls(): void {
+  setFlags(['--no-turbo-fast-api-calls']);
+}
+
+/**
  * Tunes V8 for a server. The flags affect the whole process, so an embedded broker must not call this. V8
  * rejects a code cache that was saved with other flags, so call it only after `saveCodeCache` completes.
  */
 export function tuneV8(): void {
   Buffer.poolSize = BUFFER_POOL_BYTES;
+  setFlags(FLAGS);
+}
+
+function setFlags(flags: readonly string[]): void {
   // Bun reports a V8 version although it has another engine.
   if ('bun' in process.versions || Number.parseInt(process.versions.v8, 10) > LAST_KNOWN_V8_MAJOR) return;
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-  for (const flag of FLAGS) setFlagsFromString(flag);
+  for (const flag of flags) setFlagsFromString(flag);
 }

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 import { type ObjectStoreConfig, ObjectStoreError } from '../../object-store.ts';
 import { ParentChannel } from '../../process/parent-channel.ts';
+import { disableFastApiCalls } from '../../process/v8-flags.ts';
 import { loadAddon } from '../addon/loader.ts';
 import type { Backend } from './backend.ts';
 import { DirectoryBackend } from './directory-backend.ts';
@@ -14,6 +15,7 @@ const ADDED_NICENESS = 5;
 const running = new Map<number, AbortController>();
 const opened = Promise.withResolvers<Backend>();
 
+disableFastApiCalls();
 // An ordinary exit would wait for threads that are blocked on a hung mount.
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 const parent = new ParentChannel<ParentMessage, WorkerMessage>(onMessage);
