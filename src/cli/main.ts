@@ -8,6 +8,7 @@ import { VERSION } from '../base/version.ts';
 import { nearestName } from '../base/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import { commandArguments } from '../io/process/process.ts';
+import { disableFastApiCalls } from '../io/process/v8-flags.ts';
 import { EXIT_USAGE, exitCodeFor } from './exit-codes.ts';
 import { findKafkaTool } from './kafka-tools/names.ts';
 import { configureOutput } from './output/command-output.ts';
@@ -51,6 +52,7 @@ Exit codes:
 
 /** Runs the command line. Resolves when the command has finished or the broker is starting. */
 async function main(): Promise<void> {
+  disableFastApiCalls();
   const args = normalizeArguments(commandArguments());
   const [commandName = ''] = args;
   const kafkaTool = findKafkaTool(commandName);
