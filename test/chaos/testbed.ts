@@ -4,6 +4,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { describeQuorum } from '../../src/client/admin/quorum-admin.ts';
+import { waitUntilTopicsVisible } from '../harness/cluster/membership.ts';
 import { NodeCluster, type NodePlan, type Voters } from '../harness/cluster/node-cluster.ts';
 import {
   type NodeProgram,
@@ -235,12 +236,17 @@ export class Testbed {
   }
 
   /**
-   * Creates topics. TOPIC_ALREADY_EXISTS is ignored, because an attempt that timed out may have succeeded.
+   * Creates topics and waits until every broker knows them. TOPIC_ALREADY_EXISTS is ignored, because an
+   * attempt that timed out may have succeeded.
    * @throws ClientError
    */
   async createTopics(topics: Parameters<Admin['createTopics']>[0]): Promise<void> {
-    for (const { error } of await this.withAdmin((admin) => admin.createTopics(topics)))
-      if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
+    const names = topics.map(({ name }) => name);
+    await this.withAdmin(async (admin) => {
+      for (const { error } of await admin.createTopics(topics))
+        if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
+      await waitUntilTopicsVisible(admin, names);
+    });
   }
 
   /**

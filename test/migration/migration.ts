@@ -99,8 +99,7 @@ export class Migration {
       ...rest,
       numPartitions,
     }));
-    for (const { error } of await testbed.withAdmin((admin) => admin.createTopics(topics)))
-      if (error !== null) throw error;
+    await testbed.createTopics(topics);
     const history = new History();
     const random = new Random(NODES);
     const load = await Load.start(testbed, history, { clients, random: random.fork(), rateMultiplier });

@@ -1,3 +1,5 @@
+import type { Admin } from '../../../src/client/admin/admin.ts';
+import { METADATA } from '../../../src/client/apis.ts';
 import { Metadata } from '../../broker/helpers/apis.ts';
 import { TestClient } from '../../broker/helpers/test-client.ts';
 import { realPorts } from '../clients/real-ports.ts';
@@ -37,5 +39,20 @@ export async function waitUntilBrokersVisible(brokers: readonly ClusterNode[]): 
     );
   } finally {
     await close();
+  }
+}
+
+/**
+ * Waits until each live broker lists the topics in its Metadata response. CreateTopics returns before all
+ * brokers have replayed the creation, and some clients, such as kcat, exit if their topic is unknown.
+ */
+export async function waitUntilTopicsVisible(admin: Admin, names: readonly string[]): Promise<void> {
+  const request = () => ({ topics: names.map((name) => ({ name })), allowAutoTopicCreation: false });
+  for (const { nodeId } of (await admin.request(METADATA, request)).brokers) {
+    const listsAll = async (): Promise<boolean> =>
+      (await admin.request(METADATA, request, nodeId)).topics.every(
+        ({ partitions }) => partitions.length > 0,
+      );
+    await eventually(`broker ${nodeId} lists ${names.join(', ')}`, listsAll, WAIT);
   }
 }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
-import { METADATA } from '../../../src/client/apis.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import {
   Producer,
@@ -17,6 +16,7 @@ import {
 } from '../../../src/gateway/api/records/model.ts';
 import { describeTopic, TopicReader } from '../../../src/topic-data/scan/topic-reader.ts';
 import { realPorts } from '../clients/real-ports.ts';
+import { waitUntilTopicsVisible } from '../cluster/membership.ts';
 import { eventually } from '../wait.ts';
 import { ApiCalls } from './api-calls.ts';
 import { startTestGateway, type TestGateway } from './in-process.ts';
@@ -72,14 +72,7 @@ export class RecordsFixture {
   ): Promise<void> {
     const topic = { name, numPartitions, replicationFactor, configs: { 'retention.ms': '-1', ...configs } };
     assert.ifError((await this.admin.createTopics([topic]))[0]?.error);
-    // The next request may go to a broker that has not replayed the creation yet.
-    const query = { topics: [{ name }], allowAutoTopicCreation: false };
-    for (const { nodeId } of (await this.admin.request(METADATA, () => query)).brokers) {
-      const isKnown = async (): Promise<boolean> =>
-        (await this.admin.request(METADATA, () => query, nodeId)).topics[0]?.partitions.length ===
-        numPartitions;
-      await eventually(`broker ${nodeId} knows ${name}`, isKnown, WAIT);
-    }
+    await waitUntilTopicsVisible(this.admin, [name]);
   }
 
   producer(options: Partial<ProducerOptions> = {}): Producer {
