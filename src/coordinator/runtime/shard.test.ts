@@ -277,6 +277,18 @@ test('a full batch rolls over to a new one, and records too large for any batch 
   assert.equal(shard.coordinator.values.has('x'), false);
 });
 
+test('a string too long for its record is rejected without affecting the open batch', () => {
+  const { shard, outcomes, put } = createActiveFixture({ lingerMs: 10, maxBatchBytes: () => 1_000_000 });
+  put('a', 1);
+  shard.write(
+    () => writeResult([setRecord('x'.repeat(32_768), 2)], 2),
+    NOW,
+    (errorCode) => outcomes.push(String(errorCode)),
+  );
+  assert.deepEqual(outcomes, [String(ErrorCode.RECORD_LIST_TOO_LARGE)]);
+  assert.equal(shard.takeBatch(10)?.records.length, 1);
+});
+
 test('a batch waits for the linger time, and with zero linger each operation gets its own batch', () => {
   const lingering = createActiveFixture({ lingerMs: 10 });
   lingering.put('a', 1);

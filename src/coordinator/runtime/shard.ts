@@ -267,7 +267,7 @@ export class Shard<C extends Coordinator> {
       this.#nextOffset += records.length;
       return batch;
     } catch (error) {
-      // A string that is derived from a request may not fit in a record.
+      // A string that bypassed the request decoder, such as a group ID in a backup, may not fit in a record.
       if (batch === null && error instanceof ProtocolError && error.reason === 'length')
         return ErrorCode.RECORD_LIST_TOO_LARGE;
       if (batch !== null) this.#discardOpen(batch);

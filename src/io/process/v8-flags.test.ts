@@ -49,3 +49,25 @@ test('a process that has created its ports survives a deoptimization during a Bu
   const { stdout, signal } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.deepEqual({ stdout, signal }, { stdout: '1000\n', signal: null });
 });
+
+/** Returns the version tag, which includes a hash of the flags, at the exit of a Node process. */
+function versionTagAtExit(args: readonly string[]): string {
+  const preload = `
+    import { cachedDataVersionTag } from 'node:v8';
+    process.once('exit', () => console.error(cachedDataVersionTag()));
+  `;
+  const flags = ['--no-warnings', '--import', `data:text/javascript,${encodeURIComponent(preload)}`];
+  return spawnSync(process.execPath, [...flags, ...args], { encoding: 'utf8' }).stderr;
+}
+
+test('the CLI and the subprocesses disable fast API calls', () => {
+  const expected = versionTagAtExit(['--no-turbo-fast-api-calls', '-e', '']);
+  assert.notEqual(versionTagAtExit(['-e', '']), expected);
+  // The subprocesses exit at once, because they have no IPC channel.
+  for (const [file, arg] of [
+    ['cli/main.ts', '--version'],
+    ['gateway/main.ts', 'worker'],
+    ['io/node/object-store/worker-main.ts', 'remote-storage'],
+  ] as const)
+    assert.equal(versionTagAtExit([join(import.meta.dirname, '../..', file), arg]), expected, file);
+});
