@@ -1,7 +1,7 @@
 /**
  * An operational error caused by the environment, such as a disk, port, file or setting. Invalid client input
- * is reported with a Kafka error code instead, and bugs throw `AssertionFailure`. A bug that stops a node is
- * wrapped with the code `INTERNAL`.
+ * is reported with a Kafka error code instead, and bugs throw `AssertionFailure`. The code `INTERNAL` wraps
+ * a bug that stops a node's Raft client.
  */
 export class BrokerError extends Error {
   override readonly name: string = 'BrokerError';
