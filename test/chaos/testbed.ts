@@ -238,7 +238,7 @@ export class Testbed {
   /**
    * Creates topics and waits until every broker knows them. TOPIC_ALREADY_EXISTS is ignored, because an
    * attempt that timed out may have succeeded.
-   * @throws ClientError
+   * @throws ClientError, or DeadlineError if a broker does not learn of the topics
    */
   async createTopics(topics: Parameters<Admin['createTopics']>[0]): Promise<void> {
     const names = topics.map(({ name }) => name);
