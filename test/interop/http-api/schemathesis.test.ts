@@ -31,7 +31,8 @@ def filter_case(context, case):
     count = case.body.get("partitionCount") if isinstance(case.body, dict) else None
     is_large = isinstance(count, (int, float)) and 50 < count <= 20_000
     is_store = (case.path_parameters or {}).get("topic") == "_schemas" and case.method != "GET"
-    return not is_large and not is_store and len(urlencode(case.query or {}, errors="replace")) < 100_000
+    query = urlencode(case.query or {}, doseq=True, errors="replace")
+    return not is_large and not is_store and len(query) < 100_000
 `;
 const SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
