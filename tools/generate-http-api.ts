@@ -47,8 +47,9 @@ function proseOf(route: string, { summary, description = '', requestBody, respon
   const sentences = [summary, original === route ? description : `See \`${original}\``];
   if (requestBody !== undefined && !requestBody.description.includes(` ${MAX_BODY_BYTES} `))
     sentences.push(`The body has ${requestBody.description.toLowerCase()}`);
-  const [mediaType] = Object.keys(responses[200].content);
-  if (mediaType !== 'application/json') sentences.push(`Streams \`${mediaType}\``);
+  const mediaTypes = Object.keys(responses[200].content);
+  if (!mediaTypes.includes('application/json'))
+    sentences.push(`Streams ${mediaTypes.map((mediaType) => `\`${mediaType}\``).join(' or ')}`);
   return sentences.flatMap((sentence) => (sentence === '' ? [] : sentence.replace(/\.?$/, '.'))).join(' ');
 }
 

@@ -35,6 +35,13 @@ test('the parameters in each path are declared and required', () => {
   }
 });
 
+test('both export routes describe their CSV responses', () => {
+  const mediaTypes = operations
+    .filter(({ path }) => path === '/topics/{topic}/records/export')
+    .map(({ responses }) => Object.keys(responses[200].content).join());
+  assert.deepEqual(mediaTypes, ['application/x-ndjson,text/csv', 'application/x-ndjson,text/csv']);
+});
+
 test('every schema is valid JSON Schema, and every reference resolves', () => {
   const ajv = new Ajv2020();
   for (const { operationId, parameters, requestBody, responses } of operations) {

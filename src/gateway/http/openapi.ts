@@ -94,16 +94,15 @@ function describeRequest(route: Operation, rewrite: Rewrite): object {
 function describeResponse(route: Operation, rewrite: Rewrite): object {
   if ('response' in route)
     return { description: 'Success', content: jsonContent(rewrite(outputSchema(route.response))) };
-  const { produces, item, maxConcurrent } = route;
+  const { produces, alsoProduces = [], item, maxConcurrent } = route;
+  const schema = { type: 'string', format: 'binary' };
   return {
     description:
       `A stream${item === undefined ? '' : '; `x-item-schema` describes one item'}. At most ` +
       `${maxConcurrent.total} can be open, and ${maxConcurrent.perUser} per user.`,
     content: {
-      [produces]: {
-        schema: { type: 'string', format: 'binary' },
-        'x-item-schema': item && rewrite(outputSchema(item)),
-      },
+      [produces]: { schema, 'x-item-schema': item && rewrite(outputSchema(item)) },
+      ...Object.fromEntries(alsoProduces.map((mediaType) => [mediaType, { schema }])),
     },
   };
 }

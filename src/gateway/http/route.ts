@@ -76,6 +76,8 @@ export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription
 
 export interface StreamRoute<Params, Query, Body> extends RouteDescription<Params, Query, Body> {
   readonly produces: 'text/event-stream' | 'application/x-ndjson' | 'application/octet-stream';
+  /** The media types that a request can select instead of `produces`. */
+  readonly alsoProduces?: readonly string[];
   /** Lets the same user abort `context.stop` with `POST /streams/{id}/stop`. */
   readonly isStoppable?: boolean;
   /** Whether every chunk is a `StreamEvents` that has a checkpoint or has `ended`. */
@@ -104,7 +106,7 @@ export interface StreamBody {
   readonly chunks: AsyncIterable<string | Uint8Array | StreamEvents>;
   /** The checkpoint before the first chunk. */
   readonly checkpoint?: unknown;
-  /** Overrides the route's `produces`. */
+  /** Overrides the route's `produces` with one of its `alsoProduces`. */
   readonly contentType?: string;
   /** If set, browsers save the response under this name. */
   readonly fileName?: string;

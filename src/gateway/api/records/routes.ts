@@ -120,6 +120,7 @@ const exportRoute = {
     'aborted. The `Odradek-Omitted` header counts the offsets that were unreadable from the start, as in ' +
     `\`open-transaction=3, deleted=2\`. ${FILTERING} ${concurrency(MAX_SCANS)}`,
   produces: 'application/x-ndjson',
+  alsoProduces: ['text/csv'],
   item: ExportedRecord,
   maxConcurrent: MAX_SCANS,
 } as const;
