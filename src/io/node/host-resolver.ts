@@ -23,6 +23,8 @@ export interface LookupOptions {
 /** Always calls `done` asynchronously, even for a host that Node rejects, such as an empty one. */
 export function systemLookup(host: string, done: ResolveCallback): void {
   try {
+    // Early releases of Node 26 would resolve the part before the NUL.
+    if (host.includes('\0')) throw new TypeError('the host contains a NUL');
     process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
   } catch (cause) {
     setImmediate(done, Object.assign(new Error('invalid host name', { cause }), { code: 'ENOTFOUND' }), []);
