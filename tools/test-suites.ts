@@ -182,6 +182,8 @@ export const SUITES = {
     patterns: [
       // The tests that depend most on the runtime. `run-oldest-node.ts` runs them.
       'src/io/node/addon/tls/*.test.ts',
+      'src/io/node/host-address.test.ts',
+      'src/io/node/portable/bind.test.ts',
       'src/io/node/tls/handshakes.test.ts',
       'test/conformance/addon-{compute,disk,network,validation}.test.ts',
       'test/conformance/portable-*.test.ts',

@@ -14,6 +14,6 @@ test('an IP literal resolves to the form in which a peer has it', async () => {
 });
 
 test('a malformed host has no address', async () => {
-  for (const host of ['', 'a\0b'])
+  for (const host of ['', '127.0.0.1\0b'])
     assert.equal(await new Promise((resolve) => resolveHost(host, resolve)), null);
 });
