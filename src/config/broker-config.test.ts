@@ -237,6 +237,14 @@ test('invalid listener configurations are rejected', () => {
     assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
 });
 
+test('the host of an HTTP listener may not be empty or contain a NUL', () => {
+  for (const name of ['odradek.admin.host', 'odradek.console.host', 'odradek.schema.registry.host']) {
+    for (const host of ['', '127.0.0.1\0b'])
+      assert.match(problems(() => createConfig({ [name]: host })).join('\n'), /allowed: a host name or IP/);
+    assert.doesNotThrow(() => createConfig({ [name]: '::1' }));
+  }
+});
+
 test('unsupported or incomplete configurations fail startup, and a policy class produces a warning', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],

@@ -2,6 +2,7 @@ import { boolean, int, list, long, password, string } from '../definition.ts';
 import {
   atLeast,
   between,
+  bindHost,
   countOrAuto,
   nonEmptyString,
   oneOf,
@@ -15,7 +16,7 @@ export const MAX_WORKERS = 64;
 export const odradekConfigs = {
   'odradek.admin.host': string({
     default: '127.0.0.1',
-    rule: nonEmptyString,
+    rule: bindHost,
     importance: 'MEDIUM',
     doc: 'Address that the admin HTTP server binds to.',
   }),
@@ -86,7 +87,7 @@ export const odradekConfigs = {
   }),
   'odradek.console.host': string({
     default: '127.0.0.1',
-    rule: nonEmptyString,
+    rule: bindHost,
     importance: 'MEDIUM',
     doc: 'Address that the console binds to.',
   }),
@@ -213,7 +214,7 @@ export const odradekConfigs = {
   }),
   'odradek.schema.registry.host': string({
     default: '127.0.0.1',
-    rule: nonEmptyString,
+    rule: bindHost,
     importance: 'MEDIUM',
     doc: 'Address that the schema registry binds to.',
   }),

@@ -79,6 +79,13 @@ export const nonEmptyString: Rule = {
   accepts: (value) => value !== '',
 };
 
+/** Early releases of Node 26 would bind to the part of a host before a NUL. */
+export const bindHost: Rule = {
+  notation: 'host',
+  allowed: 'a host name or IP address',
+  accepts: (value) => typeof value === 'string' && value !== '' && !value.includes('\0'),
+};
+
 /** Applies only to a configured value; the default may be empty. */
 export const nonEmptyList: Rule = {
   notation: 'non-empty list',
