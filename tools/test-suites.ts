@@ -14,13 +14,18 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
+/**
+ * Tests that start processes, clusters or gateways, open released or large data, sweep over crashes or
+ * corruption, or replay simulations.
+ */
 const SYSTEM = [
-  'src/log/recovery/{background-verifier,corruption-sweep}.test.ts',
+  'src/log/recovery/{background-verifier,corruption-sweep,header-recovery,log-recovery}.test.ts',
+  'src/log/segment/corrupt-truncation-fuzz.test.ts',
+  'src/replication/{corrupt-epoch,crashed-copy,interrupted-repair,tail-check}.test.ts',
   'test/{cli,cluster,control,corruption,gateway,memory,mirroring,released,requests,share,storage,stress,tiering}/**/*.test.ts',
-  'test/conformance/addon-{network-threads,validation}.test.ts',
+  'test/conformance/addon-{compute,network-threads,validation}.test.ts',
   'test/conformance/directory-object-store.test.ts',
-  'src/io/node/addon/network-threads.test.ts',
+  'src/io/node/addon/network-{send,threads}.test.ts',
   'test/embedded/{cluster,manual,tls-limits,types}.test.ts',
   'test/broker/{built-in-share-consumer,classic-groups,fetch-sessions,metadata,open-file-limit}.test.ts',
   'test/broker/{producer-transactions,replica-moves,streams-groups,threads}.test.ts',
@@ -33,13 +38,14 @@ const SYSTEM = [
   'src/io/node/addon/tls/*.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
   'bench/capacity/replay.test.ts',
-  'test/broker/{produce-fuzz,transaction-cluster}.test.ts',
+  'test/broker/{clean-restart,preallocation,produce-fuzz,transaction-cluster}.test.ts',
   'test/conformance/{portable-network,virtual-compute,virtual-network}.test.ts',
   'src/coordinator/group/consumer/assignment/target-assigner.test.ts',
   'test/embedded/{lifecycle,records}.test.ts',
 ];
 const SYSTEM_FULL_ONLY = [
   // A quick run has these in the sanitized or the oldest-node suite.
+  'src/io/node/addon/network-send.test.ts',
   'src/io/node/addon/tls/{handshake-threads,session}.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'test/stress/*.test.ts',
@@ -48,6 +54,7 @@ const SYSTEM_FULL_ONLY = [
   // Real processes under faults that the simulators, the chaos run or tests in virtual time also inject.
   'test/cluster/{absent-brokers,client-failover,groups,log-directories,log-directory-moves}.test.ts',
   'test/cluster/{offset-commits,quorum,rack-aware-consumer,snapshot-catch-up,transaction-failover,voters}.test.ts',
+  'test/cli/{balancing,nodes}.test.ts',
   'test/cli/scenarios/{leader-elections,quorum-changes}.test.ts',
   'test/embedded/cluster.test.ts',
   // Random histories, whose known failures are in compaction-across-replicas.test.ts.
@@ -58,10 +65,11 @@ const SYSTEM_FULL_ONLY = [
   // Slow, and no stored data depends on what they check.
   'test/cli/{aliases,client-files,completion,health,kafka-scripts,profile,progress}.test.ts',
   'test/gateway/{gateway-limits,hosting,records-cluster,registry-analysis}.test.ts',
+  'test/gateway/{records-finding,records-paging,tiered-topics}.test.ts',
   'test/cluster/throttled-replicas.test.ts',
   'src/io/node/tls/network.test.ts',
   'test/embedded/types.test.ts',
-  'sim/{determinism,raft/coverage}.test.ts',
+  'sim/{determinism,balancer/coverage,raft/coverage}.test.ts',
 ];
 /** Long files that would otherwise start last and leave a core idle. */
 const START_EARLY = ['test/released/{commands,data,surface}.test.ts', 'test/stress/network-threads.test.ts'];
