@@ -31,19 +31,20 @@ test('files and repeated options', async (t) => {
     await close();
     writeFileSync(
       file,
-      '\ufeffisolation.level = read_committed \r\ngroup.id=g\r\nauto.offset.reset=smallest\r\nacks=1\r\n',
+      '\ufeffisolation.level = read_uncommitted \r\ngroup.id=g\r\nauto.offset.reset=smallest\r\nacks=1\r\n',
     );
     const consume = (...args: string[]) => cli.text(['consume', 't', '--command-config', file, ...args]);
-    assert.equal(await consume(), 'paid\n');
-    assert.equal(await consume(), '');
-    assert.equal(await consume('--from-beginning'), 'paid\n');
-    assert.equal(await consume('-p', '0', '--isolation', 'read_uncommitted'), 'paid\nwithdrawn\n');
+    assert.equal(await consume(), 'paid\nwithdrawn\n');
+    assert.equal(await consume('--isolation', 'read_committed'), 'paid\n');
+    // Neither command has committed for the file's group.
+    assert.equal(await consume('--group', 'g'), 'paid\nwithdrawn\n');
+    assert.equal(await consume('--group', 'g'), '');
   });
 
   await t.test('a pipe supplies both the address and the options', async () => {
-    const script = `"$0" "$1" consume t --command-config <(printf 'brokers=${bootstrap}\\nisolation.level=read_committed')`;
+    const script = `"$0" "$1" consume t --command-config <(printf 'brokers=${bootstrap}\\nisolation.level=read_uncommitted')`;
     const args = ['-c', script, process.execPath, ...cli.arguments([])];
-    assert.equal((await run('bash', args, { timeoutMs: 30_000 })).stdout, 'paid\n');
+    assert.equal((await run('bash', args, { timeoutMs: 30_000 })).stdout, 'paid\nwithdrawn\n');
   });
 
   await t.test("an application's file neither takes its records nor fences it", async () => {

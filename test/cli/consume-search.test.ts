@@ -87,7 +87,7 @@ test('--follow reports the first omission before the final count', async () => {
   assert.match(stderr, /1 record lacked a field.*\n.*2 records lacked a field/);
 });
 
-test('read_committed reports the offsets behind an open transaction', async (t) => {
+test('aborted records are hidden by default, and the offsets behind an open transaction are reported', async (t) => {
   const { ports, close } = realPorts();
   const producer = new Producer(ports, { bootstrap: [broker.bootstrapServers], transactionalId: 'open' });
   t.after(() => {
@@ -95,7 +95,19 @@ test('read_committed reports the offsets behind an open transaction', async (t) 
     return close();
   });
   await producer.begin();
-  await producer.send({ topic: 'jobs', value: '6' });
-  const { stderr } = await odradek('consume jobs --isolation read_committed');
-  assert.match(stderr, /jobs-0: Offsets 5 to 5 are hidden/);
+  await producer.send({ topic: 'jobs', key: 'k', value: 'aborted' });
+  await producer.abort();
+  await producer.begin();
+  await producer.send({ topic: 'jobs', key: 'k', value: 'open' });
+  for (const [options, expected] of [
+    ['-f %s', '12345'],
+    ['-f %s --newest 3', '5'],
+    ['-f %s --key k --latest', ''],
+  ] as const) {
+    const { stdout, stderr } = await odradek(`consume jobs ${options}`);
+    assert.equal(stdout, expected, options);
+    assert.match(stderr, /Offsets 7 to 7 are hidden/, options);
+  }
+  assert.equal(await output('consume jobs -f %s --isolation read_uncommitted'), '12345abortedopen');
+  assert.equal((await broker.records('jobs')).map(({ value }) => value).join(''), '12345');
 });

@@ -88,7 +88,11 @@ export function consumeCommand(): Command {
       ),
     )
     .option('--rack <rack>', 'rack of this client (client.rack), to fetch from the closest replica')
-    .option('--isolation <level>', 'isolation level: read_uncommitted or read_committed', 'read_uncommitted')
+    .option(
+      '--isolation <level>',
+      'read_committed skips aborted transactions and stops at the first open one; read_uncommitted ' +
+        'prints both (default: read_committed)',
+    )
     .option('--decode', 'print keys and values that start with a schema ID as JSON')
     .addOption(
       new Option('--decode-only <part>', 'like --decode, for only one part').choices(['key', 'value']),

@@ -28,7 +28,7 @@ interface RelatedFlags extends StartPositionFlags {
   readonly group?: string;
   readonly partition?: string;
   readonly follow?: boolean;
-  readonly isolation: string;
+  readonly isolation?: string;
   readonly rack?: string;
 }
 
@@ -66,7 +66,7 @@ export function parseShareGroupOptions(flags: ShareGroupFlags & RelatedFlags): S
     throw new UsageError('--share-group cannot be combined with --group or --partition');
   if ((flags.offset ?? flags.fromBeginning ?? flags.newest ?? flags.since) !== undefined)
     throw new UsageError(`a member cannot choose where a share group starts; use "${resetCommand(groupId)}"`);
-  if (flags.isolation !== 'read_uncommitted')
+  if (flags.isolation !== undefined)
     throw new UsageError(
       'the isolation level is a config of the share group; use ' +
         `"odradek configs alter group ${groupId} -c share.isolation.level=${flags.isolation}"`,

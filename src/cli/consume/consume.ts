@@ -30,7 +30,7 @@ export interface ConsumeFlags extends DecodingFlags, SearchFlags, StartPositionF
   readonly group?: string;
   readonly sessionTimeout: string;
   readonly format: string;
-  readonly isolation: string;
+  readonly isolation?: string;
   readonly rack?: string;
   readonly decode?: boolean;
   readonly decodeOnly?: 'key' | 'value';
@@ -75,7 +75,7 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     flags.maxMessages === undefined ? null : parseInteger('--max-messages', flags.maxMessages);
   if (flags.group !== undefined && partitions !== null)
     throw new UsageError('--partition cannot be used with --group because the group assigns the partitions');
-  const isolationLevel = parseChoice('--isolation', flags.isolation, ISOLATION_LEVELS);
+  const isolationLevel = parseChoice('--isolation', flags.isolation ?? 'read_committed', ISOLATION_LEVELS);
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {

@@ -138,15 +138,15 @@ async function fetchStartOffsets(
       return await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
     case 'newest': {
       const earliest = await fetchOffsets(session, partitions, OffsetSpec.EARLIEST);
-      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
       return ends.map((end, i) => (end === null ? null : Math.max(earliest[i] ?? 0, end - start.count)));
     }
     case 'time':
     case 'relative': {
       const sinceMs = start.kind === 'time' ? start.timeMs : session.ports.clock.wallMs() - start.ms;
-      const results = await fetchOffsets(session, partitions, sinceMs);
-      // If no record is at or after the timestamp, start at the end of the partition.
-      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+      // Without such a record, start at the end. In this order, one that is appended meanwhile is not skipped.
+      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
+      const results = await fetchOffsets(session, partitions, sinceMs, readCommitted);
       return results.map((offset, i) => (offset === -1 ? (ends[i] ?? null) : offset));
     }
   }

@@ -51,12 +51,16 @@ export function applyOptionProperties(command: Command): void {
     const value = properties.get(name)?.trim() ?? '';
     if (value !== '' && appliesFromFile(command, name, properties)) setOption(command, name, value);
   }
-  const isPlainProduce = command.name() === 'produce' && !hasOption(command, 'transactionalId');
-  if (isPlainProduce && properties.get('transactional.id'))
-    lineSink('stderr')(
-      `odradek: ignoring transactional.id of ${source?.origin} because it would fence the producer that ` +
-        'uses it; use --transactional-id to write in transactions',
+  const ignore = (name: string, reason: string): void => {
+    if (properties.get(name)) lineSink('stderr')(`odradek: ignoring ${name} of ${source?.origin} ${reason}`);
+  };
+  if (command.name() === 'produce' && !hasOption(command, 'transactionalId'))
+    ignore(
+      'transactional.id',
+      'because it would fence the producer that uses it; use --transactional-id to write in transactions',
     );
+  if (command.name() === 'consume' && !hasOption(command, 'group') && !hasOption(command, 'shareGroup'))
+    ignore('group.id', 'because that group would miss the printed records; use --group to commit offsets');
 }
 
 /**
@@ -69,11 +73,8 @@ function appliesFromFile(command: Command, name: string, file: ClientProperties)
   const value = optionValue(name, file.get(name)?.trim() ?? '');
   switch (name) {
     case 'group.id':
-      return (
-        hasAny('commandConfig', 'profile') &&
-        !hasAny('partition', ...START_OPTIONS) &&
-        file.get('enable.auto.commit')?.toLowerCase() !== 'false'
-      );
+    case 'transactional.id':
+      return false;
     case 'auto.offset.reset':
       // The default is `earliest`. Without --follow, `latest` would never print or commit anything.
       return value === 'latest' && hasAny('follow') && hasAny('group') && !hasAny(...START_OPTIONS);
@@ -83,7 +84,7 @@ function appliesFromFile(command: Command, name: string, file: ClientProperties)
     case 'compression.codec':
       return value !== 'inherit';
     default:
-      return name !== 'transactional.id';
+      return true;
   }
 }
 

@@ -5,9 +5,11 @@ import process from 'node:process';
 import type { Cli, CliCase } from '../../harness/clients/cli.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
+const UNCOMMITTED = ['--isolation', 'read_uncommitted'];
+
 /** Returns the values visible to a read_committed consumer. */
 async function committedValues(cli: Cli, topic: string): Promise<string[]> {
-  const text = await cli.text(['consume', topic, '--isolation', 'read_committed']);
+  const text = await cli.text(['consume', topic]);
   return text.split('\n').slice(0, -1);
 }
 
@@ -75,7 +77,7 @@ export const produceTransactionsCases: readonly CliCase[] = [
 
       const long = await startWithStdin(cli, [...args, '1m']);
       long.write('lost\n');
-      const isWritten = async () => (await cli.text(['consume', 'pipe', '-f', '%s\\n'])).includes('lost');
+      const isWritten = async () => (await cli.text(['consume', 'pipe', ...UNCOMMITTED])).includes('lost');
       await eventually('the uncommitted record is written', isWritten, WAIT);
       long.interrupt();
       const { code, stderr } = await long.result();
@@ -93,7 +95,7 @@ export const produceTransactionsCases: readonly CliCase[] = [
       const args = ['produce', 'taken', '--transactional-id', 'taken-1'];
       const first = await startWithStdin(cli, args);
       first.write('first producer\n');
-      const isWritten = async () => (await cli.text(['consume', 'taken'])).includes('first producer');
+      const isWritten = async () => (await cli.text(['consume', 'taken', ...UNCOMMITTED])).includes('first producer');
       await eventually('the uncommitted record is written', isWritten, WAIT);
       await cli.text(args, { input: 'second producer\n' });
       first.end();
