@@ -1,4 +1,4 @@
-import { EXPECTED_ENCODING, findEncoding } from '../topic-data/write/file/text-encoding.ts';
+import { EXPECTED_ENCODING, findEncoding } from '../base/text.ts';
 import { UsageError } from './command-options.ts';
 
 /**

@@ -68,7 +68,6 @@ test('a config file parses the same regardless of encoding, line endings and sep
     'with CRLF line endings': windows,
     'with a byte order mark': `\uFEFF${windows}`,
     'in UTF-16': Buffer.from(`\uFEFF${windows}`, 'utf16le'),
-    'in Latin-1': Buffer.from(QUICKSTART, 'latin1'),
     'without a trailing newline': QUICKSTART.trimEnd(),
     'with colons': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '$1 : '),
     'with whitespace separators': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '  $1\t'),
@@ -76,6 +75,9 @@ test('a config file parses the same regardless of encoding, line endings and sep
     const { code, stdout, stderr } = await runCheck(t, content);
     assert.deepEqual([code, stdout, stderr], [0, expected.stdout, ''], variant);
   }
+  const latin1 = await runCheck(t, Buffer.from(QUICKSTART, 'latin1'));
+  assert.equal(latin1.code, 2);
+  assert.match(latin1.stderr, /server\.properties, line \d+: not valid UTF-8 text; save the file as UTF-8/);
 });
 
 test('container environment variables configure a node without a file', async (t) => {

@@ -1,9 +1,10 @@
 /** Kafka client properties, as stored in profiles and `--command-config` files. */
 import { BrokerError } from '../../base/broker-error.ts';
+import { decodeText } from '../../base/text.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import { lineSink } from '../../io/process/output.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
-import { decodePropertiesFile, parseProperties } from '../../config/sources/properties.ts';
+import { parseProperties } from '../../config/sources/properties.ts';
 import { readSmallFile } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import type { TlsReport } from '../../io/tls.ts';
@@ -26,7 +27,7 @@ const pipeContents = new Map<string, Buffer>();
 
 /** @throws BrokerError with the line number if the file is malformed */
 export function parseClientProperties(content: Buffer, path: string): ClientProperties {
-  const entries = parseProperties(decodePropertiesFile(content), path);
+  const entries = parseProperties(decodeText(content, path), path);
   return new Map(entries.map(({ key, value }) => [key, value.trimEnd()]));
 }
 
@@ -42,7 +43,7 @@ export function readClientProperties(option: string, path: string): ClientProper
   } catch (cause) {
     throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (${option})`, { cause });
   }
-  const text = decodePropertiesFile(content).replace(LITERAL_LINE, (line) => line.replaceAll('\\', '\\\\'));
+  const text = decodeText(content, path).replace(LITERAL_LINE, (line) => line.replaceAll('\\', '\\\\'));
   return parseClientProperties(Buffer.from(text), path);
 }
 

@@ -2,7 +2,7 @@
 import { javaSystemProperties } from '../../base/java-properties.ts';
 import { bitnamiFile } from './container/image.ts';
 import { type JaasEntry, parseJaasFile } from './jaas-parser.ts';
-import { decodePropertiesFile } from './properties.ts';
+import { decodeText } from '../../base/text.ts';
 import type { ProviderSources } from './providers.ts';
 import { configError } from '../settings.ts';
 
@@ -33,7 +33,7 @@ export function jaasFileOf(sources: ProviderSources): JaasFile | null {
     value.replace(/\$\{([^}]+)\}/g, (placeholder, name: string) => properties.get(name) ?? placeholder);
   const read = (): Map<string, JaasEntry[]> => {
     try {
-      return parseJaasFile(decodePropertiesFile(readFile(path)));
+      return parseJaasFile(decodeText(readFile(path), path));
     } catch (error) {
       throw configError([`Cannot use the JAAS file ${path} (KAFKA_OPTS): ${(error as Error).message}`]);
     }

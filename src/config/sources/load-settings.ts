@@ -7,7 +7,8 @@ import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development-profile.ts';
 import { secretSettings } from './container/secrets.ts';
 import { formatEndpoint, parseEndpoint } from '../endpoints.ts';
-import { decodePropertiesFile, parseProperties } from './properties.ts';
+import { decodeText } from '../../base/text.ts';
+import { parseProperties } from './properties.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
 import { brokerConfigs } from '../tables/broker.ts';
 import { addSetting, formatProblem, configError, overlay, type Setting, type Settings } from '../settings.ts';
@@ -71,7 +72,7 @@ export function loadSettings(sources: ConfigSources): Settings {
 /** Parses a properties file. The last value of a duplicate key wins. */
 export function fileSettings(name: string, content: Buffer): Settings {
   const settings = new Map<string, Setting>();
-  for (const { key, value, line } of parseProperties(decodePropertiesFile(content), name)) {
+  for (const { key, value, line } of parseProperties(decodeText(content, name), name)) {
     addSetting(settings, key, { text: value, origin: `${name}, line ${line}` });
   }
   return settings;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { codePoint } from '../../../test/harness/data/code-points.ts';
 import { BrokerError } from '../../base/broker-error.ts';
-import { decodePropertiesFile, formatProperties, parseProperties } from './properties.ts';
+import { formatProperties, parseProperties } from './properties.ts';
 
 /** The result of java.util.Properties for each input; `entries` is null if it throws. */
 interface Golden {
@@ -61,24 +61,4 @@ test('arbitrary keys and values survive a round trip', async () => {
       );
     }),
   );
-});
-
-test('files are decoded as UTF-8, falling back to Latin-1', () => {
-  assert.equal(decodePropertiesFile(Buffer.from('a=é😀')), 'a=é😀');
-  assert.equal(decodePropertiesFile(Buffer.from('a=é', 'latin1')), 'a=é');
-});
-
-test('a byte order mark is not part of the first key in any encoding', () => {
-  const text = '\uFEFFa=é';
-  const littleEndian = Buffer.from(text, 'utf16le');
-  const bigEndian = Buffer.from(littleEndian).swap16();
-  for (const content of [
-    Buffer.from(text),
-    littleEndian,
-    bigEndian,
-    littleEndian.subarray(2),
-    bigEndian.subarray(2),
-  ])
-    assert.deepEqual(asObject(decodePropertiesFile(content)), { a: 'é' });
-  assert.deepEqual(asObject(decodePropertiesFile(Buffer.alloc(0))), {});
 });

@@ -7,7 +7,8 @@ import { isAbsolute, posix, sep } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
 import { normalizePath } from '../../base/paths.ts';
 import { fullMatchRegExp } from '../../base/java-regex.ts';
-import { decodePropertiesFile, parseProperties } from './properties.ts';
+import { decodeText } from '../../base/text.ts';
+import { parseProperties } from './properties.ts';
 import { formatProblem, configError, type Setting, type Settings, settingsFrom } from '../settings.ts';
 
 /** The environment and file system access available to providers. */
@@ -222,7 +223,7 @@ function fileProvider(...[parameters, sources, fail]: Parameters<ProviderFactory
   const isAllowed = createPathFilter(parameters, sources, fail);
   const files = new Map<string, ReadonlyMap<string, string>>();
   const read = (path: string) => {
-    const text = decodePropertiesFile(readOrFail(path, sources, fail));
+    const text = decodeText(readOrFail(path, sources, fail), path);
     return new Map(parseProperties(text, path).map(({ key, value }) => [key, value]));
   };
   return (path, key) => {

@@ -3,7 +3,7 @@
  * files.
  */
 import { posix } from 'node:path';
-import { decodePropertiesFile } from '../properties.ts';
+import { decodeText } from '../../../base/text.ts';
 import type { ProviderSources } from '../providers.ts';
 import { configError, type Setting, type Settings } from '../../settings.ts';
 
@@ -40,7 +40,7 @@ export function secretSettings(
     if (!fileName || explicit.has(name)) continue;
     const path = posix.resolve(SECRETS_DIRECTORY, fileName);
     try {
-      const text = name.endsWith('.location') ? path : decodePropertiesFile(readFile(path)).trim();
+      const text = name.endsWith('.location') ? path : decodeText(readFile(path), path).trim();
       settings.set(name, { text, origin: variable, isFromEnvironment: true });
     } catch (error) {
       if (mentionsTls) throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
