@@ -31,21 +31,18 @@ export interface SchemaSource {
 
 export interface ValueOptions {
   /**
-   * Selects the logical view: Avro's logical types are numbers and ISO 8601 text, unions have no wrapper
-   * unless they need one, and Protobuf messages include unknown fields and zero fields without presence. If
-   * this is undefined, `encode` accepts both views and rejects a decimal that they would read differently.
+   * False selects Avro's JSON encoding and Protobuf's minimal JSON instead of the logical view. In that view,
+   * Avro's logical types are numbers and ISO 8601 text, unions have no wrapper unless they need one, and
+   * Protobuf messages include unknown fields and zero fields without presence. A string could hold a decimal
+   * or its bytes, so `encode` rejects one unless this is set.
    */
   readonly logicalTypes?: boolean | undefined;
-  /** Extends that rejection to strings such as "2", which otherwise count as bytes (0.50 at scale 2). */
-  readonly strictDecimals?: boolean | undefined;
   /**
    * The Protobuf message to encode, by default the first one in the file. Decoding uses it only if the
    * indexes are ambiguous.
    */
   readonly messageName?: string | undefined;
-  /** Called if `encode` accepts a value that was probably meant differently. */
-  readonly onWarning?: ((message: string) => void) | undefined;
-  /** Called if the JSON that `decode` returns lacks some of the data. */
+  /** Called if the JSON that `decode` returns lacks some of the data, or cannot be encoded again. */
   readonly onLoss?: ((message: string) => void) | undefined;
 }
 

@@ -74,7 +74,7 @@ test('a Protobuf schema that only Confluent accepts is fully usable once stored,
     const stored = parseStoredSchema('PROTOBUF', source(text));
     for (const other of [stored.normalizedText(), stored.formattedText('serialized') ?? '']) {
       const copy = parseStoredSchema('PROTOBUF', source(other));
-      assert.equal(copy.decode(stored.encode('{"a":"x"}')), '{"a":"x"}', body);
+      assert.equal(copy.decode(stored.encode('{"a":"x"}'), { logicalTypes: false }), '{"a":"x"}', body);
       assert.deepEqual(copy.incompatibilitiesWith(stored), []);
     }
     assert.equal(parseSchema('PROTOBUF', source('import public "m";', [['m', text]])).name, stored.name);

@@ -253,11 +253,9 @@ test('logical types, integer keys and a context apply to produce and consume', a
   const line = '25199873|{"amount":"12.50"}\n';
   assert.match((await odradek(produce, line, 2)).stderr, /could be a decimal or its bytes/);
   await output(`${produce} --logical-types`, line);
-  assert.equal(
-    await output(`consume prices ${options} --logical-types -f %K|%k|%s`),
-    '8|25199873|{"amount":12.50}',
-  );
-  assert.match((await odradek(produce, '1|{"amount":"12"}\n')).stderr, /Warning: "12" .* 125\.94/);
+  assert.equal(await output(`consume prices ${options} -f %K|%k|%s`), '8|25199873|{"amount":12.50}');
+  assert.equal(await output(`consume prices ${options} --no-logical-types -f %s`), '{"amount":"\\u0004â"}');
+  assert.match((await odradek(produce, '1|{"amount":"5"}\n', 2)).stderr, /could be a decimal or its bytes/);
 });
 
 test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {

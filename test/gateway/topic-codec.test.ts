@@ -116,19 +116,19 @@ test('an ambiguous ID is an error until a context, a subject or a dead-letter he
   }
 });
 
-test('a context is never guessed silently for a topic with subjects in none or in several', async () => {
+test('a context is never guessed for a topic with subjects in none or in several', async () => {
   await registry.register('both-value', avro({ note: 'string' }));
   await registry.register(':.staging:both-value', avro({ isSet: 'boolean' }));
   const note = { value: tagged(2, '0268') };
   for (const topic of ['notes', 'both']) {
-    assert.match(await show(codecOf(topic), note), /^\{"note":"h"\} warning: .*choose a schema context/);
-    assert.match(await show(codecOf(topic, { logicalTypes: true }), note), /^undecodable: .*choose a schema/);
+    for (const logicalTypes of [undefined, false])
+      assert.match(await show(codecOf(topic, { logicalTypes }), note), /^undecodable: .*choose a schema/);
     assert.match(await show(codecOf(topic), { value: tagged(2, '01') }), /^undecodable: .*"\.staging"/);
     assert.equal(await show(codecOf(topic, { schemaContext: '.' }), note), '{"note":"h"}');
-    const warnings: string[] = [];
-    const codec = new TopicCodec(topic, { registry, clock, onWarning: (text) => warnings.push(text) });
-    await codec.encoder('value', { encoding: 'schema', schemaId: 2 });
-    assert.match(warnings.join(), /^Using the default context/);
+    await assert.rejects(
+      codecOf(topic).encoder('value', { encoding: 'schema', schemaId: 2 }),
+      /choose a schema/,
+    );
   }
   const schemaId = await registry.register(':.staging:other-value', avro({ other: 'int' }));
   assert.match(await show(codecOf('notes'), { value: tagged(schemaId, '02') }), /^undecodable: /);
@@ -173,9 +173,8 @@ test("8 bytes may be an int64 unless the schema is one of the topic's", async ()
   for (const part of ['key', 'value'] as const) {
     const showIn = (topic: string, options?: CodecOptions): Promise<string> =>
       show(codecOf(topic, { schemaContext: '.', ...options }), { key, value: key }, part);
-    assert.equal(await showIn('users', { logicalTypes: true }), '{"id":8512}');
-    assert.match(await showIn('counts'), /^\{"id":8512\} warning: .*either an int64/);
-    assert.match(await showIn('counts', { logicalTypes: true }), /^undecodable: .*either an int64/);
+    assert.equal(await showIn('users'), '{"id":8512}');
+    assert.match(await showIn('counts'), /^undecodable: .*either an int64/);
     assert.equal(await showIn('counts', { [`${part}Format`]: 'schema' }), '{"id":8512}');
   }
   const path = await produce('shared', {
@@ -184,7 +183,7 @@ test("8 bytes may be an int64 unless the schema is one of the topic's", async ()
   });
   const search = await gateway.api('GET', '/topics/shared/records/search?key=1&schemaContext=.');
   assert.match(JSON.stringify(search.body), /key is either an int64/);
-  assert.match((await read(`${path}?schemaContext=.`)).value.warning ?? '', /either an int64/);
+  assert.match((await read(`${path}?schemaContext=.`)).value.error ?? '', /either an int64/);
 });
 
 test('an export and import keep unknown fields, invalid strings and the bytes of keys', async () => {
@@ -199,7 +198,7 @@ test('an export and import keep unknown fields, invalid strings and the bytes of
   });
   for (const hex of ['7801', '0a06080110027801', '120408017801', '1a01ff'])
     await produce('lossy', { key: raw(keyId, '06000005'), value: raw(valueId, `00${hex}`) });
-  assert.partialDeepStrictEqual((await read('/topics/lossy/records/0/0')).value, {
+  assert.partialDeepStrictEqual((await read('/topics/lossy/records/0/0?logicalTypes=false')).value, {
     data: '{}',
     warning: 'The JSON omits fields that the schema does not define',
   });
@@ -208,7 +207,7 @@ test('an export and import keep unknown fields, invalid strings and the bytes of
   const contentOf = async (topic: string): Promise<string> =>
     (await exportOf(topic)).replaceAll(/^.*"timestampMs"/gm, '');
   const original = await contentOf('lossy');
-  for (const [i, query] of ['jsonl', 'jsonl&logicalTypes=true', 'csv&logicalTypes=true'].entries()) {
+  for (const [i, query] of ['jsonl', 'jsonl&logicalTypes=false', 'csv'].entries()) {
     const exported = await exportOf('lossy', `format=${query}`);
     assert.match(exported, /"@unknown"/);
     const base64 = Buffer.from(exported).toString('base64');
@@ -305,7 +304,7 @@ test('an outage differs from an unknown ID, and leaves loaded schemas usable', a
   link.isDown = false;
   clock.advance(LOOKUP_TTL_MS);
   assert.equal(await show(codec, { value: tagged(1, '2a') }), '{"refundCents":21}');
-  assert.match(await show(codec, { value: tagged(2, '0268') }), /^\{"note":"h"\}/);
+  assert.match(await show(codec, { value: tagged(2, '0268') }), /fits a schema in context "\."/);
 });
 
 test("a schema that the user's ACLs hide is neither used nor replaced by a visible one", async (t) => {
@@ -367,21 +366,18 @@ test('a schema that only an older registry accepts still encodes and decodes', a
   assert.equal(await show(codecOf('legacy'), { value }), '{"a":"x"}');
 });
 
-test('the logical view is an option of reads and writes', async () => {
+test('reads use the logical view by default, and writes reject a string for a decimal', async () => {
   const amount = { type: 'bytes', logicalType: 'decimal', precision: 18, scale: 2 };
   await registry.register('payments-value', avro({ amount: ['null', amount] }));
   const value = { encoding: 'schema', data: '{"amount":"12.50"}' };
-  await assert.rejects(produce('payments', { value }), /could be a decimal or its bytes/);
-  for (const logicalTypes of [undefined, false]) {
-    const short = { value: { encoding: 'schema', data: '{"amount":"12"}', logicalTypes } };
-    const { body } = await gateway.api('POST', '/topics/payments/records', { records: [short, short] });
-    assert.equal(body.warnings?.length, logicalTypes === undefined ? 1 : undefined);
-    for (const warning of body.warnings ?? []) assert.match(warning, /^"12" .* 125\.94; .*logicalTypes/);
-  }
+  for (const data of [value.data, '{"amount":"5"}'])
+    await assert.rejects(
+      produce('payments', { value: { ...value, data } }),
+      /could be a decimal or its bytes/,
+    );
   const path = await produce('payments', { value: { ...value, logicalTypes: true } });
-  assert.equal((await read(`${path}?logicalTypes=true`)).value.data, '{"amount":12.50}');
-  for (const query of ['', '?logicalTypes=false'])
-    assert.equal((await read(path + query)).value.data, '{"amount":{"bytes":"\\u0004â"}}');
+  assert.equal((await read(path)).value.data, '{"amount":12.50}');
+  assert.equal((await read(`${path}?logicalTypes=false`)).value.data, '{"amount":{"bytes":"\\u0004â"}}');
 });
 
 test("a topic's formats name its subjects, messages and samples", async () => {

@@ -10,8 +10,9 @@ export function withDecodingOptions(command: Command): Command {
   command
     .option(
       '--logical-types',
-      'decode Avro decimals, dates and times, omit union wrappers, and include Protobuf defaults',
+      'decode Avro decimals, dates and times, and include Protobuf defaults (default)',
     )
+    .option('--no-logical-types', "decode to Avro's JSON encoding, and omit Protobuf defaults")
     .option(
       '--schema-context <name>',
       'resolve schema IDs only in this context ("." is the default context)',

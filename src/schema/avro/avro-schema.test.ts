@@ -154,7 +154,7 @@ test('values round-trip through their binary encoding', () => {
   ];
   for (const [type, json, bytes] of cases) {
     assert.equal(avro(type).encode(json).toString('hex'), bytes);
-    assert.equal(avro(type).decode(hex(bytes)), json);
+    assert.equal(avro(type).decode(hex(bytes), { logicalTypes: false }), json);
   }
 });
 
@@ -169,7 +169,7 @@ test('input may omit defaults and unambiguous union wrappers', () => {
     [record('R', field('a', ['null', 'long', 'int'], { default: 1 })), '{}', '{"a":{"long":1}}'],
   ];
   for (const [type, input, output] of cases)
-    assert.equal(avro(type).decode(avro(type).encode(input)), output);
+    assert.equal(avro(type).decode(avro(type).encode(input), { logicalTypes: false }), output);
 });
 
 test('a value that does not match is rejected with its path', () => {

@@ -78,8 +78,8 @@ class AvroSchema implements ParsedSchema {
     return sampleOf(this.#root);
   }
 
-  decode(payload: Buffer, { logicalTypes = false }: ValueOptions = {}): string {
-    return decodeValue(this.#root, { wire: this.#wireType(), isLogical: logicalTypes }, payload);
+  decode(payload: Buffer, { logicalTypes = true, onLoss }: ValueOptions = {}): string {
+    return decodeValue(this.#root, { wire: this.#wireType(), isLogical: logicalTypes, onLoss }, payload);
   }
 
   encode(json: string, options: ValueOptions = {}): Buffer {

@@ -1,4 +1,5 @@
 /** Converts Avro's binary encoding to its JSON encoding, or to the logical view. */
+import type { ValueOptions } from '../format.ts';
 import { conversionOf } from './logical/logical-types.ts';
 import { needsWrapper } from './logical/unions.ts';
 import { checkPayload } from './payload-check.ts';
@@ -8,6 +9,7 @@ import { type WireMap, type WireObject, type WireType, wireFieldName } from './w
 interface View {
   readonly wire: WireType;
   readonly isLogical: boolean;
+  readonly onLoss: ValueOptions['onLoss'];
 }
 
 interface Member {
@@ -32,9 +34,23 @@ function printBytes(bytes: Buffer): string {
   return JSON.stringify(bytes.toString('latin1'));
 }
 
+/** Returns null if the value is shown as its underlying type. */
+function printLogical(type: AvroType, view: View, value: unknown): string | null {
+  const conversion = conversionOf(type);
+  if (conversion === null) return null;
+  const json = conversion.print(value);
+  // Encoding accepts any number for a date or time, but no other invalid value.
+  const isValid =
+    json === null
+      ? type.kind === 'int' || type.kind === 'long'
+      : conversion.isValidDecimal?.(value as Buffer) !== false;
+  if (!isValid) view.onLoss?.(`A field that should hold ${conversion.expected} has an invalid value`);
+  return json;
+}
+
 function print(type: AvroType, view: View, value: unknown): string {
-  const logical = view.isLogical ? conversionOf(type)?.print(value) : null;
-  if (typeof logical === 'string') return logical;
+  const logical = view.isLogical ? printLogical(type, view, value) : null;
+  if (logical !== null) return logical;
   switch (type.kind) {
     case 'string':
       return JSON.stringify(value);

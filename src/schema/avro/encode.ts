@@ -1,12 +1,11 @@
 /**
- * Converts Avro's JSON encoding to its binary encoding. As a convenience, fields that have a default may be
+ * Converts the logical view or Avro's JSON encoding to the binary encoding. Fields that have a default may be
  * omitted, and a union value needs no `{"type": value}` wrapper if only one branch accepts it.
  */
 import type { Budget } from '../budget.ts';
 import { MAX_SCHEMA_DEPTH, SchemaError, type ValueOptions } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject, parseJson } from '../json-tree.ts';
 import type { Conversion } from './logical/conversion.ts';
-import { resemblesNumber } from './logical/decimal.ts';
 import { conversionOf } from './logical/logical-types.ts';
 import { valueBudget } from './payload-check.ts';
 import { type AvroType, isNamed, type RecordType, typeName, type UnionType } from './types.ts';
@@ -16,32 +15,22 @@ import { type WireType, wireFieldName } from './wire-type.ts';
 const MAX_DEFAULT_CHARACTERS = 10_000_000;
 /** Scanning this many branches of a union counts as one value. */
 const BRANCHES_PER_VALUE = 32;
-/** Shorter numeric strings are too common as a decimal's real bytes to be rejected: 0.50 is "2". */
-const MIN_REJECTED_DECIMAL_LENGTH = 3;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
+const DECIMAL_REMEDY =
+  'write it as a JSON number, or pass --logical-types (logicalTypes: true) if strings hold decimals, or ' +
+  '--no-logical-types (logicalTypes: false) if they hold bytes';
 
-/**
- * If `logicalTypes` is undefined, tries the JSON encoding and then the logical view.
- * @throws SchemaError `VALUE_INVALID`
- */
+/** @throws SchemaError `VALUE_INVALID` */
 export function encodeValue(
   type: AvroType,
   wire: WireType,
   text: string,
-  { logicalTypes, strictDecimals, onWarning }: ValueOptions,
+  { logicalTypes }: ValueOptions,
 ): Buffer {
   // Every level may have a union wrapper.
   const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1 });
-  const root = { depth: 0, isDefault: false };
-  const first = new Converter(wire, valueBudget(text.length), { logicalTypes, strictDecimals });
-  let value = first.convert(type, json, root);
-  if (!(value instanceof Mismatch) && first.warning !== null) onWarning?.(first.warning);
-  if (value instanceof Mismatch && logicalTypes === undefined && !first.hasAmbiguousDecimal) {
-    const second = new Converter(wire, valueBudget(text.length), { logicalTypes: true });
-    const logical = second.convert(type, json, root);
-    // If both fail, the value was probably meant for the view that got further.
-    if (!(logical instanceof Mismatch) || second.visitedValues >= first.visitedValues) value = logical;
-  }
+  const converter = new Converter(wire, valueBudget(text.length), logicalTypes);
+  const value = converter.convert(type, json, { depth: 0, isDefault: false });
   if (!(value instanceof Mismatch)) return wire.write(value);
   throw new SchemaError('VALUE_INVALID', `Invalid value at $${value.path}: ${value.describe()}`);
 }
@@ -69,24 +58,18 @@ interface Context {
 
 /** Converts JSON to the values that `WireType` describes. Every method may return a `Mismatch`. */
 class Converter {
-  visitedValues = 0;
-  hasAmbiguousDecimal = false;
-  warning: string | null = null;
   readonly #logicalTypes: boolean | undefined;
-  readonly #strictDecimals: boolean;
   readonly #wire: WireType;
   readonly #budget: Budget;
   #defaultCharacters = 0;
 
-  constructor(wire: WireType, budget: Budget, { logicalTypes, strictDecimals = false }: ValueOptions) {
-    this.#strictDecimals = strictDecimals;
+  constructor(wire: WireType, budget: Budget, logicalTypes: boolean | undefined) {
     this.#logicalTypes = logicalTypes;
     this.#wire = wire;
     this.#budget = budget;
   }
 
   convert(type: AvroType, json: Json, context: Context): unknown {
-    this.visitedValues++;
     this.#checkLimits(json, context);
     if (type.kind === 'union') return this.#union(type, json, context);
     const nested = { depth: context.depth + 1, isDefault: context.isDefault };
@@ -95,27 +78,25 @@ class Converter {
     if (type.kind === 'array' && Array.isArray(json)) return this.#array(type.items, json, nested);
     // A default is always written as the underlying type.
     const conversion = context.isDefault ? null : conversionOf(type);
-    if (conversion !== null && this.#logicalTypes === true) return convertLogical(type, conversion, json);
+    if (conversion !== null && this.#logicalTypes !== false) return this.#logical(type, conversion, json);
     const value = convertScalar(type, json);
-    if (conversion?.isValidDecimal !== undefined && Buffer.isBuffer(value))
-      return this.#decimalBytes(conversion, value);
+    if (Buffer.isBuffer(value) && conversion?.isValidDecimal?.(value) === false)
+      return expected(() => `the bytes of ${conversion.expected}`, json);
     return value === undefined ? expected(() => describeType(type), json) : value;
   }
 
-  #decimalBytes(conversion: Conversion, bytes: Buffer): unknown {
-    const text = bytes.toString('latin1');
-    if (this.#logicalTypes === undefined && resemblesNumber(text)) {
-      const remedy =
-        'write it as a JSON number, or turn logical types on or off (logicalTypes, --logical-types)';
-      if (this.#strictDecimals || text.length >= MIN_REJECTED_DECIMAL_LENGTH) {
-        this.hasAmbiguousDecimal = true;
-        return new Mismatch(() => `${excerpt(text)} could be a decimal or its bytes; ${remedy}`);
-      }
-      this.warning ??= `${excerpt(text)} was read as the bytes of the decimal ${conversion.print(bytes)}; ${remedy}`;
-    }
-    return conversion.isValidDecimal?.(bytes) === true
-      ? bytes
-      : expected(() => `the bytes of ${conversion.expected}`, text);
+  /** Dates and times may also be given as their underlying numbers. */
+  #logical(type: AvroType, conversion: Conversion, json: Json): unknown {
+    // In Avro's JSON encoding, "5" is the byte 0x35, which is 0.53 at scale 2.
+    if (
+      this.#logicalTypes === undefined &&
+      conversion.isValidDecimal !== undefined &&
+      typeof json === 'string'
+    )
+      return new Mismatch(() => `${excerpt(json)} could be a decimal or its bytes; ${DECIMAL_REMEDY}`);
+    const value =
+      conversion.parse(json) ?? (json instanceof JsonNumber ? convertScalar(type, json) : undefined);
+    return value ?? expected(() => conversion.expected, json);
   }
 
   #checkLimits(json: Json, context: Context): void {
@@ -203,18 +184,9 @@ class Converter {
   }
 
   #branch(branch: AvroType, json: Json, context: Context): unknown {
-    const { warning } = this;
     const value = this.convert(branch, json, context);
-    if (value instanceof Mismatch) this.warning = warning;
     return value === null || value instanceof Mismatch ? value : { [this.#wire.branchName(branch)]: value };
   }
-}
-
-/** Dates and times may also be given as their underlying numbers. */
-function convertLogical(type: AvroType, conversion: Conversion, json: Json): unknown {
-  const value =
-    conversion.parse(json) ?? (json instanceof JsonNumber ? convertScalar(type, json) : undefined);
-  return value ?? expected(() => conversion.expected, json);
 }
 
 /** Returns undefined if the value does not match. */

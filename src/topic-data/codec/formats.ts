@@ -40,9 +40,9 @@ export interface Decoded {
   readonly schema: SchemaIdentity | null;
   /** If set, `text` is a fallback: the bytes as text or in base64. */
   readonly failure: DecodeFailure | null;
-  /** Why the data may have been written with another schema, or with none. */
+  /** Set if the schema could not be verified, because the registry is unavailable. */
   readonly warning?: string | undefined;
-  /** What `text` lacks, although the schema is right. */
+  /** Why `text` does not restore the data, although the schema is right. */
   readonly loss?: string | undefined;
 }
 

@@ -49,7 +49,7 @@ export class SchemaDecoder {
   decode(record: CodecRecord, part: Part, frame: Frame): Outcome | Promise<Outcome> {
     return whenReady(this.#indexes[part].find(frame.tag), (lookup) => {
       const outcome = this.#decodeUnlessPlain(record, part, frame, lookup);
-      return lookup.isStale === true && isDecoded(outcome) ? withWarning(outcome, STALE_WARNING) : outcome;
+      return lookup.isStale === true && isDecoded(outcome) ? { ...outcome, warning: STALE_WARNING } : outcome;
     });
   }
 
@@ -81,7 +81,8 @@ export class SchemaDecoder {
       isDecoded(this.#decodeWith(candidate, part, frame));
     const remedy = `set the ${part} format to int64 or schema`;
     const doubt = `An 8-byte ${part} is either an int64 or data of a schema; ${remedy}`;
-    if (part === 'value' || candidates.some(isPlausibleKey)) return this.#guess(outcome, doubt);
+    if (part === 'value' || candidates.some(isPlausibleKey))
+      return isDecoded(outcome) ? undecodable(doubt) : outcome;
     // A schema that cannot be loaded might fit.
     const error = candidates.map(({ schema }) => schema).find((schema) => schema instanceof Error);
     return error === undefined ? null : undecodable(`${doubt}. ${loadFailure(frame.tag, error).message}`);
@@ -119,8 +120,7 @@ export class SchemaDecoder {
   }
 
   /**
-   * Fails if two candidates give different text. If only some fit the data, the result is a guess: the record
-   * may be corrupt.
+   * Fails if two candidates give different text, or if only some fit the data, which may be corrupt.
    * @param contexts each needs a candidate, or else the record's schema may have been deleted from it
    */
   #decodeWithAll(
@@ -146,16 +146,10 @@ export class SchemaDecoder {
     }
     if (isCertain || !isDecoded(best)) return best;
     const context = best.schema?.context ?? DEFAULT_CONTEXT;
-    const doubt =
+    return undecodable(
       `The ${part} fits a schema in context "${context}", but the subjects of ${this.#topic} do not ` +
-      'determine its context; choose a schema context or subject';
-    return context === DEFAULT_CONTEXT ? this.#guess(best, doubt) : undecodable(doubt);
-  }
-
-  /** Filters and edits rely on the logical view, which never guesses. Scripts expect the other to decode. */
-  #guess(outcome: Outcome, doubt: string): Outcome {
-    if (!isDecoded(outcome)) return outcome;
-    return this.#options.logicalTypes === true ? undecodable(doubt) : withWarning(outcome, doubt);
+        'determine its context; choose a schema context or subject',
+    );
   }
 
   #decodeWith(
@@ -194,10 +188,6 @@ export class SchemaDecoder {
 
 function isDecoded(outcome: Outcome): outcome is Decoded {
   return outcome !== null && 'text' in outcome;
-}
-
-function withWarning(decoded: Decoded, warning: string): Decoded {
-  return { ...decoded, warning: decoded.warning === undefined ? warning : `${decoded.warning}. ${warning}` };
 }
 
 /** Like `then`, but stays synchronous for a value that is not a promise. */

@@ -34,7 +34,6 @@ export interface SchemaSelection extends Omit<EncoderSpec, 'encoding' | 'schemaI
   readonly part: Part;
   /** Takes precedence over the subject. */
   readonly tag: SchemaTag | undefined;
-  readonly onWarning: (message: string) => void;
 }
 
 type EncoderOptions = ValueOptions & { readonly part: Part };
@@ -105,9 +104,10 @@ async function selectSchema(registry: RegistryClient, selection: SchemaSelection
   const own =
     context !== null || typeof tag === 'string' ? all.slice(0, 1) : registeredFor(all, [topic], part);
   const candidates = own.length > 0 ? own : all;
-  const selected = candidates.find((each) => own.length === 1 || each.context === DEFAULT_CONTEXT);
-  const problem = `the subjects of ${topic} do not determine the context of schema ID ${tag}`;
-  if (selected === undefined) throw invalidValue(`${problem}; choose a schema context`);
-  if (candidates.length > 1) selection.onWarning(`Using the default context, because ${problem}`);
-  return selected;
+  const [selected] = candidates;
+  if (candidates.length === 1 && (own.length === 1 || selected?.context === DEFAULT_CONTEXT))
+    return selected as Candidate;
+  throw invalidValue(
+    `the subjects of ${topic} do not determine the context of schema ID ${tag}; choose a schema context`,
+  );
 }

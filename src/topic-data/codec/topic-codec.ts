@@ -58,7 +58,7 @@ export class TopicCodec {
   }
 
   get logicalTypes(): boolean {
-    return this.#options.logicalTypes ?? false;
+    return this.#options.logicalTypes ?? true;
   }
 
   withLogicalTypes(): TopicCodec {
@@ -119,8 +119,6 @@ export class TopicCodec {
       schemaContext: spec.schemaContext ?? this.#options.schemaContext,
       messageName: spec.messageName ?? this.#options[`${part}Message`],
       logicalTypes: spec.logicalTypes ?? this.#options.logicalTypes,
-      onWarning: (message) => this.#warn(message),
-      strictDecimals: spec.strictDecimals,
     };
     const key = JSON.stringify(selection);
     const cached = this.#encoders.get(key);

@@ -15,6 +15,7 @@ const SEED = 1;
 const PAIRS = 4_000;
 const MIN_VALID_PAIRS = 2_000;
 const CORRUPTED_SCHEMAS = 1_500;
+const ENCODED = { logicalTypes: false };
 const SCHEMAS_WITH_VALUES = 400;
 
 interface Case {
@@ -149,10 +150,11 @@ function checkEncodings(t: TestContext, outcomes: Outcomes): void {
       const value: string = testCase.values[index] ?? '';
       const context = `${value} as ${testCase.first}`;
       assert.equal(error, undefined, `${error}: ${context}`);
-      assert.equal(schema.encode(value).toString('hex'), plain, context);
-      assert.equal(schema.encode(schema.decode(Buffer.from(blocks, 'hex'))).toString('hex'), plain, context);
-      const logical = schema.decode(Buffer.from(blocks, 'hex'), { logicalTypes: true });
-      assert.equal(schema.encode(logical, { logicalTypes: true }).toString('hex'), plain, context);
+      assert.equal(schema.encode(value, ENCODED).toString('hex'), plain, context);
+      const encoded = schema.decode(Buffer.from(blocks, 'hex'), ENCODED);
+      assert.equal(schema.encode(encoded, ENCODED).toString('hex'), plain, context);
+      const logical = schema.decode(Buffer.from(blocks, 'hex'));
+      assert.equal(schema.encode(logical).toString('hex'), plain, context);
       count++;
     }
   }
@@ -180,7 +182,12 @@ function generateValues(random: Random): Case[] {
   if (schema === null) return [];
   const type = new AvroParser(false).parse(testCase.first);
   const values = [generateValue(random, type), generateValue(random, type)];
-  return [{ ...testCase, values: values.flatMap((value) => [value, schema.decode(schema.encode(value))]) }];
+  return [
+    {
+      ...testCase,
+      values: values.flatMap((value) => [value, schema.decode(schema.encode(value, ENCODED), ENCODED)]),
+    },
+  ];
 }
 
 function parse(text: string, { references }: Case): ParsedSchema | null {

@@ -79,7 +79,7 @@ test('every well-known type round-trips with Python, in both directions', { time
     const python = results[index] ?? assert.fail();
     const payload = Buffer.from(`00${python.hex}`, 'hex');
     assert.deepEqual(python.read, JSON.parse(json));
-    assert.deepEqual(JSON.parse(schema.decode(payload)), JSON.parse(json));
+    assert.deepEqual(JSON.parse(schema.decode(payload, { logicalTypes: false })), JSON.parse(json));
     assert.deepEqual(JSON.parse(schema.decode(payload, { logicalTypes: true })), python.withDefaults);
     const logical = schema.decode(schema.encode(json), { logicalTypes: true });
     assert.equal(schema.encode(logical).toString('hex', 1), hex);

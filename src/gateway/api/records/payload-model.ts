@@ -47,7 +47,7 @@ export const formats = {
   logicalTypes: z
     .preprocess((input) => z.stringbool().safeParse(input).data ?? input, z.boolean())
     .optional()
-    .describe('Decodes Avro decimals, dates and times, omits union wrappers and includes Protobuf defaults'),
+    .describe("False selects Avro's JSON encoding, in which a decimal is bytes, and omits Protobuf defaults"),
   ...FormatsQuery.shape,
   keyMessage: message,
   valueMessage: message,

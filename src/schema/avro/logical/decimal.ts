@@ -70,11 +70,6 @@ export const BIG_DECIMAL: Conversion = {
   isValidDecimal: (bytes) => bytes.length > MAX_UNSCALED_BYTES || readBigDecimal(bytes) !== null,
 };
 
-/** Whether a byte string may have been meant as a number. */
-export function resemblesNumber(text: string): boolean {
-  return /^ *[$+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)? *$/i.test(text);
-}
-
 function readBigDecimal(content: Buffer): Decimal | null {
   try {
     const { bytes, scale } = bigDecimalContent().fromBuffer(content) as { bytes: Buffer; scale: number };

@@ -4,6 +4,7 @@ import type { ParsedSchema } from '../../format.ts';
 import { parseAvro } from '../avro-schema.ts';
 
 const LOGICAL = { logicalTypes: true };
+const ENCODED = { logicalTypes: false };
 const PRICE = { type: 'bytes', logicalType: 'decimal', precision: 18, scale: 2 };
 const SMALL_PRICE = { ...PRICE, precision: 4 };
 const BIG_DECIMAL = { type: 'bytes', logicalType: 'big-decimal' };
@@ -27,6 +28,8 @@ test('the logical view and the JSON encoding describe the same bytes', () => {
     [{ ...SMALL_PRICE, type: 'fixed', name: 'F', size: 3 }, '"ÿÿÿ"', '-0.01'],
     [{ ...PRICE, scale: 19 }, '"a"', '"a"'],
     [BIG_DECIMAL, '"\\u0002\\u0005\\u0005"', '5e3'],
+    // The text has as many characters as the type has bytes.
+    [DURATION, `"\\u0001${'\\u0000'.repeat(11)}"`, '"P1M0DT0.000S"'],
     [DATE, '-1', '"1969-12-31"'],
     [DATE, '2147483647', '2147483647'],
     [{ type: 'int', logicalType: 'time-millis' }, '86400000', '86400000'],
@@ -47,15 +50,15 @@ test('the logical view and the JSON encoding describe the same bytes', () => {
   ];
   for (const [type, encoded, logical] of cases) {
     const schema = avro(type);
-    const bytes = schema.encode(encoded);
-    assert.equal(schema.decode(bytes), encoded);
-    assert.equal(schema.decode(bytes, LOGICAL), logical);
+    const bytes = schema.encode(encoded, ENCODED);
+    assert.equal(schema.decode(bytes, ENCODED), encoded);
+    assert.equal(schema.decode(bytes), logical);
     assert.deepEqual(schema.encode(logical, LOGICAL), bytes);
     assert.deepEqual(schema.encode(logical), bytes);
   }
 });
 
-test('a decimal in a string is stored as bytes only on request', () => {
+test('a string for a decimal is rejected unless the view is stated', () => {
   for (const type of [
     PRICE,
     ['null', PRICE],
@@ -63,7 +66,7 @@ test('a decimal in a string is stored as bytes only on request', () => {
     { ...SMALL_PRICE, type: 'fixed', name: 'F', size: 5 },
   ]) {
     const schema = avro(record('R', { amount: type }));
-    for (const text of ['12.50', '12,50', '-1250'])
+    for (const text of ['12.50', '12,50', '-1250', '5', 'N/A', ''])
       assert.throws(() => schema.encode(`{"amount":"${text}"}`), /\$\.amount: .* a decimal or its bytes/);
     assert.equal(schema.decode(schema.encode('{"amount":"12.50"}', LOGICAL), LOGICAL), '{"amount":12.50}');
   }
@@ -71,8 +74,7 @@ test('a decimal in a string is stored as bytes only on request', () => {
 });
 
 test("bytes beyond a decimal's precision are rejected", () => {
-  for (const logicalTypes of [undefined, false])
-    assert.throws(() => avro(SMALL_PRICE).encode('"ab"', { logicalTypes }), /at most 2 digits before/);
+  assert.throws(() => avro(SMALL_PRICE).encode('"ab"', ENCODED), /at most 2 digits before/);
 });
 
 test('other spellings of a logical value are accepted', () => {
@@ -105,8 +107,17 @@ test('a logical value is never rounded, wrapped around or guessed', () => {
     for (const input of inputs) assert.throws(() => avro(type).encode(input, LOGICAL), /expected a /, input);
 });
 
-test('an error names the invalid field in either view', () => {
-  const schema = avro(record('R', { amount: PRICE, count: 'int' }));
-  for (const amount of ['12.50', '"\\u0004â"'])
-    assert.throws(() => schema.encode(`{"amount":${amount},"count":"x"}`), /\$\.count: expected int/);
+test('decoding reports a value that its logical type forbids, which could not be encoded again', () => {
+  const cases: [unknown, string, number][] = [
+    [SMALL_PRICE, '2', 0],
+    [SMALL_PRICE, 'ab', 1],
+    [BIG_DECIMAL, '5', 1],
+    [{ type: 'string', logicalType: 'uuid' }, '\u0002a', 1],
+    [{ type: 'int', logicalType: 'time-millis' }, '\u0001', 0],
+  ];
+  for (const [type, bytes, count] of cases) {
+    const losses: string[] = [];
+    avro(type).decode(Buffer.from(bytes), { onLoss: (loss) => losses.push(loss) });
+    assert.equal(losses.length, count, JSON.stringify(type));
+  }
 });

@@ -13,7 +13,7 @@ const FIXED_UUID = textConversion<Buffer>('a UUID', NIL_UUID, {
   parse: (text) => parseUuid(text) ?? undefined,
 });
 const STRING_UUID = textConversion<string>('a UUID', NIL_UUID, {
-  print: (text) => text,
+  print: (text) => (parseUuid(text) === null ? undefined : text),
   parse: (text) => (parseUuid(text) === null ? undefined : text),
 });
 

@@ -12,7 +12,9 @@ function withField(type: string): ParsedSchema {
   return proto3(`package google.protobuf; ${IMPORTS} message M { ${type} v = 1; } enum E { A = 0; B = 1; }`);
 }
 
-function decodeHex(schema: ParsedSchema, hex: string, options?: ValueOptions): string {
+const MINIMAL = { logicalTypes: false };
+
+function decodeHex(schema: ParsedSchema, hex: string, options: ValueOptions = MINIMAL): string {
   return schema.decode(Buffer.from(hex, 'hex'), options);
 }
 
@@ -69,7 +71,7 @@ test('other spellings of a value are accepted', () => {
     ['Any', anyMessage, `{"v":${anyMessage}}`],
   ] as const) {
     const schema = withField(type);
-    assert.equal(schema.decode(schema.encode(`{"v":${input}}`)), output);
+    assert.equal(schema.decode(schema.encode(`{"v":${input}}`), MINIMAL), output);
   }
 });
 
@@ -177,7 +179,7 @@ test('names of Object.prototype are ordinary names', () => {
     proto3(`package __proto__; message constructor { toString __proto__ = 1 [json_name = "__proto__"]; }
     message toString { int32 hasOwnProperty = 1; }`);
   const json = '{"__proto__":{"hasOwnProperty":1}}';
-  assert.equal(schema.decode(schema.encode(json)), json);
+  assert.equal(schema.decode(schema.encode(json), MINIMAL), json);
 });
 
 test('the nesting of values is limited', () => {
@@ -201,7 +203,10 @@ test('a message that is nested after a map is not decoded as its sibling', () =>
   assert.equal(decodeHex(schema, '0400020a0178'), '{"a":"x"}');
   assert.equal(decodeHex(schema, '0400020801'), '{"b":1}');
   assert.throws(() => decodeHex(schema, '0400021001'), /select O\.A or O\.B/);
-  assert.equal(schema.decode(Buffer.from('0400021001', 'hex'), { messageName: 'O.A' }), '{"x":1}');
+  assert.equal(
+    schema.decode(Buffer.from('0400021001', 'hex'), { ...MINIMAL, messageName: 'O.A' }),
+    '{"x":1}',
+  );
   assert.equal(decodeHex(schema, '0400001001'), '{"x":1}');
   assert.equal(decodeHex(schema, '0400041001'), '{"y":1}');
 });
@@ -209,7 +214,7 @@ test('a message that is nested after a map is not decoded as its sibling', () =>
 test('the logical view includes the defaults of fields without presence', () => {
   const schema = proto3(`enum E { NEW = 0; }
     message M { E e = 1; int64 n = 2; repeated M r = 3; optional int32 o = 4; M m = 5; oneof c { bool b = 6; } }`);
-  const json = schema.decode(Buffer.of(0), { logicalTypes: true });
+  const json = schema.decode(Buffer.of(0));
   assert.equal(json, '{"e":"NEW","n":"0","r":[]}');
   assert.deepEqual(schema.encode(json), Buffer.of(0));
 });

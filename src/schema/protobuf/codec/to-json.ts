@@ -26,7 +26,7 @@ class JsonPrinter {
   /** Counted again here, because the messages in an `Any` are decoded separately. */
   #depth = 0;
 
-  constructor(pool: Pool, { logicalTypes = false, onLoss }: ValueOptions) {
+  constructor(pool: Pool, { logicalTypes = true, onLoss }: ValueOptions) {
     this.#isLogical = logicalTypes;
     this.#onLoss = onLoss;
     this.#pool = pool;
