@@ -133,14 +133,16 @@ test('a named Protobuf message with a reference is encoded and decoded', async (
   await output(`produce proto --schema-message Bill -f ${file('bill.jsonl', `${line}\n`)}`);
   const value = { encoding: 'schema', messageName: 'Bill', data: '{"@unknown":"eAE="}' };
   await gateway.api('POST', '/topics/proto/records', { records: [{ value }, { value }] });
-  const { stdout, stderr } = await odradek('consume proto --decode-only value');
+  assert.equal(await output('consume proto --decode-only value'), line + `${value.data}\n`.repeat(2));
+  const { stdout, stderr } = await odradek('consume proto --decode-only value --no-logical-types');
   assert.equal(stdout, `${line}{}\n{}\n`);
   assert.match(stderr, /^Warning: The JSON omits fields .* offset 1 of proto:0.*\n$/);
 });
 
-test('a .json file without keywords registers with a warning, even in UTF-16 without a BOM', async () => {
-  const path = file('any.json', Buffer.from('{"name":"一二三"}', 'utf16le'));
-  assert.match((await odradek(`schemas register any ${path}`)).stderr, /accepts any value/);
+test('a .json file without keywords is taken for a sample record unless its type is given', async () => {
+  const register = `schemas register any ${file('any.json', '{"name":"一二三"}')}`;
+  assert.match((await odradek(register, '', 2)).stderr, /would accept any value.*--type json/);
+  await output(`${register} --type json`);
 });
 
 test('--follow decodes the next record with a schema that has replaced another under its ID', async (t) => {
@@ -261,7 +263,8 @@ test('logical types, integer keys and a context apply to produce and consume', a
 test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {
   const schema = '{"type":"enum","name":"E","doc":"\x80 \x96 caf\xe9","symbols":["A"]}';
   const saved = file('saved.json', Buffer.from(JSON.stringify({ version: 1, schema }), 'latin1'));
-  assert.match((await odradek(`schemas register saved ${saved}`)).stderr, /read as Windows-1252/);
+  assert.match((await odradek(`schemas register saved ${saved}`, '', 2)).stderr, /not valid UTF-8.*--encoding/);
+  await output(`schemas register saved ${saved} --encoding windows-1252`);
   assert.partialDeepStrictEqual(JSON.parse(await output('schemas get saved')), {
     type: 'enum',
     doc: '€ – café',

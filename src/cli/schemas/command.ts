@@ -11,12 +11,12 @@ const DELETED_HELP = 'include soft-deleted versions';
 
 const FILE_HELP = `
 Schema files:
-  Without a file, the schema is read from standard input. It may be UTF-8,
-  UTF-16 or Windows-1252, with any line endings, and may be wrapped in the
-  registry's {"schema": "..."}. Unless --type is set, .avsc means Avro and
-  .proto means Protobuf. Otherwise the content decides, and an ambiguous .json
-  file is a JSON Schema. If the schema is incompatible, the reasons are printed
-  and the exit code is 1.`;
+  Without a file, the schema is read from standard input. It is UTF-8 unless a
+  byte order mark or --encoding says otherwise. It may have any line endings,
+  and may be wrapped in the registry's {"schema": "..."}. Unless --type is set,
+  .avsc means Avro and .proto means Protobuf. Otherwise the content decides, and
+  an ambiguous .json file is a JSON Schema. If the schema is incompatible, the
+  reasons are printed and the exit code is 1.`;
 
 const EXAMPLES: readonly Example[] = [
   ['Register a schema for the values of a topic', 'odradek schemas register orders-value order.avsc'],
