@@ -4,6 +4,9 @@
  */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
+/** The same, except for line ends, tabs, and the joiners that emoji and some scripts need. */
+const TERMINAL_CONTROLS = /(?![\t\n]|\r\n|\p{Join_Control})[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /**
@@ -16,11 +19,17 @@ export function printable(text: string, maxLength: number): string {
   return truncated === text ? escaped : `${escaped}…(+${text.length - maxLength})`;
 }
 
+/**
+ * Escapes what could control a terminal, and keeps the layout. The escapes are JSON's, so serialized JSON
+ * keeps its value.
+ */
+export function escapeControls(text: string): string {
+  return text.replace(TERMINAL_CONTROLS, escapeCharacter);
+}
+
 function escapeCharacter(character: string): string {
-  const short = SHORT_ESCAPES[character];
-  if (short !== undefined) return short;
-  const code = (character.codePointAt(0) ?? 0).toString(16);
-  return code.length > 4 ? `\\u{${code}}` : `\\u${code.padStart(4, '0')}`;
+  const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return SHORT_ESCAPES[character] ?? character.split('').map(escapeUnit).join('');
 }
 
 /**

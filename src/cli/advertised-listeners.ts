@@ -1,6 +1,5 @@
 /** Diagnoses brokers that advertise an address that does not lead to them from this machine. */
 import { BrokerError } from '../base/broker-error.ts';
-import { printable } from '../base/printable.ts';
 import type { Admin } from '../client/admin/admin.ts';
 import { ClientError, NotReadyError, WrongClusterError } from '../client/client-error.ts';
 import type { BrokerAddress } from '../client/metadata-cache.ts';
@@ -41,7 +40,7 @@ export async function diagnoseAdvertisedListeners(
   const silent = brokers.find((_, i) => errors[i] instanceof NotReadyError);
   if (silent !== undefined) {
     warn(
-      `odradek: still waiting for broker ${silent.nodeId} at ${printable(formatAddress(silent), 300)}; check that this ` +
+      `odradek: still waiting for broker ${silent.nodeId} at ${formatAddress(silent)}; check that this ` +
         'client can reach its advertised.listeners',
     );
     return null;

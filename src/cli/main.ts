@@ -3,7 +3,6 @@
  * quickly.
  */
 import { Command, CommanderError } from 'commander';
-import { printable } from '../base/printable.ts';
 import { VERSION } from '../base/version.ts';
 import { nearestName } from '../base/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
@@ -78,7 +77,7 @@ async function main(): Promise<void> {
     const nearest = nearestName(commandName.slice(0, 100), ['start', ...COMMANDS.map(({ name }) => name)]);
     const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
     err(
-      `odradek: unknown command "${printable(commandName, 100)}"${suggestion}; run "odradek --help" for a list of ` +
+      `odradek: unknown command "${commandName.slice(0, 100)}"${suggestion}; run "odradek --help" for a list of ` +
         'commands',
     );
     await exitAfterOutput(EXIT_USAGE);

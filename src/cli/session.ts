@@ -1,5 +1,4 @@
 import { ErrorCode } from '../base/errors.ts';
-import { printable } from '../base/printable.ts';
 import { Admin } from '../client/admin/admin.ts';
 import {
   AuthenticationInterruptedError,
@@ -33,7 +32,7 @@ export interface Session {
   /** Whether `--json` is set. */
   readonly json: boolean;
   readonly admin: Admin;
-  /** Writes one line to standard output. */
+  /** Writes one line to standard output, or a document if `--json` is set. */
   readonly out: (line: string) => void;
   /** Writes one diagnostic line to standard error. */
   readonly note: (line: string) => void;
@@ -97,8 +96,8 @@ export async function withSession(
       timeoutMs,
       admin,
       json: flags.json ?? false,
-      out: lineSink('stdout'),
-      note: err,
+      out: flags.json === true ? lineSink('stdout') : singleLine(lineSink('stdout')),
+      note: singleLine(err),
       hasFailed: () => failed,
       fail(error) {
         failed = true;
@@ -115,6 +114,11 @@ export async function withSession(
   await exitAfterOutput(failed ? EXIT_FAILURE : 0);
 }
 
+/** Escapes line breaks too, so that a name from the cluster cannot add a line to the output. */
+function singleLine(write: (text: string) => void): (line: string) => void {
+  return (line) => write(line.replaceAll('\n', String.raw`\n`));
+}
+
 async function exitOnError(error: Error | null): Promise<void> {
   if (error === null) return;
   for (const line of formatError(error)) lineSink('stderr')(line);
@@ -128,7 +132,7 @@ async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags
   } catch (error) {
     if (!waitsForBroker || !(error instanceof ClientError) || !error.retriable) throw error;
     if (CERTIFICATE_PROBLEM.test(error.message)) throw error;
-    lineSink('stderr')(`odradek: waiting for a broker: ${printable(error.message, 500)}`);
+    lineSink('stderr')(`odradek: waiting for a broker: ${error.message}`);
     await admin.describeCluster();
   }
 }

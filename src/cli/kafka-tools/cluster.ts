@@ -29,14 +29,18 @@ export function brokerApiVersionsTool(): Command {
       const { brokers } = await session.admin.describeCluster();
       const reports = brokers.map(async ({ nodeId, host, port, rack }) => {
         // Kafka reports an unreachable broker without failing.
-        const versions = await session.admin.apiVersions(nodeId, BROKER_TIMEOUT_MS).then(
-          (ranges) => `(\n${ranges.map(formatApiVersions).join(',\n')}\n)`,
+        const [first, ...rest] = await session.admin.apiVersions(nodeId, BROKER_TIMEOUT_MS).then(
+          (ranges) => [
+            '(',
+            ...ranges.map((range, i) => formatApiVersions(range) + (i < ranges.length - 1 ? ',' : '')),
+            ')',
+          ],
           (error: unknown) =>
-            error instanceof ClientError ? `ERROR: ${error.message}` : Promise.reject(error),
+            error instanceof ClientError ? [`ERROR: ${error.message}`] : Promise.reject(error),
         );
-        return `${host}:${port} (id: ${nodeId} rack: ${rack} isFenced: false) -> ${versions}`;
+        return [`${host}:${port} (id: ${nodeId} rack: ${rack} isFenced: false) -> ${first}`, ...rest];
       });
-      for (const report of await Promise.all(reports)) session.out(report);
+      for (const line of (await Promise.all(reports)).flat()) session.out(line);
     }),
   );
 }

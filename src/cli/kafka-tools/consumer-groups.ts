@@ -80,7 +80,7 @@ function reset(flags: GroupsFlags, connection: ConnectionFlags): Promise<void> {
     ...connection,
     formatPlan(planned) {
       const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
-      return ['', table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];
+      return ['', ...table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];
     },
   });
 }
@@ -95,13 +95,10 @@ function list({ state }: GroupsFlags, connection: ConnectionFlags): Promise<void
   return withGroupSession(connection, async (session) => {
     const groups = await listConsumerGroups(session, states);
     if (state === undefined) for (const { groupId } of groups) session.out(groupId);
-    else
-      session.out(
-        table(
-          'GROUP STATE',
-          groups.map((group) => [group.groupId, group.state]),
-        ),
-      );
+    else {
+      const rows = groups.map((group) => [group.groupId, group.state]);
+      for (const line of table('GROUP STATE', rows)) session.out(line);
+    }
   });
 }
 
@@ -123,15 +120,16 @@ function describe(flags: GroupsFlags, connection: ConnectionFlags): Promise<void
     const groupIds = flags.group ?? (await listConsumerGroups(session, [])).map(({ groupId }) => groupId);
     for (const described of await describeAll(session, groupIds)) {
       const { groupId, members } = described.group;
-      if (members.length === 0) session.note(`\nConsumer group '${groupId}' has no active members.`);
-      session.out('');
-      if (flags.state === true) session.out(await stateTable(session, described));
-      else session.out(flags.members === true ? membersTable(described) : offsetsTable(described));
+      if (members.length === 0)
+        for (const line of ['', `Consumer group '${groupId}' has no active members.`]) session.note(line);
+      const format = flags.members === true ? membersTable : offsetsTable;
+      const lines = flags.state === true ? await stateTable(session, described) : format(described);
+      for (const line of ['', ...lines]) session.out(line);
     }
   });
 }
 
-function offsetsTable({ group, lag: { partitions } }: GroupWithOffsets): string {
+function offsetsTable({ group, lag: { partitions } }: GroupWithOffsets): string[] {
   const rows = partitions.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => {
     const { memberId = null, host = null, clientId = null } = member ?? {};
     return [group.groupId, topic, partition, committedOffset, logEndOffset, lag, memberId, host, clientId];
@@ -139,7 +137,7 @@ function offsetsTable({ group, lag: { partitions } }: GroupWithOffsets): string 
   return table('GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID', rows);
 }
 
-function membersTable({ group: { groupId, members } }: GroupWithOffsets): string {
+function membersTable({ group: { groupId, members } }: GroupWithOffsets): string[] {
   const rows = members.map(({ memberId, host, clientId, assignment }) => [
     groupId,
     memberId,
@@ -150,7 +148,7 @@ function membersTable({ group: { groupId, members } }: GroupWithOffsets): string
   return table('GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS', rows);
 }
 
-async function stateTable(session: GroupSession, { group }: GroupWithOffsets): Promise<string> {
+async function stateTable(session: GroupSession, { group }: GroupWithOffsets): Promise<string[]> {
   const { groupId, assignor, state, members } = group;
   const node = await session.groups.coordinator(groupId);
   const row = [
@@ -164,6 +162,6 @@ async function stateTable(session: GroupSession, { group }: GroupWithOffsets): P
   return table('GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS', [row]);
 }
 
-function table(header: string, rows: readonly (readonly Cell[])[]): string {
-  return formatTable(header.split(' '), rows).join('\n');
+function table(header: string, rows: readonly (readonly Cell[])[]): string[] {
+  return formatTable(header.split(' '), rows);
 }

@@ -1,6 +1,5 @@
 /** Builds commands from tables of Kafka's options and actions. */
 import { Command, Option } from 'commander';
-import { printable } from '../../base/printable.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { collectValues, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { readClientProperties } from '../profile/client-properties.ts';
@@ -64,7 +63,7 @@ export function toolWithOptions(options: readonly string[]): Command {
   return withOptions(new Command(), options)
     .allowExcessArguments()
     .hook('preAction', ({ args }) => {
-      for (const arg of args) lineSink('stderr')(`odradek: ignoring argument "${printable(arg, 100)}"`);
+      for (const arg of args) lineSink('stderr')(`odradek: ignoring argument "${arg}"`);
     });
 }
 

@@ -73,7 +73,9 @@ export function topicsTool(): Command {
 function list(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
   return withSession(connection, async (session) => {
     const topics = await findTopics(session, { ...flags, ifExists: true });
-    session.out(topics.map(({ name }) => name).join('\n'));
+    for (const { name } of topics) session.out(name);
+    // Kafka prints an empty line for an empty list.
+    if (topics.length === 0) session.out('');
   });
 }
 

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { printable } from '../../base/printable.ts';
 import { lineSink } from '../../io/process/output.ts';
 
 /**
@@ -11,11 +10,7 @@ export function configureOutput(command: Command, usageHint: (command: Command) 
   command.configureHelp({ ...command.configureHelp(), minWidthToWrap: 25 });
   command.exitOverride().configureOutput({
     writeOut: (text) => lineSink('stdout')(text.trimEnd()),
-    // Commander prints multi-line help to stderr when a subcommand is missing, so sanitize each line
-    // separately.
-    writeErr: (text) => {
-      for (const line of text.trimEnd().split('\n')) lineSink('stderr')(printable(line, 500));
-    },
+    writeErr: (text) => lineSink('stderr')(text.trimEnd()),
     outputError: (text, write) =>
       write(
         `${text

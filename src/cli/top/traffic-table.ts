@@ -1,4 +1,3 @@
-import { printable } from '../../base/printable.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { TrafficDimension, TrafficOrder, TrafficRow } from '../../client/traffic/traffic-summary.ts';
 import type { TrafficCounts } from '../../protocol/extensions/client-traffic.ts';
@@ -54,7 +53,7 @@ export function formatTotal(perSecond: TrafficCounts): string {
 }
 
 export function formatWarning({ message }: { readonly message: string }): string {
-  return `warning: ${printable(message, 500)}`;
+  return `warning: ${message}`;
 }
 
 function formatRates({ bytesIn, bytesOut, requests, errors, throttleMs }: TrafficCounts): string[] {

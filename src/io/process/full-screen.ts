@@ -1,4 +1,5 @@
 /** A view that fills the terminal and is redrawn in place. */
+import { escapeControls } from '../../base/printable.ts';
 
 /** Switch to the alternate screen, hide the cursor and disable line wrapping; and the reverse. */
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l';
@@ -24,7 +25,7 @@ export function supportsFullScreen(): boolean {
   return process.stdout.isTTY === true && process.env['TERM'] !== 'dumb';
 }
 
-/** @param render returns printable lines, which are clipped to the screen */
+/** @param render returns the lines, which are escaped and clipped to the screen */
 export function openFullScreen(
   render: (size: ScreenSize) => string[],
   onKey: (key: string) => void,
@@ -33,7 +34,9 @@ export function openFullScreen(
   const redraw = (): void => {
     // The last row stays empty, so that the final newline does not scroll.
     const size = { columns: stdout.columns || 80, rows: (stdout.rows || 24) - 1 };
-    const lines = render(size).slice(0, size.rows);
+    const lines = render(size)
+      .slice(0, size.rows)
+      .map((line) => escapeControls(line.replaceAll('\n', ' ')));
     stdout.write(
       HOME + lines.map((line) => `${ERASE_LINE}${line.slice(0, size.columns)}\n`).join('') + ERASE_BELOW,
     );

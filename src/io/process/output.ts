@@ -1,6 +1,7 @@
 /** The one writer of standard output and standard error. */
 import { fstatSync, writeSync } from 'node:fs';
 import { BrokerError } from '../../base/broker-error.ts';
+import { escapeControls } from '../../base/printable.ts';
 import { exit, type OutputStream } from './process.ts';
 import { clearStatus } from './status-line.ts';
 
@@ -27,6 +28,10 @@ class Output {
 
   get queuedBytes(): number {
     return this.#stream?.writableLength ?? 0;
+  }
+
+  get isTerminal(): boolean {
+    return this.#stream?.isTTY === true;
   }
 
   /** Resolves with true once the operating system has accepted all bytes, or false if the reader is gone. */
@@ -68,9 +73,12 @@ function outputOf(name: OutputStream): Output {
   return (outputs[name] ??= new Output(name));
 }
 
-/** Returns a function that writes a line. `exitAfterOutput` waits for the lines and reports a failure. */
+/**
+ * Returns a function that writes text and a line end, with terminal controls escaped. `exitAfterOutput` waits
+ * for the lines and reports a failure.
+ */
 export function lineSink(stream: OutputStream): (line: string) => void {
-  return (line) => outputOf(stream).writeLine(line);
+  return (line) => outputOf(stream).writeLine(escapeControls(line));
 }
 
 /** Writes a server's log line. The server keeps running if that fails. */
@@ -80,6 +88,7 @@ export function writeLogLine(line: string, stream: OutputStream = 'stdout'): voi
 }
 
 /**
+ * Writes whole records to stdout: unchanged to a pipe or file, and with controls escaped to a terminal.
  * Resolves with true once the bytes would survive the exit of this process. Resolves with false if the reader
  * has closed stdout, as `head` does, or on `signal`, so that a stalled reader cannot prevent a shutdown.
  * @throws BrokerError `OUTPUT_FAILED`
@@ -89,7 +98,8 @@ export async function writeBytes(bytes: Buffer, signal: AbortSignal): Promise<bo
   const { promise, resolve } = Promise.withResolvers<boolean | BrokerError>();
   const onAbort = (): void => void setTimeout(resolve, SHUTDOWN_GRACE_MS, false);
   signal.addEventListener('abort', onAbort);
-  void outputOf('stdout').write(bytes).then(resolve);
+  const output = outputOf('stdout');
+  void output.write(output.isTerminal ? Buffer.from(escapeControls(bytes.toString())) : bytes).then(resolve);
   const outcome = await promise;
   signal.removeEventListener('abort', onAbort);
   if (outcome instanceof BrokerError) throw outcome;

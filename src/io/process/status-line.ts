@@ -3,6 +3,7 @@
  * written.
  */
 import { fstatSync } from 'node:fs';
+import { escapeControls } from '../../base/printable.ts';
 
 /** Moves the cursor to the start of the line and erases it. */
 const ERASE = '\r\x1b[K';
@@ -16,7 +17,7 @@ let shown = false;
 export function showStatus(line: string): void {
   const columns = process.stderr.columns || 80;
   shown = true;
-  process.stderr.write(ERASE + line.slice(0, columns - 1));
+  process.stderr.write(ERASE + escapeControls(line).slice(0, columns - 1));
 }
 
 /** Erases the status line, if any. */

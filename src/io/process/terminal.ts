@@ -1,4 +1,5 @@
 /** Interactive prompts for CLI commands. */
+import { escapeControls } from '../../base/printable.ts';
 
 /** Whether the user can be prompted, which requires both stdin and stderr to be terminals. */
 export function canPrompt(): boolean {
@@ -13,7 +14,7 @@ export async function prompt(question: string): Promise<string | null> {
     lines.once('close', () => resolve(null));
   });
   try {
-    return await Promise.race([lines.question(question), closed]);
+    return await Promise.race([lines.question(escapeControls(question)), closed]);
   } finally {
     lines.close();
   }

@@ -1,5 +1,4 @@
 /** Reads the properties of the console producer and consumer. */
-import { printable } from '../../../base/printable.ts';
 import { resolveProperties } from '../../../config/sources/providers.ts';
 import { lineSink } from '../../../io/process/output.ts';
 import { providerSources } from '../../../io/process/provider-sources.ts';
@@ -47,7 +46,7 @@ export function resolveClient(
   for (const name of properties.keys()) {
     if (supported.includes(name) || isConnectionProperty(name) || TUNING_PROPERTY.test(name)) continue;
     if (inline.has(name)) throw new UsageError(`the client property ${name} is not supported`);
-    lineSink('stderr')(printable(`odradek: ignoring the unsupported property ${name} in ${path}`, 500));
+    lineSink('stderr')(`odradek: ignoring the unsupported property ${name} in ${path}`);
   }
   const property = [...inline].filter(([name]) => isConnectionProperty(name)).map((pair) => pair.join('='));
   return {
