@@ -196,6 +196,13 @@ export class BatchView {
 
 const EMPTY = Buffer.alloc(0);
 
+/** Whether `bytes` holds the entire batch that begins at `start`. */
+export function isCompleteBatch(bytes: Buffer, start: number): boolean {
+  if (start + BATCH_HEADER_BYTES > bytes.length) return false;
+  const sizeBytes = BATCH_OVERHEAD_BYTES + bytes.readInt32BE(start + BatchField.batchLength);
+  return sizeBytes >= BATCH_HEADER_BYTES && start + sizeBytes <= bytes.length;
+}
+
 /** Computes the unsigned CRC-32C of the batch in `[start, start + sizeBytes)`. */
 export function computeBatchCrc(compute: Compute, buffer: Buffer, start: number, sizeBytes: number): number {
   return compute.crc32c(buffer, start + BatchField.attributes, start + sizeBytes);

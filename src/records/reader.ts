@@ -20,6 +20,8 @@ export interface RecordView {
   readonly offset: number;
   /** Milliseconds since the epoch, or -1 for none. Rounded to the nearest double beyond 2^53. */
   readonly timestampMs: number;
+  /** Present only if `timestampMs` may have been rounded. */
+  readonly exactTimestampMs?: bigint;
   /** Set by the consumer if the broker assigned the timestamp. */
   readonly isLogAppendTime?: true;
   readonly key: Buffer | null;
@@ -85,6 +87,7 @@ export function openBlock(
   start: number,
   compute: Compute,
   done: (error: Error | null, block: RecordBlock | null) => void,
+  maxOutputBytes = MAX_DECOMPRESSED_BYTES,
 ): void {
   const view = new BatchView().moveTo(buffer, start);
   const codec = view.codec;
@@ -93,7 +96,7 @@ export function openBlock(
   if (!isKnownCodec(codec)) return done(new RecordFormatError(`unknown compression codec ${codec}`), null);
   // A compacted batch may have no records, in which case it has no compression frame either.
   if (start + BATCH_HEADER_BYTES === end) return done(null, { buffer, start: end, end });
-  return decompressBlock(view, compute, MAX_DECOMPRESSED_BYTES, (error, output) =>
+  return decompressBlock(view, compute, maxOutputBytes, (error, output) =>
     output === null ? done(error, null) : done(null, { buffer: output, start: 0, end: output.length }),
   );
 }
@@ -152,13 +155,17 @@ function* recordsInBlock(
   let count = 0;
   while (cursor.next()) {
     count++;
-    yield {
+    const { timestamp } = cursor;
+    const record = {
       offset: baseOffset + cursor.offsetDelta,
-      timestampMs: Number(cursor.timestamp),
+      timestampMs: Number(timestamp),
       key: cursor.key(),
       value: cursor.value(),
       headers: readHeaders(cursor),
     };
+    yield Number.isSafeInteger(record.timestampMs)
+      ? record
+      : { ...record, exactTimestampMs: BigInt(timestamp) };
   }
   if (cursor.corrupt)
     throw new RecordFormatError(`record ${count} of the batch at offset ${baseOffset} is malformed`);

@@ -1,7 +1,7 @@
 import { parseRecordKey, type RecordIdentity } from '../../sim/core/events.ts';
 import type { Random } from '../../src/base/random.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { FetchError } from '../../src/client/consumer/fetch-error.ts';
+import { FetchError } from '../../src/client/reader/fetch.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
 import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer/consumer.ts';

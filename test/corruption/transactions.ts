@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { AbortedTransactionFilter } from '../../src/client/consumer/aborted-transaction-filter.ts';
+import { AbortedTransactionFilter } from '../../src/client/reader/aborted-transaction-filter.ts';
 import { buildControlBatch } from '../../src/records/control-records.ts';
 import {
   batchOf,

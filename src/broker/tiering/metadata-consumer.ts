@@ -2,14 +2,13 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { awaitResult, runSteps, type Steps } from '../../base/steps.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
-import { FETCH } from '../../client/apis.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { type DecodedRecords, decodeFetched } from '../../client/consumer/fetch-decoder.ts';
-import { OffsetSpec } from '../../client/list-offsets.ts';
+import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
+import { type DecodedChunk, decodeChunk } from '../../client/reader/chunk.ts';
+import { Fetch, type FetchResult } from '../../client/reader/fetch.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
-import type { FetchResponse } from '../../protocol/messages/fetch.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import type { RemoteCatalog } from '../../tiering/metadata/remote-catalog.ts';
 import { attempt, TieringError } from '../../tiering/tasks/tiering-error.ts';
@@ -18,8 +17,6 @@ import { metadataError, metadataPartitionFor, type MetadataPartitions } from './
 const MAX_WAIT_MS = 500;
 const MAX_PARTITION_BYTES = 256 << 10;
 const MAX_RESPONSE_BYTES = 4 << 20;
-
-type PartitionData = FetchResponse['responses'][number]['partitions'][number];
 
 export interface MetadataConsumerOptions {
   readonly clock: Clock;
@@ -113,47 +110,51 @@ export class MetadataConsumer {
 
   *#fetch(leaderId: number, led: readonly Position[]): Steps<void> {
     const { partitions } = this.#options;
-    const requested = led.map(({ partition, offset, epoch }) => ({
-      partition,
-      currentLeaderEpoch: partitions.leader(partition).leaderEpoch,
-      fetchOffset: offset,
-      lastFetchedEpoch: epoch,
-      partitionMaxBytes: MAX_PARTITION_BYTES,
-    }));
-    const { errorCode, responses } = yield* partitions.send(leaderId, FETCH, {
-      maxWaitMs: MAX_WAIT_MS,
-      minBytes: 1,
-      maxBytes: MAX_RESPONSE_BYTES,
-      topics: [{ topic: REMOTE_LOG_METADATA_TOPIC, topicId: this.#topicId, partitions: requested }],
-    });
-    if (errorCode !== ErrorCode.NONE) throw metadataError(errorCode);
-    for (const data of responses.flatMap((topic) => topic.partitions)) {
-      const index = requested.findIndex(({ partition }) => partition === data.partitionIndex);
-      const position = led[index];
+    const fetch = new Fetch(
+      led.map((position) => ({
+        position,
+        topic: REMOTE_LOG_METADATA_TOPIC,
+        topicId: this.#topicId,
+        partition: position.partition,
+        fetchOffset: position.offset,
+        leaderEpoch: partitions.leader(position.partition).leaderEpoch,
+        lastFetchedEpoch: position.epoch,
+        maxBytes: MAX_PARTITION_BYTES,
+      })),
+      {
+        isolationLevel: IsolationLevel.READ_UNCOMMITTED,
+        maxWaitMs: MAX_WAIT_MS,
+        maxBytes: MAX_RESPONSE_BYTES,
+      },
+    );
+    const response = yield* partitions.send(leaderId, fetch.call, fetch.request());
+    for (const [{ position, fetchOffset }, result] of fetch.resultsOf(response)) {
       // The loop of a newer leader may have moved on.
-      if (position === undefined || position.offset !== requested[index]?.fetchOffset) continue;
-      position.failure = (yield* attempt(this.#process(position, data))) ?? null;
+      if (position.offset !== fetchOffset) continue;
+      position.failure = (yield* attempt(this.#process(position, result))) ?? null;
       wake(position);
     }
   }
 
-  *#process(position: Position, data: PartitionData): Steps<undefined> {
+  *#process(position: Position, data: FetchResult): Steps<undefined> {
     const { partitions, compute } = this.#options;
     const { partition, offset: fetchOffset } = position;
     const isCurrent = (): boolean => this.#positions[partition] === position && !partitions.isClosed;
-    if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || data.divergingEpoch.endOffset >= 0) {
+    if (
+      data instanceof ClientError
+        ? data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
+        : data.divergence !== null
+    ) {
       const startOffset = yield* partitions.listOffset(partition, OffsetSpec.EARLIEST);
       if (!isCurrent() || position.offset !== fetchOffset) return;
       if (fetchOffset === 0) position.offset = startOffset;
       else this.#restart(partition, startOffset);
       return;
     }
-    if (data.errorCode !== ErrorCode.NONE) throw metadataError(data.errorCode);
-    const { records: bytes } = data;
-    if (bytes !== null && bytes.length > 0) {
-      const request = { bytes, fetchOffset, aborted: null, partitionName: `partition ${partition}`, compute };
-      const decoded = yield* awaitResult<DecodedRecords | ClientError>((done) =>
-        decodeFetched(request, done),
+    if (data instanceof ClientError) throw metadataError(data.errorCode);
+    if (data.bytes.length > 0) {
+      const decoded = yield* awaitResult<DecodedChunk | ClientError>((done) =>
+        decodeChunk(data, compute, done),
       );
       if (decoded instanceof ClientError) throw metadataError(decoded.message);
       if (!isCurrent() || position.offset !== fetchOffset) return;

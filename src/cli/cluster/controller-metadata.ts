@@ -1,10 +1,7 @@
-import { ClientError } from '../../client/client-error.ts';
-import { readMetadataBatches } from '../../client/admin/metadata-log.ts';
+import { readMetadataRecords } from '../../client/admin/metadata-log.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MetadataLoader } from '../../metadata/metadata-loader.ts';
 import { decodeRecord } from '../../metadata/metadata-record.ts';
-import { BatchView, isCrcValid } from '../../records/batch.ts';
-import { iterateRecords } from '../../records/reader.ts';
 import type { Session } from '../session.ts';
 
 /**
@@ -15,13 +12,8 @@ import type { Session } from '../session.ts';
  */
 export async function readControllerMetadata({ admin, ports }: Session): Promise<MetadataImage> {
   const loader = new MetadataLoader();
-  for await (const batch of readMetadataBatches(admin)) {
-    if (!isCrcValid(ports.compute, batch, 0, batch.length))
-      throw new ClientError('MALFORMED_RECORDS', 'the metadata log has a corrupt batch');
-    // Control batches contain Raft records, not metadata.
-    if (new BatchView().moveTo(batch, 0).isControl) continue;
-    for (const { value, offset } of iterateRecords(batch, 0))
+  for await (const records of readMetadataRecords(admin, ports.compute))
+    for (const { value, offset } of records)
       if (value !== null) loader.replay(decodeRecord(value, offset), offset);
-  }
   return loader.complete(MetadataImage.EMPTY.provenance).image;
 }

@@ -3,6 +3,7 @@ import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
+import { CorruptBatchError } from '../../client/reader/chunk.ts';
 import { resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
 import {
   assignRanges,
@@ -87,7 +88,7 @@ export async function consumeInGroup(
     await member.leave();
   } catch (error) {
     // The cluster is fine. Without leaving, the next run would wait for this member's session to expire.
-    if (printer.hasFailed || error instanceof RemoteTimeoutError) {
+    if (printer.hasFailed || error instanceof RemoteTimeoutError || error instanceof CorruptBatchError) {
       await commitPrinted();
       await member.leave();
     }

@@ -1,4 +1,6 @@
 import { partitionKeyOf } from '../../base/partition-key.ts';
+import { shellQuote } from '../../base/shell-quote.ts';
+import { parseDurationMs } from '../../base/time.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import type { Position } from '../../client/admin/groups/next-record.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -7,10 +9,11 @@ import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
 import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
 import { writeBytes } from '../../io/process/output.ts';
 import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
-import { parseDurationMs, UsageError } from '../command-options.ts';
+import { UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
+import { withExactTimestamp } from './format.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
 import { formatRecords, type RecordFormatter } from './printer.ts';
@@ -69,7 +72,7 @@ export function parseShareGroupOptions(flags: ShareGroupFlags & RelatedFlags): S
   if (flags.isolation !== undefined)
     throw new UsageError(
       'the isolation level is a config of the share group; use ' +
-        `"odradek configs alter group ${groupId} -c share.isolation.level=${flags.isolation}"`,
+        `"odradek configs alter group ${shellQuote(groupId)} -c share.isolation.level=${flags.isolation}"`,
     );
   if (flags.follow === true && idleTimeout !== undefined)
     throw new UsageError('--follow and --idle-timeout are mutually exclusive');
@@ -128,7 +131,11 @@ async function printRecords(
     if (shutdown.isRequested || (records.length === 0 && (await idle.hasExpired()))) break;
     if (records.length === 0) continue;
     await options.schemaEpoch?.onShareFetch(records.map(({ record }) => record.timestampMs));
-    const { lines, failure } = await formatRecords(records, formatRecord, remaining);
+    const { lines, failure } = await formatRecords(
+      records,
+      (consumed) => formatRecord({ ...consumed, record: withExactTimestamp(consumed.record) }),
+      remaining,
+    );
     const printed = lines.filter((line) => line !== null);
     if (!(await writeBytes(Buffer.concat(printed), shutdown.abortSignal))) break;
     count += printed.length;
@@ -220,5 +227,5 @@ function reportFailures(session: Session, failures: readonly AcknowledgeFailure[
 }
 
 function resetCommand(groupId: string): string {
-  return `odradek groups reset-offsets ${groupId} --type share`;
+  return `odradek groups reset-offsets ${shellQuote(groupId)} --type share`;
 }

@@ -1,10 +1,11 @@
 import { ErrorCode, isRetriable } from '../../base/errors.ts';
+import { parseDurationMs } from '../../base/time.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
-import { parseChoice, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import { parseChoice, UsageError, parseInteger } from '../command-options.ts';
 import { type DecodingFlags, wantsDecoding, wantsSchemas } from '../schemas/codec-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { withSession, type Session } from '../session.ts';
@@ -147,6 +148,7 @@ export async function consumeRecords(session: Session, plan: ConsumePlan): Promi
     ignoresDeletedTopics: plan.ignoresDeletedTopics ?? false,
     follow: plan.follow,
     readCommitted: isolationLevel === 'read_committed',
+    corruptPartitions: new Set(),
     shouldStop: () => shutdown.isRequested || printer.isDone || isIdle(),
   };
   try {

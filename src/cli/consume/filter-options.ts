@@ -1,8 +1,7 @@
 /** The options that select records by their content and time. */
 import type { Command } from 'commander';
+import { parsePointInTime, toEpochMs } from '../../base/time.ts';
 import type { FilterQuery } from '../../topic-data/filter/record-filter.ts';
-import { parseDurationMs } from '../command-options.ts';
-import { parseTimestampMs } from '../groups/reset-target.ts';
 
 export interface FilterFlags {
   readonly filter?: string;
@@ -11,8 +10,6 @@ export interface FilterFlags {
   readonly since?: string;
   readonly until?: string;
 }
-
-export const AGE = /^\d+(\.\d+)?(ms|s|m|h|d)$/;
 
 export function withFilterOptions(command: Command): Command {
   return command
@@ -29,15 +26,12 @@ export function withFilterOptions(command: Command): Command {
     .option('--key <key>', 'select records with this key');
 }
 
-/** @throws UsageError */
+/** @throws InvalidTimeError */
 export function parseFilterQuery(
   { filter, grep, key, since, until }: FilterFlags,
   nowMs: number,
 ): FilterQuery {
-  const time = (option: string, text: string | undefined): string | undefined => {
-    if (text === undefined) return undefined;
-    const timeMs = AGE.test(text) ? nowMs - parseDurationMs(option, text) : parseTimestampMs(option, text);
-    return String(Math.max(0, Math.floor(timeMs)));
-  };
+  const time = (option: string, text: string | undefined): string | undefined =>
+    text === undefined ? undefined : String(toEpochMs(parsePointInTime(option, text), nowMs));
   return { filter, q: grep, key, since: time('--since', since), until: time('--until', until) };
 }

@@ -15,7 +15,11 @@ Format specifiers (compatible with kcat):
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
 export interface ConsumedRecord extends ExportRecord {
-  readonly record: RecordView;
+  readonly record: Omit<RecordView, 'timestampMs'> & { readonly timestampMs: number | bigint };
+}
+
+export function withExactTimestamp(record: RecordView): ConsumedRecord['record'] {
+  return record.exactTimestampMs === undefined ? record : { ...record, timestampMs: record.exactTimestampMs };
 }
 
 type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);

@@ -1,13 +1,12 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { parsePointInTime, type PointInTime, toEpochMs } from '../../base/time.ts';
 import { responseError } from '../../client/client-error.ts';
 import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
 import { unstableOffsets } from '../../topic-data/scan/omissions.ts';
-import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
-import { parseTimestampMs } from '../groups/reset-target.ts';
+import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { AGE } from './filter-options.ts';
 
 /** Mutually exclusive options that select the start position. */
 export interface StartPositionFlags {
@@ -22,10 +21,7 @@ export type StartPosition =
   | { readonly kind: 'offset'; readonly offset: number }
   /** `count` offsets before the end of the partition. */
   | { readonly kind: 'newest'; readonly count: number }
-  /** An absolute time, in milliseconds since the Unix epoch. */
-  | { readonly kind: 'time'; readonly timeMs: number }
-  /** `ms` milliseconds before the current time. */
-  | { readonly kind: 'relative'; readonly ms: number };
+  | PointInTime;
 
 /**
  * Returns null if no start option is set.
@@ -40,11 +36,7 @@ export function parseStartPosition(flags: StartPositionFlags): StartPosition | n
   if (optionCount > 1)
     throw new UsageError('--offset, --newest and --since are mutually exclusive; specify only one');
   if (newest !== undefined) return { kind: 'newest', count: parseInteger('--newest', newest) };
-  if (since !== undefined) {
-    return AGE.test(since)
-      ? { kind: 'relative', ms: parseDurationMs('--since', since) }
-      : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
-  }
+  if (since !== undefined) return parsePointInTime('--since', since);
   if (offset === undefined) return null;
   // The synonyms are those of rpk and kcat.
   if (['earliest', 'start', 'beginning', 'oldest'].includes(offset)) return { kind: 'earliest' };
@@ -143,7 +135,7 @@ async function fetchStartOffsets(
     }
     case 'time':
     case 'relative': {
-      const sinceMs = start.kind === 'time' ? start.timeMs : session.ports.clock.wallMs() - start.ms;
+      const sinceMs = toEpochMs(start, session.ports.clock.wallMs());
       // Without such a record, start at the end. In this order, one that is appended meanwhile is not skipped.
       const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
       const results = await fetchOffsets(session, partitions, sinceMs, readCommitted);

@@ -1,8 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { Assignment, Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { CorruptBatchError } from '../../client/reader/chunk.ts';
 import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { showProgress } from '../output/progress.ts';
 import type { Session } from '../session.ts';
@@ -25,6 +27,8 @@ export interface ConsumeContext {
   readonly ignoresDeletedTopics: boolean;
   readonly follow: boolean;
   readonly readCommitted: boolean;
+  /** The partitions that were read up to a corrupt batch, by `partitionKey`. */
+  readonly corruptPartitions: Set<string>;
   /** Whether a signal was received, the output was closed or the record limit was reached. */
   readonly shouldStop: () => boolean;
 }
@@ -41,7 +45,12 @@ export async function pollAndPrint(context: ConsumeContext): Promise<void> {
   const startMs = clock.monotonicMs();
   const chunks = await consumer.fetch(POLL_TIMEOUT_MS).catch((error: unknown) => {
     if (isIgnoredDeletion(context, error)) return [];
-    throw error;
+    if (follow || !(error instanceof CorruptBatchError) || error.source === undefined) throw error;
+    // The other partitions are read to their ends.
+    context.session.fail(error);
+    context.corruptPartitions.add(partitionKeyOf(error.source));
+    consumer.unassign(error.source.topic, error.source.partition);
+    return [];
   });
   const polledMs = clock.monotonicMs() - startMs;
   if (follow)
@@ -83,12 +92,13 @@ export async function startingAssignments(
 }
 
 /** Whether every partition has reached its end offset. Always false with `--follow`. */
-export function hasReachedEnd({ consumer, follow }: ConsumeContext, ranges: readonly OffsetRange[]): boolean {
+export function hasReachedEnd(context: ConsumeContext, ranges: readonly OffsetRange[]): boolean {
+  const { consumer, follow, corruptPartitions } = context;
   if (follow) return false;
   return ranges.every(({ topic, partition, offset, end }) => {
     // A partition with an empty range is never assigned, so its start offset stands in for its position.
     const position = Math.max(consumer.position(topic, partition), typeof offset === 'number' ? offset : 0);
-    return position >= (end ?? 0);
+    return position >= (end ?? 0) || corruptPartitions.has(partitionKeyOf({ topic, partition }));
   });
 }
 

@@ -96,7 +96,8 @@ export class Search {
   readonly formatRecord: RecordFormatter = async (consumed) => {
     const { topic, partition, record } = consumed;
     const { filter, omissions } = this.#topics.get(topic) as TopicSearch;
-    const verdict = (await filter?.test({ ...record, partition })) ?? true;
+    const verdict =
+      (await filter?.test({ ...record, partition, timestampMs: Number(record.timestampMs) })) ?? true;
     if (typeof verdict !== 'boolean') omissions.addRecord(partition, record.offset, verdict);
     const bytes = verdict === true ? await this.#formatMatch(consumed) : null;
     if (this.#isInGroup && this.#flags.skipErrors !== true && omissions.failure !== undefined)
@@ -220,6 +221,6 @@ function toConsumed(topic: string, record: LogRecord): ConsumedRecord {
   return {
     topic,
     partition: record.partition,
-    record: { ...content, timestampMs: Number(record.timestampMs), headers },
+    record: { ...content, headers },
   };
 }

@@ -1,11 +1,15 @@
 /** Reads the metadata log from the active controller without acting as a replica. */
 import { ErrorCode } from '../../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../../base/uuid.ts';
+import type { Compute } from '../../io/compute.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../protocol/messages/fetch-snapshot.ts';
-import { BATCH_HEADER_BYTES, BatchView } from '../../records/batch.ts';
+import type { RecordView } from '../../records/reader.ts';
 import type { Admin } from './admin.ts';
-import { defineCall, FETCH } from '../apis.ts';
-import { responseError, ClientError } from '../client-error.ts';
+import { defineCall } from '../apis.ts';
+import { responseError, ClientError, toPromise } from '../client-error.ts';
+import { IsolationLevel } from '../list-offsets.ts';
+import { type DecodedChunk, decodeChunk, type FetchedBytes } from '../reader/chunk.ts';
+import { type EpochEnd, Fetch, type FetchedPartition } from '../reader/fetch.ts';
 import { describeQuorum, METADATA_TOPIC } from './quorum-admin.ts';
 
 const FETCH_SNAPSHOT = defineCall(FetchSnapshotRequest, FetchSnapshotResponse, { retainsFrame: true });
@@ -15,67 +19,72 @@ const NOT_A_REPLICA = -1;
 const MAX_FETCH_BYTES = 8 << 20;
 const OPERATION = 'read the metadata log';
 
-/** An offset and the epoch of the preceding record. Also serves as a snapshot ID. */
-interface OffsetAndEpoch {
-  readonly endOffset: number;
-  readonly epoch: number;
-}
-
 /**
- * Yields the batches of the latest snapshot, if any, followed by the log's batches up to the high watermark.
+ * Yields the records of the latest snapshot, if any, followed by the log's records up to the high watermark.
  * Requires the ClusterAction permission on the cluster.
  * @param admin must be bootstrapped from controllers.
  * @throws ClientError including when the leader changes or deletes the snapshot during the read.
  */
-export async function* readMetadataBatches(admin: Admin): AsyncGenerator<Buffer> {
+export async function* readMetadataRecords(
+  admin: Admin,
+  compute: Compute,
+): AsyncGenerator<readonly RecordView[]> {
   const { leaderEpoch, highWatermark } = await describeQuorum(admin);
   // A new leader has no high watermark until it commits a record in its own epoch.
   if (highWatermark < 0) throw responseError(OPERATION, ErrorCode.LEADER_NOT_AVAILABLE);
-  let position: OffsetAndEpoch = { endOffset: 0, epoch: 0 };
-  while (position.endOffset < highWatermark) {
-    const fetchOffset = position.endOffset;
-    const { snapshotId, records } = await fetchLog(admin, leaderEpoch, position);
+  const decode = async (fetched: FetchedBytes): Promise<DecodedChunk> => {
+    const chunk = await toPromise<DecodedChunk>((done) => decodeChunk(fetched, compute, done));
+    if (chunk.corruption !== null) throw chunk.corruption;
+    return chunk;
+  };
+  for (let position: EpochEnd = { endOffset: 0, epoch: 0 }; position.endOffset < highWatermark;) {
+    const fetched = await fetchLog(admin, leaderEpoch, position);
+    const { fetchOffset, snapshot } = fetched;
     // The start of the log has been replaced by a snapshot. Read the snapshot, then continue from its end.
-    if (fetchOffset === 0 && snapshotId.endOffset > 0) {
-      yield* splitBatches(await fetchSnapshot(admin, leaderEpoch, snapshotId));
-      position = snapshotId;
+    if (fetchOffset === 0 && snapshot !== null) {
+      yield (await decode({ ...fetched, bytes: await fetchSnapshot(admin, leaderEpoch, snapshot) })).records;
+      position = snapshot;
       continue;
     }
-    for (const batch of splitBatches(records ?? Buffer.alloc(0))) {
-      const { baseOffset, endOffset, partitionLeaderEpoch: epoch } = new BatchView().moveTo(batch, 0);
-      if (baseOffset >= highWatermark) return;
-      yield batch;
-      position = { endOffset, epoch };
-    }
+    const { records, nextOffset, lastEpoch } = await decode(fetched);
     // No progress below the high watermark means that the leader no longer has these records.
-    if (position.endOffset <= fetchOffset) throw responseError(OPERATION, ErrorCode.OFFSET_OUT_OF_RANGE);
+    if (nextOffset === fetchOffset) throw responseError(OPERATION, ErrorCode.OFFSET_OUT_OF_RANGE);
+    yield records.filter(({ offset }) => offset < highWatermark);
+    position = { endOffset: nextOffset, epoch: lastEpoch };
   }
 }
 
 async function fetchLog(
   admin: Admin,
-  currentLeaderEpoch: number,
-  { endOffset: fetchOffset, epoch: lastFetchedEpoch }: OffsetAndEpoch,
-): Promise<{ readonly snapshotId: OffsetAndEpoch; readonly records: Buffer | null }> {
-  const partitions = [
-    { partition: 0, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: MAX_FETCH_BYTES },
-  ];
-  const request = {
-    replicaState: { replicaId: NOT_A_REPLICA, replicaEpoch: -1 },
-    maxWaitMs: 0,
-    minBytes: 0,
-    maxBytes: MAX_FETCH_BYTES,
-    topics: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions }],
-    forgottenTopicsData: [],
-  };
-  const { errorCode, responses } = await admin.requestController(FETCH, () => request, noRetry);
-  return requirePartition(errorCode, responses[0]?.partitions[0]);
+  leaderEpoch: number,
+  { endOffset: fetchOffset, epoch: lastFetchedEpoch }: EpochEnd,
+): Promise<FetchedPartition> {
+  const maxBytes = MAX_FETCH_BYTES;
+  const fetch = new Fetch(
+    [
+      {
+        topic: METADATA_TOPIC,
+        topicId: METADATA_TOPIC_ID,
+        partition: 0,
+        fetchOffset,
+        leaderEpoch,
+        lastFetchedEpoch,
+        maxBytes,
+      },
+    ],
+    { isolationLevel: IsolationLevel.READ_UNCOMMITTED, maxWaitMs: 0, maxBytes },
+  );
+  const [result] = fetch
+    .resultsOf(await admin.requestController(fetch.call, fetch.request, noRetry))
+    .values();
+  if (result === undefined || result instanceof ClientError) throw result ?? missingPartition();
+  return result;
 }
 
 async function fetchSnapshot(
   admin: Admin,
   currentLeaderEpoch: number,
-  snapshotId: OffsetAndEpoch,
+  snapshotId: EpochEnd,
 ): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for (let position = 0; ;) {
@@ -87,7 +96,11 @@ async function fetchSnapshot(
       ],
     };
     const { errorCode, topics } = await admin.requestController(FETCH_SNAPSHOT, () => request, noRetry);
-    const { size, unalignedRecords: chunk } = requirePartition(errorCode, topics[0]?.partitions[0]);
+    const partition = topics[0]?.partitions[0];
+    const failure = errorCode || partition?.errorCode;
+    if (failure) throw responseError(OPERATION, failure);
+    if (partition === undefined) throw missingPartition();
+    const { size, unalignedRecords: chunk } = partition;
     if (chunk === null || chunk.length === 0)
       throw new ClientError('MALFORMED_RESPONSE', `${OPERATION}: the snapshot is incomplete`);
     chunks.push(chunk);
@@ -96,34 +109,11 @@ async function fetchSnapshot(
   }
 }
 
-/**
- * An error extractor for `requestController` that accepts every response, leaving the error codes to
- * `requirePartition`. Requests are tied to a leader epoch and a snapshot, so a retry would fail with the same
- * error.
- */
+/** Requests are tied to a leader epoch and a snapshot, so a retry would fail with the same error code. */
 function noRetry(): null {
   return null;
 }
 
-/** @throws ClientError if the response or its partition has an error. */
-function requirePartition<P extends { readonly errorCode: ErrorCode }>(
-  errorCode: ErrorCode,
-  partition: P | undefined,
-): P {
-  if (errorCode !== ErrorCode.NONE) throw responseError(OPERATION, errorCode);
-  if (partition === undefined)
-    throw new ClientError('MALFORMED_RESPONSE', `${OPERATION}: the partition is missing from the response`);
-  if (partition.errorCode !== ErrorCode.NONE) throw responseError(OPERATION, partition.errorCode);
-  return partition;
-}
-
-/** Yields only complete batches, since a Fetch response may end with a partial one. */
-function* splitBatches(bytes: Buffer): Generator<Buffer> {
-  const batchView = new BatchView();
-  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES;) {
-    const { sizeBytes } = batchView.moveTo(bytes, position);
-    if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) return;
-    yield bytes.subarray(position, position + sizeBytes);
-    position += sizeBytes;
-  }
+function missingPartition(): ClientError {
+  return new ClientError('MALFORMED_RESPONSE', `${OPERATION}: the partition is missing from the response`);
 }

@@ -9,16 +9,14 @@
  */
 import { ErrorCode, invalidatesMetadata, isRetriable } from '../../base/errors.ts';
 import { partitionKey } from '../../base/partition-key.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import type { TimerHandle } from '../../io/clock.ts';
-import type { FetchResponse } from '../../protocol/messages/fetch.ts';
 import type { RecordView } from '../../records/reader.ts';
-import { FETCH } from '../apis.ts';
 import { responseError, ClientError, type Done, toPromise } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from '../cluster.ts';
-import { decodeFetched } from './fetch-decoder.ts';
-import { FetchError } from './fetch-error.ts';
-import { ClientFetchSession, type FetchTarget } from './fetch-session.ts';
+import { decodeChunk } from '../reader/chunk.ts';
+import { type EpochEnd, Fetch, type FetchResult } from '../reader/fetch.ts';
+import { ClientFetchSession } from '../reader/fetch-session.ts';
 import { ReadSource } from './read-source.ts';
 import { type OffsetLookupResult, IsolationLevel, listOffsets, OffsetSpec } from '../list-offsets.ts';
 
@@ -79,8 +77,6 @@ interface PartitionState {
   fetchOffset: number;
   /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
   lastEpoch: number;
-  /** The current leader epoch sent in the latest fetch. */
-  fetchEpoch: number;
   /** The offset of the next record for `poll` to return, or -1 until the starting offset is resolved. */
   position: number;
   highWatermark: number;
@@ -99,13 +95,6 @@ interface PendingPoll {
   readonly deadlineMs: number;
   readonly done: Done<FetchedRecords[]>;
 }
-
-/** Older Fetch versions cannot report log truncation. */
-const FIRST_VERSION_WITH_DIVERGENCE = 12;
-/** Later Fetch versions identify topics by ID. */
-const LAST_VERSION_WITH_TOPIC_NAMES = 12;
-
-type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
 
 export class Consumer {
   readonly #cluster: Cluster;
@@ -148,7 +137,6 @@ export class Consumer {
           resetStrategy: typeof offset === 'number' ? 'earliest' : offset,
           fetchOffset: initialOffset,
           lastEpoch: leaderEpoch,
-          fetchEpoch: -1,
           position: initialOffset,
           highWatermark: -1,
           source: new ReadSource(this.#options.metadataMaxAgeMs),
@@ -163,6 +151,11 @@ export class Consumer {
     for (const { topic } of assignments) this.#staleTopics.add(topic);
     this.#nextRefreshMs = 0;
     this.#scheduleRun();
+  }
+
+  /** Stops consuming one partition. */
+  unassign(topic: string, partition: number): void {
+    this.#partitions.delete(partitionKey(topic, partition));
   }
 
   /**
@@ -353,120 +346,49 @@ export class Consumer {
   }
 
   #fetchFrom(node: number, states: readonly PartitionState[], nowMs: number): void {
-    let session = this.#sessions.get(node);
-    if (session === undefined) this.#sessions.set(node, (session = new ClientFetchSession()));
-    const activeSession = session;
-    const { maxWaitMs, minBytes, maxBytes } = this.#options;
+    const { metadata } = this.#cluster;
+    const { maxWaitMs, minBytes, maxBytes, partitionMaxBytes, rack } = this.#options;
     // The rack applies to the entire request, so it is omitted while any partition must stay on its leader.
-    const rackId = states.every(({ source }) => source.canUsePreferredReplica(nowMs))
-      ? this.#options.rack
-      : '';
-    const targets = states.map((state) => this.#targetOf(state));
-    const { sessionId, sessionEpoch, targets: toSend, forgotten } = session.nextRequest(targets);
-    const buildRequest = (version: number) => ({
-      maxWaitMs,
-      minBytes,
-      maxBytes,
-      isolationLevel: this.#isolationLevel,
-      sessionId,
-      sessionEpoch,
-      topics: groupByTopic(
-        toSend,
-        ({ partition, fetchOffset, leaderEpoch, lastFetchedEpoch, maxBytes: size }) => ({
-          partition,
-          fetchOffset,
-          currentLeaderEpoch: leaderEpoch,
-          lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastFetchedEpoch,
-          partitionMaxBytes: size,
-        }),
-      ),
-      forgottenTopicsData: groupByTopic(forgotten, ({ partition }) => partition),
-      rackId,
-    });
-    const useTopicIds = targets.every(({ topicId }) => topicId !== ZERO_UUID);
-    const options = {
-      maxVersion: useTopicIds ? Number.POSITIVE_INFINITY : LAST_VERSION_WITH_TOPIC_NAMES,
-      timeoutMs: maxWaitMs + this.#cluster.requestTimeoutMs,
-    };
-    this.#fetching.add(node);
-    for (const state of states) {
+    const rackId = states.every(({ source }) => source.canUsePreferredReplica(nowMs)) ? rack : '';
+    const targets = states.map((state) => {
+      const { topic, partition } = state;
       state.isBusy = true;
-      state.fetchEpoch = this.#cluster.metadata.leaderEpoch(state.topic, state.partition);
       state.source.onFetch(nowMs);
-    }
-    this.#cluster.send(node, FETCH, buildRequest, options, (response) => {
+      return {
+        state,
+        topic,
+        topicId: metadata.topicId(topic),
+        partition,
+        fetchOffset: state.fetchOffset,
+        leaderEpoch: metadata.leaderEpoch(topic, partition),
+        lastFetchedEpoch: state.lastEpoch,
+        maxBytes: partitionMaxBytes,
+      };
+    });
+    const session = this.#sessions.get(node) ?? new ClientFetchSession();
+    this.#sessions.set(node, session);
+    const options = { maxWaitMs, minBytes, maxBytes, isolationLevel: this.#isolationLevel, rackId, session };
+    this.#fetching.add(node);
+    new Fetch(targets, options).send(this.#cluster, node, (results) => {
       this.#fetching.delete(node);
       for (const state of states) state.isBusy = false;
-      if (!this.#closed) this.#onFetchResponse(activeSession, states, response);
+      for (const [{ state, leaderEpoch }, result] of results)
+        if (!this.#closed && this.#isAssigned(state)) this.#onFetched(state, leaderEpoch, result);
       this.#scheduleRun();
     });
   }
 
-  #targetOf({ topic, partition, fetchOffset, lastEpoch }: PartitionState): FetchTarget {
-    return {
-      topic,
-      topicId: this.#cluster.metadata.topicId(topic),
-      partition,
-      fetchOffset,
-      leaderEpoch: this.#cluster.metadata.leaderEpoch(topic, partition),
-      lastFetchedEpoch: lastEpoch,
-      maxBytes: this.#options.partitionMaxBytes,
-    };
-  }
-
-  #onFetchResponse(
-    session: ClientFetchSession,
-    states: readonly PartitionState[],
-    response: FetchResponse | ClientError,
-  ): void {
-    if (response instanceof ClientError) {
-      session.onRequestFailed();
-      for (const state of states) this.#onError(state, response);
-      return;
-    }
-    if (!session.onResponse(response.errorCode, response.sessionId)) {
-      const error = responseError('fetch', response.errorCode);
-      // The session has been reset, so the next fetch is a full request and needs no backoff.
-      if (error.retriable) return;
-      for (const state of states) this.#onError(state, error);
-      return;
-    }
-    const requested = new Set(states);
-    for (const topic of response.responses) {
-      // Newer versions identify the topic by ID only.
-      const name = topic.topic === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.topic;
-      for (const partition of topic.partitions) {
-        const state = this.#partitions.get(partitionKey(name ?? '', partition.partitionIndex));
-        if (state !== undefined && requested.has(state)) this.#onPartitionResponse(state, partition);
-      }
-    }
-  }
-
-  #onPartitionResponse(state: PartitionState, response: PartitionResponse): void {
+  /** @param fetchEpoch the current leader epoch that the request named */
+  #onFetched(state: PartitionState, fetchEpoch: number, fetched: FetchResult): void {
+    if (fetched instanceof ClientError) return this.#onError(state, fetched);
     const { topic, partition } = state;
-    if (response.errorCode !== ErrorCode.NONE) {
-      this.#onError(state, new FetchError(state, state.fetchEpoch, response.errorCode));
-      return;
-    }
-    state.highWatermark = response.highWatermark;
-    if (response.divergingEpoch.endOffset >= 0) {
-      this.#onDivergence(state, response.divergingEpoch);
-      return;
-    }
-    if (response.preferredReadReplica >= 0) {
-      this.#setPreferredReadReplica(state, response.preferredReadReplica);
-      return;
-    }
-    if (response.records === null || response.records.length === 0) return;
+    const { highWatermark, divergence, preferredReadReplica } = fetched;
+    state.highWatermark = highWatermark;
+    if (divergence !== null) return this.#onDivergence(state, divergence);
+    if (preferredReadReplica >= 0) return this.#setPreferredReadReplica(state, preferredReadReplica);
+    if (fetched.bytes.length === 0) return undefined;
     state.isBusy = true;
-    const request = {
-      bytes: response.records,
-      fetchOffset: state.fetchOffset,
-      aborted: this.#isolationLevel === IsolationLevel.READ_COMMITTED ? response.abortedTransactions : null,
-      partitionName: partitionKey(topic, partition),
-      compute: this.#cluster.ports.compute,
-    };
-    decodeFetched(request, (result) => {
+    return decodeChunk(fetched, this.#cluster.ports.compute, (result) => {
       state.isBusy = false;
       this.#scheduleRun();
       if (result instanceof ClientError) {
@@ -475,9 +397,8 @@ export class Consumer {
       }
       const { records, nextOffset } = result;
       // An epoch above the leader's is corrupt or imported. A fetch with it would be out of range.
-      const isKnown = state.fetchEpoch < 0 || result.lastEpoch <= state.fetchEpoch;
+      const isKnown = fetchEpoch < 0 || result.lastEpoch <= fetchEpoch;
       const lastEpoch = isKnown ? result.lastEpoch : -1;
-      const { highWatermark } = state;
       state.fetchOffset = nextOffset;
       state.nextOffset = nextOffset;
       if (result.lastEpoch >= 0) state.lastEpoch = lastEpoch;
@@ -504,7 +425,7 @@ export class Consumer {
    * `endOffset` is below `fetchOffset`, an unclean election truncated the log. Otherwise only the epoch
    * numbers differ, as happens with partitions migrated from another cluster.
    */
-  #onDivergence(state: PartitionState, { epoch, endOffset }: PartitionResponse['divergingEpoch']): void {
+  #onDivergence(state: PartitionState, { epoch, endOffset }: EpochEnd): void {
     const { topic, partition, fetchOffset } = state;
     // Only the leader knows what is committed, so a divergence reported by a follower is rechecked there.
     if (state.source.fallBackToLeader(this.#cluster.ports.clock.monotonicMs())) return;
@@ -568,13 +489,4 @@ export class Consumer {
       this.#scheduleRun();
     });
   }
-}
-
-/** Groups partitions by topic for the Fetch request. */
-function groupByTopic<T>(targets: readonly FetchTarget[], toEntry: (target: FetchTarget) => T) {
-  return [...Map.groupBy(targets, ({ topic }) => topic)].map(([topic, partitions]) => ({
-    topic,
-    topicId: partitions[0]?.topicId ?? ZERO_UUID,
-    partitions: partitions.map(toEntry),
-  }));
 }

@@ -7,13 +7,13 @@ import { findHangingTransactions } from '../../client/admin/hanging-transactions
 import type { TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { isCompleteBatch } from '../../client/consumer/fetch-decoder.ts';
 import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
-import { BatchField, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { Fetch } from '../../client/reader/fetch.ts';
+import { BatchField, BatchView, CURRENT_MAGIC, isCompleteBatch } from '../../records/batch.ts';
 import { asClientError } from '../catalog/source-client.ts';
 import type { SourcePartition } from '../source-catalog.ts';
 import { forEachConcurrently } from '../verify/for-each-concurrently.ts';
-import { clusterReader, FETCH_BY_NAME, type LogReader } from '../verify/log-reader.ts';
+import { clusterReader, type LogReader } from '../verify/log-reader.ts';
 import type { SourceReport } from './source-report.ts';
 
 interface SourceClients {
@@ -94,18 +94,17 @@ async function sampleLog(read: LogReader, target: SourcePartition, report: Sourc
 
 /** Any broker will do, because authorization precedes the check that it is the leader. */
 async function findUnreadable(admin: Admin, partitions: readonly SourcePartition[]): Promise<Set<string>> {
-  const topics = partitions
-    .filter(({ partition }) => partition === 0)
-    .map(({ topic, highWatermark }) => ({
-      topic,
-      partitions: [{ partition: 0, fetchOffset: highWatermark, partitionMaxBytes: 1 }],
-    }));
-  const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics, forgottenTopicsData: [] };
-  const { responses } = await admin.request(FETCH_BY_NAME, () => request);
-  const denied = responses.filter(
-    (topic) => topic.partitions[0]?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  const fetch = new Fetch(
+    partitions
+      .filter(({ partition }) => partition === 0)
+      .map(({ topic, highWatermark }) => ({ topic, partition: 0, fetchOffset: highWatermark, maxBytes: 1 })),
+    { isolationLevel: IsolationLevel.READ_UNCOMMITTED, maxWaitMs: 0, maxBytes: 1 },
   );
-  return new Set(denied.map(({ topic }) => topic));
+  const denied = [...fetch.resultsOf(await admin.request(fetch.call, fetch.request))].filter(
+    ([, result]) =>
+      result instanceof ClientError && result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  );
+  return new Set(denied.map(([{ topic }]) => topic));
 }
 
 /** Returns the largest replica of each partition, as far as the brokers reveal it. */

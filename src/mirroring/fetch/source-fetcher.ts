@@ -1,10 +1,10 @@
-import { ErrorCode } from '../../base/errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { FETCH } from '../../client/apis.ts';
 import { ClientError, responseError } from '../../client/client-error.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import type { FetchResponse } from '../../protocol/messages/fetch.ts';
+import { IsolationLevel } from '../../client/list-offsets.ts';
+import { FETCH_BY_NAME, type FetchResult, resultOf } from '../../client/reader/fetch.ts';
 import { FollowerSession, MAX_ADDED_PARTITIONS } from '../../replication/follower-session.ts';
 import type { SourceThrottle } from '../record-source.ts';
 import { Sleeper } from '../sleeper.ts';
@@ -18,13 +18,13 @@ const MAX_WAIT_MS = 500;
 const BUSY_WAIT_MS = 10;
 const MAX_THROTTLE_MS = 30_000;
 /** Version 10 (Kafka 2.1) has leader epochs and zstd. */
-const FETCH_BY_ID = { ...FETCH, minVersion: 10 };
-const FETCH_BY_NAME = { ...FETCH_BY_ID, maxVersion: 12 };
+const MIN_FETCH_VERSION = 10;
 const NO_RECORDS = Buffer.alloc(0);
 
-type PartitionData = FetchResponse['responses'][number]['partitions'][number];
-
-/** Fetches from one source broker as a consumer. An idle partition costs nothing per request. */
+/**
+ * Fetches from one source broker as a consumer. It keeps its session like a follower, so that an idle
+ * partition costs nothing per request. The sinks verify and copy every batch, including the aborted ones.
+ */
 export class SourceFetcher {
   readonly #cluster: Cluster;
   readonly #leaderId: number;
@@ -38,7 +38,7 @@ export class SourceFetcher {
   readonly #unfetched = new Set<SourcePosition>();
   /** The partitions of the last response whose sinks are busy. */
   readonly #writing = new Set<SourcePosition>();
-  #call = FETCH_BY_ID;
+  #call = { ...FETCH, minVersion: MIN_FETCH_VERSION };
   #isRunning = false;
   /** How many sinks are still reading the last response. */
   #readerCount = 0;
@@ -68,7 +68,7 @@ export class SourceFetcher {
       (this.#positions.get(topic) ?? new Map<number, SourcePosition>()).set(partition, position),
     );
     this.#topicNames.set(topicId, topic);
-    if (topicId === ZERO_UUID) this.#call = FETCH_BY_NAME;
+    if (topicId === ZERO_UUID) this.#call = { ...FETCH_BY_NAME, minVersion: MIN_FETCH_VERSION };
     this.#unvalidated.add(position);
     this.#start();
   }
@@ -164,7 +164,7 @@ export class SourceFetcher {
           position.firstRequest <= sent.request &&
           this.#session.isPositionSent(position)
         )
-          this.#process(position, data, sent.sentMs);
+          this.#process(position, resultOf(position, data, IsolationLevel.READ_UNCOMMITTED), sent.sentMs);
         yield;
       }
     }
@@ -182,15 +182,15 @@ export class SourceFetcher {
     this.#writing.clear();
   }
 
-  #process(position: SourcePosition, data: PartitionData, sentMs: number): void {
-    const { errorCode, logStartOffset, highWatermark, preferredReadReplica } = data;
-    if (errorCode !== ErrorCode.NONE) return position.sink.interrupt(describeError('Fetch', errorCode));
+  #process(position: SourcePosition, data: FetchResult, sentMs: number): void {
+    if (data instanceof ClientError) return position.sink.interrupt(describeError('Fetch', data.errorCode));
+    const { logStartOffset, highWatermark, preferredReadReplica } = data;
     if (preferredReadReplica >= 0 && preferredReadReplica !== this.#leaderId)
       return position.sink.interrupt(
         "The source's replica.selector.class does not allow fetching from the leader",
       );
     position.offsets = { logStartOffset, highWatermark, leader: position };
-    this.#write(position, data.records ?? NO_RECORDS, sentMs);
+    this.#write(position, data.bytes, sentMs);
   }
 
   #write(position: SourcePosition, records: Buffer, sentMs: number): void {

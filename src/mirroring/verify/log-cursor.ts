@@ -1,11 +1,10 @@
-import { ClientError } from '../../client/client-error.ts';
-import { AbortedTransactionFilter } from '../../client/consumer/aborted-transaction-filter.ts';
-import { isCompleteBatch } from '../../client/consumer/fetch-decoder.ts';
+import { ClientError, toPromise } from '../../client/client-error.ts';
+import { CorruptBatchError, openBatch, toChunk } from '../../client/reader/chunk.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
-import { BatchField, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
+import { BatchView } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
-import { openBlock, type RecordBlock } from '../../records/reader.ts';
+import type { RecordBlock } from '../../records/reader.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { LogReader } from './log-reader.ts';
 
@@ -37,9 +36,11 @@ export class LogCursor {
   readonly #compute: Compute;
   readonly #endOffset: number;
   #nextOffset: number;
-  #chunk: Buffer = Buffer.alloc(0);
-  #position = 0;
-  #filter: AbortedTransactionFilter | null = null;
+  #bytes: Buffer = Buffer.alloc(0);
+  /** The positions of the batches that have yet to be opened, with the next one last. */
+  #batches: number[] = [];
+  /** The batches that `read_committed` consumers receive, or null if the read cannot tell. */
+  #visible: ReadonlySet<number> | null = null;
   /** By producer ID, whether consumers skip the batches of its open transaction. */
   readonly #skips = new Map<number, Set<boolean>>();
   #entries: Iterator<LogEntry, undefined> | null = null;
@@ -60,8 +61,8 @@ export class LogCursor {
       const entry = this.#entries?.next().value;
       if (entry !== undefined) return entry.offset < this.#endOffset ? entry : null;
       if (this.#nextOffset >= this.#endOffset) return null;
-      if (isCompleteBatch(this.#chunk, this.#position)) await this.#openBatch();
-      else await this.#readChunk();
+      const position = this.#batches.pop();
+      await (position === undefined ? this.#readChunk() : this.#openBatch(position));
     }
   }
 
@@ -76,45 +77,38 @@ export class LogCursor {
       return;
     }
     this.highWatermark = chunk.highWatermark;
-    this.#chunk = chunk.records;
-    this.#filter = chunk.aborted === undefined ? null : new AbortedTransactionFilter(chunk.aborted);
-    this.#position = 0;
-    while (this.#nextOffset === startOffset) await this.#openBatch();
+    const { records: bytes, aborted } = chunk;
+    const read = toChunk({ fetchOffset: startOffset, bytes, aborted }, this.#compute);
+    if (read instanceof ClientError) throw read;
+    if (read.allBatches.length === 0)
+      throw new ClientError('MALFORMED_RECORDS', `no batch was returned for offset ${startOffset}`);
+    this.#bytes = bytes;
+    this.#batches = read.allBatches.toReversed();
+    this.#visible = aborted === undefined ? null : new Set(read.batches);
   }
 
-  async #openBatch(): Promise<void> {
-    const [chunk, position, offset] = [this.#chunk, this.#position, this.#nextOffset];
-    const magic = chunk[position + BatchField.magic] ?? CURRENT_MAGIC;
-    if (magic !== CURRENT_MAGIC) throw malformed(offset, `has message format ${magic}`);
-    if (!isCompleteBatch(chunk, position)) throw malformed(offset, 'is incomplete');
-    const batch = new BatchView().moveTo(chunk, position);
-    if (!isCrcValid(this.#compute, chunk, position, batch.sizeBytes))
-      throw malformed(offset, 'has an invalid CRC');
-    this.#position += batch.sizeBytes;
-    if (batch.endOffset <= offset) return;
+  async #openBatch(position: number): Promise<void> {
+    const offset = this.#nextOffset;
+    const batch = new BatchView().moveTo(this.#bytes, position);
+    const block = await toPromise<RecordBlock>((done) =>
+      openBatch(undefined, batch, { compute: this.#compute }, done),
+    );
     // The cleaner can leave a marker's batch empty, and a restore ends a gap with one that has no producer.
     const mayReplaceMarker = batch.recordCount === 0 && (batch.isControl || !batch.hasProducerId);
     if (batch.baseOffset > offset || mayReplaceMarker) this.gapOffset = offset;
     this.#nextOffset = batch.endOffset;
     if (batch.isTransactional && batch.baseOffset < this.#endOffset) this.#checkVisibility(batch);
-    const block = await new Promise<RecordBlock>((resolve, reject) =>
-      openBlock(chunk, position, this.#compute, (error, opened) => {
-        if (opened === null) reject(malformed(offset, `cannot be decompressed: ${error?.message}`));
-        else resolve(opened);
-      }),
-    );
     this.#entries = entriesOf(batch, block, offset);
   }
 
   #checkVisibility(batch: BatchView): void {
-    const isSkipped = this.#filter?.shouldSkip(batch);
     const skips = this.#skips.get(batch.producerId) ?? new Set();
     if (batch.isControl) {
       const type = readTransactionMarker(batch)?.type;
       if (type !== undefined && skips.has(type === 'COMMIT')) this.onContradiction?.(batch.baseOffset);
       this.#skips.delete(batch.producerId);
-    } else if (isSkipped !== undefined && batch.recordCount > 0)
-      this.#skips.set(batch.producerId, skips.add(isSkipped));
+    } else if (this.#visible !== null && batch.recordCount > 0)
+      this.#skips.set(batch.producerId, skips.add(!this.#visible.has(batch.start)));
   }
 }
 
@@ -147,9 +141,6 @@ function* entriesOf(
       type,
     };
   }
-  if (cursor.corrupt || count !== batch.recordCount) throw malformed(startOffset, 'has malformed records');
-}
-
-function malformed(offset: number, problem: string): ClientError {
-  return new ClientError('MALFORMED_RECORDS', `the batch at offset ${offset} ${problem}`);
+  if (cursor.corrupt || count !== batch.recordCount)
+    throw new CorruptBatchError(undefined, batch, 'has malformed records');
 }

@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { FETCH } from '../../client/apis.ts';
-import { ClientError, type Done, responseError } from '../../client/client-error.ts';
+import { ClientError, type Done } from '../../client/client-error.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { AbortedTransaction } from '../../client/consumer/aborted-transaction-filter.ts';
 import { IsolationLevel, listOffsets, OffsetSpec } from '../../client/list-offsets.ts';
+import type { AbortedTransaction } from '../../client/reader/aborted-transaction-filter.ts';
+import { Fetch } from '../../client/reader/fetch.ts';
 import { withRetries } from '../../client/retry.ts';
 
 export type LogChunk =
@@ -26,8 +26,6 @@ export interface ReadLimits {
   readonly maxBytes: number;
 }
 
-/** Version 12 is the last that identifies topics by name. */
-export const FETCH_BY_NAME: typeof FETCH = { ...FETCH, maxVersion: 12 };
 const FETCH_WAIT_MS = 500;
 
 interface ReadState {
@@ -56,44 +54,29 @@ function fetchChunk(
   state: ReadState,
   done: Done<LogChunk>,
 ): void {
-  const operation = `fetch offset ${offset} of ${topic}-${partition}`;
-  const leader = cluster.metadata.leader(topic, partition);
-  if (leader < 0) return done(responseError(operation, ErrorCode.LEADER_NOT_AVAILABLE));
   const { maxBytes } = state;
   const isStable = offset < state.lastStableOffset;
-  const request = {
-    maxWaitMs: FETCH_WAIT_MS,
-    minBytes: 1,
-    maxBytes,
-    isolationLevel: isStable ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
-    topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }],
-    forgottenTopicsData: [],
-  };
-  return cluster.send(
-    leader,
-    FETCH_BY_NAME,
-    () => request,
-    {},
-    (response) => {
-      if (response instanceof ClientError) return done(response);
-      const data = response.responses[0]?.partitions[0];
-      const errorCode = data?.errorCode ?? response.errorCode;
-      if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
-        return listOffsets(cluster, [{ topic, partition, timestampMs: OffsetSpec.EARLIEST }], ([start]) => {
-          if (start !== undefined && start.offset > offset) done({ missingEndOffset: start.offset });
-          else done(start?.error ?? responseError(operation, errorCode));
-        });
-      if (errorCode !== ErrorCode.NONE) return done(responseError(operation, errorCode));
-      state.lastStableOffset = data?.lastStableOffset ?? state.lastStableOffset;
-      if (isStable && offset >= state.lastStableOffset)
-        return fetchChunk(cluster, { topic, partition, offset }, state, done);
-      // A quota, a remote read or a new leader's high watermark can leave a response empty.
-      if (!data?.records?.length) return done(new ClientError('REQUEST_TIMEOUT', `${operation}: timed out`));
-      return done({
-        records: data.records,
-        highWatermark: data.highWatermark,
-        ...(isStable && { aborted: data.abortedTransactions ?? [] }),
+  const isolationLevel = isStable ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED;
+  const target = { topic, partition, fetchOffset: offset, maxBytes };
+  const fetch = new Fetch([target], { isolationLevel, maxWaitMs: FETCH_WAIT_MS, maxBytes });
+  fetch.send(cluster, cluster.metadata.leader(topic, partition), (results) => {
+    const data = results.get(target);
+    if (data instanceof ClientError) {
+      if (data.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return done(data);
+      return listOffsets(cluster, [{ topic, partition, timestampMs: OffsetSpec.EARLIEST }], ([start]) => {
+        if (start !== undefined && start.offset > offset) done({ missingEndOffset: start.offset });
+        else done(start?.error ?? data);
       });
-    },
-  );
+    }
+    state.lastStableOffset = data?.lastStableOffset ?? state.lastStableOffset;
+    if (isStable && offset >= state.lastStableOffset)
+      return fetchChunk(cluster, { topic, partition, offset }, state, done);
+    // A quota, a remote read or a new leader's high watermark can leave a response empty.
+    if (!data?.bytes.length)
+      return done(
+        new ClientError('REQUEST_TIMEOUT', `fetch offset ${offset} of ${topic}-${partition}: timed out`),
+      );
+    const { bytes: records, highWatermark, aborted } = data;
+    return done({ records, highWatermark, ...(isStable && { aborted: aborted ?? [] }) });
+  });
 }

@@ -1,6 +1,5 @@
-import { isCompleteBatch } from '../../client/consumer/fetch-decoder.ts';
 import type { Clock } from '../../io/clock.ts';
-import { BatchView } from '../../records/batch.ts';
+import { BatchView, isCompleteBatch } from '../../records/batch.ts';
 import type { RecordSink, RecordSource } from '../record-source.ts';
 import { SourceError } from '../source-catalog.ts';
 import type { LogChunk } from './log-reader.ts';

@@ -1,12 +1,12 @@
 /** Filters the records of one batch at a time, in either direction. */
-import { type BatchView, isCrcValid } from '../../records/batch.ts';
-import { openBlock, type RecordBlock } from '../../records/reader.ts';
+import { CorruptBatchError, openBatch } from '../../client/reader/chunk.ts';
+import type { BatchView } from '../../records/batch.ts';
+import type { RecordBlock } from '../../records/reader.ts';
 import { RecordCursor } from '../../records/record-cursor.ts';
 import type { Verdict } from '../filter/condition.ts';
 import type { Undecided } from '../filter/expression.ts';
 import type { RecordFilter } from '../filter/record-filter.ts';
 import { Pacer } from '../pacer.ts';
-import { malformedBatch } from './chunk.ts';
 import { lazyHeadersOf, type LogRecord, logRecordAt } from './log-record.ts';
 import type { PartitionTime } from './partition-time.ts';
 import type { TopicReader } from './topic-reader.ts';
@@ -55,7 +55,7 @@ export class BatchScanner {
   /** @throws ClientError if the batch is corrupt */
   *scan(batch: BatchView, range: BatchRange): Scan {
     const { partition } = range;
-    const block = yield* this.#open(batch);
+    const block = yield* this.#open(batch, partition);
     this.#reader.reportBatchSize(block.length);
     const count = this.#index(batch, block, range);
     const cursor = this.#cursor;
@@ -89,7 +89,9 @@ export class BatchScanner {
   }
 
   /** Records can be delimited only from the front. Returns the number of records in the range. */
-  #index(batch: BatchView, block: Buffer, { from, to, time }: BatchRange): number {
+  #index(batch: BatchView, block: Buffer, { partition, from, to, time }: BatchRange): number {
+    const corrupt = (problem: string) =>
+      new CorruptBatchError({ topic: this.#reader.topic, partition }, batch, problem);
     const { baseOffset } = batch;
     const capacity = Math.min(batch.recordCount, Math.floor(block.length / MIN_RECORD_BYTES));
     if (capacity > this.#starts.length) {
@@ -104,30 +106,27 @@ export class BatchScanner {
       const timestampMs = timestampAt(batch, cursor);
       const timeMs = time?.advance(timestampMs) ?? 0;
       if (offset < from) continue;
-      if (count === capacity) throw malformedBatch(baseOffset, 'has more records than its header states');
+      if (count === capacity) throw corrupt('has more records than its header states');
       const isCandidate = this.#filter?.isCandidate(cursor, timestampMs) ?? true;
       this.#starts[count] = isCandidate ? cursor.recordStart : cursor.recordStart - cursor.recordEnd;
       this.#timesMs[count++] = timeMs;
     }
-    if (cursor.corrupt) throw malformedBatch(baseOffset, 'has a malformed record');
+    if (cursor.corrupt) throw corrupt('has a malformed record');
     return count;
   }
 
-  *#open({ buffer, start, sizeBytes, baseOffset }: BatchView): Scan<Buffer> {
-    const { compute } = this.#reader.ports;
-    if (!isCrcValid(compute, buffer, start, sizeBytes))
-      throw malformedBatch(baseOffset, 'has an invalid CRC');
-    const outcome: { block?: RecordBlock | null; error?: Error | null } = {};
+  *#open(batch: BatchView, partition: number): Scan<Buffer> {
+    const { topic, ports } = this.#reader;
+    const outcome: { block?: RecordBlock | CorruptBatchError } = {};
     const done = new Promise<void>((resolve) => {
-      openBlock(buffer, start, compute, (error, block) => {
-        outcome.error = error;
+      openBatch({ topic, partition }, batch, ports, (block) => {
         outcome.block = block;
         resolve();
       });
     });
     if (outcome.block === undefined) yield done;
-    const { block, error } = outcome;
-    if (!block) throw malformedBatch(baseOffset, `cannot be decompressed: ${error?.message}`);
+    const block = outcome.block as RecordBlock | CorruptBatchError;
+    if (block instanceof CorruptBatchError) throw block;
     return block.buffer.subarray(block.start, block.end);
   }
 }

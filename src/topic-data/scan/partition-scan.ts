@@ -1,8 +1,8 @@
 /** One partition's part of a `RangeScan`: what to fetch next, and the hits that await the merge. */
 import { Fifo } from '../../base/fifo.ts';
+import type { Chunk } from '../../client/reader/chunk.ts';
 import { BatchView } from '../../records/batch.ts';
 import type { BatchScanner, Hit } from './batch-scanner.ts';
-import type { Chunk } from './chunk.ts';
 import { deletedOffsets, type Omissions } from './omissions.ts';
 import { PartitionTime } from './partition-time.ts';
 import { type Fetched, type FetchTarget, MAX_FETCH_BYTES, type TimedOffset } from './topic-reader.ts';

@@ -6,17 +6,16 @@
  * the topic, such as a missing ACL or its deletion, is thrown.
  */
 import { ErrorCode } from '../../base/errors.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { FETCH } from '../../client/apis.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import { ClientError, responseError, toPromise } from '../../client/client-error.ts';
 import type { ClientPorts, Cluster } from '../../client/cluster.ts';
 import { IsolationLevel, listOffsets, OffsetSpec } from '../../client/list-offsets.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { type Chunk, toChunk } from '../../client/reader/chunk.ts';
+import { Fetch, FetchError, type FetchResult } from '../../client/reader/fetch.ts';
 import { withRetries } from '../../client/retry.ts';
-import type { FetchResponse } from '../../protocol/messages/fetch.ts';
 import { TopicDataError } from '../topic-data-error.ts';
 import { sleep } from '../../io/sleep.ts';
-import { type Chunk, toChunk } from './chunk.ts';
 
 export interface ReaderOptions {
   readonly topic: string;
@@ -37,6 +36,7 @@ export interface FetchTarget {
 }
 
 export interface Fetched extends Chunk {
+  readonly partition: number;
   /** The last stable offset, or the high watermark for `read_uncommitted`. -1 if it was not reported. */
   readonly endOffset: number;
   readonly highWatermark: number;
@@ -63,10 +63,15 @@ export const MAX_FETCH_BYTES = 4 * 1024 * 1024;
 /** How long a fetch of existing records waits for remote storage. Short, because connections are shared. */
 const REMOTE_WAIT_MS = 250;
 const MAX_THROTTLE_MS = 30_000;
-const LAST_VERSION_WITH_TOPIC_NAMES = 12;
-const FIRST_VERSION_WITH_DIVERGENCE = 12;
-const NO_BYTES = Buffer.alloc(0);
-const NO_BATCHES = { bytes: NO_BYTES, batches: [], lastEpoch: -1, endOffset: -1, highWatermark: -1 };
+const NO_BATCHES = {
+  bytes: Buffer.alloc(0),
+  batches: [],
+  allBatches: [],
+  lastEpoch: -1,
+  corruption: null,
+  endOffset: -1,
+  highWatermark: -1,
+};
 
 const DENIALS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
@@ -215,7 +220,8 @@ export class TopicReader {
         if (chunk instanceof ClientError) return chunk;
         if (chunk.gap === 'truncated') return { ...position, offset: chunk.nextOffset };
         const isThrottled = chunk.gap === undefined && chunk.highWatermark < 0;
-        return isThrottled ? this.#fetchError(position.partition, ErrorCode.OFFSET_NOT_AVAILABLE) : position;
+        if (!isThrottled) return position;
+        return new FetchError({ topic: this.topic, ...position }, ErrorCode.OFFSET_NOT_AVAILABLE);
       };
       return new Map(current.map((position) => [position.partition, resultOf(position)]));
     });
@@ -227,7 +233,7 @@ export class TopicReader {
     targets: readonly FetchTarget[],
     maxWaitMs: number,
   ): Promise<ByPartition<Fetched>> {
-    return await this.#toResults(targets, await this.#send(leader, targets, maxWaitMs));
+    return (await this.#send(leader, targets, maxWaitMs)).results;
   }
 
   /** The error for a fetch that returned nothing although the offset is below the end of the partition. */
@@ -240,14 +246,13 @@ export class TopicReader {
   }
 
   async #fetchExisting(leader: number, targets: readonly FetchTarget[]): Promise<ByPartition<Fetched>> {
-    const response = await this.#send(leader, targets, REMOTE_WAIT_MS);
-    const results = await this.#toResults(targets, response);
+    const { results, isThrottled } = await this.#send(leader, targets, REMOTE_WAIT_MS);
     const isEmpty = ({ partition, offset }: FetchTarget): boolean => {
       const result = results.get(partition);
       return !(result instanceof ClientError) && result?.nextOffset === offset;
     };
     // A new leader's high watermark may lag, and a read from remote storage may time out. Neither is a gap.
-    if (!(response instanceof ClientError) && response.throttleTimeMs === 0 && targets.every(isEmpty)) {
+    if (!isThrottled && targets.every(isEmpty)) {
       for (const { partition, offset } of targets)
         results.set(partition, this.emptyFetchError(partition, offset));
     }
@@ -258,77 +263,52 @@ export class TopicReader {
     leader: number,
     targets: readonly FetchTarget[],
     maxWaitMs: number,
-  ): Promise<FetchResponse | ClientError> {
-    if (leader < 0) return responseError(`fetch from ${this.topic}`, ErrorCode.LEADER_NOT_AVAILABLE);
-    const { topic, topicId } = this;
-    const partitions = (version: number) =>
-      targets.map(({ partition, offset, maxBytes, lastEpoch = -1 }) => ({
-        partition,
-        fetchOffset: offset,
-        currentLeaderEpoch: this.leaderEpochOf(partition),
-        lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastEpoch,
-        partitionMaxBytes: maxBytes,
-      }));
-    const request = (version: number) => ({
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: MAX_FETCH_BYTES,
-      isolationLevel: this.#isolationLevel,
-      topics: [{ topic, topicId, partitions: partitions(version) }],
+  ): Promise<{ readonly results: ByPartition<Fetched>; readonly isThrottled: boolean }> {
+    const requested = targets.map(({ partition, offset, maxBytes, lastEpoch }) => ({
+      topic: this.topic,
+      topicId: this.topicId,
+      partition,
+      fetchOffset: offset,
+      leaderEpoch: this.leaderEpochOf(partition),
+      lastFetchedEpoch: lastEpoch,
+      maxBytes,
+    }));
+    const options = { maxWaitMs, maxBytes: MAX_FETCH_BYTES, isolationLevel: this.#isolationLevel };
+    const [fetched, throttleTimeMs] = await new Promise<[Map<object, FetchResult>, number]>((resolve) => {
+      new Fetch(requested, options).send(this.#cluster, leader, (...outcome) => resolve(outcome));
     });
-    const options = {
-      maxVersion: topicId === ZERO_UUID ? LAST_VERSION_WITH_TOPIC_NAMES : Number.POSITIVE_INFINITY,
-      timeoutMs: maxWaitMs + this.#cluster.requestTimeoutMs,
-    };
-    const response = await new Promise<FetchResponse | ClientError>((resolve) => {
-      this.#cluster.send(leader, FETCH, request, options, resolve);
-    });
-    if (response instanceof ClientError) return response;
-    if (response.throttleTimeMs > 0)
-      await sleep(this.ports.clock, Math.min(response.throttleTimeMs, MAX_THROTTLE_MS), this.signal);
-    return response.errorCode === ErrorCode.NONE ? response : responseError('fetch', response.errorCode);
-  }
-
-  async #toResults(
-    targets: readonly FetchTarget[],
-    response: FetchResponse | ClientError,
-  ): Promise<ByPartition<Fetched>> {
-    if (response instanceof ClientError)
-      return this.#throwIfDenied(new Map(targets.map(({ partition }) => [partition, response])));
-    const isCommitted = this.#isolationLevel === IsolationLevel.READ_COMMITTED;
-    const byIndex = new Map(response.responses[0]?.partitions.map((data) => [data.partitionIndex, data]));
+    if (throttleTimeMs > 0)
+      await sleep(this.ports.clock, Math.min(throttleTimeMs, MAX_THROTTLE_MS), this.signal);
     const results: ByPartition<Fetched> = new Map();
-    const outOfRange: FetchTarget[] = [];
-    for (const target of targets) {
-      const { partition, offset: fetchOffset } = target;
-      // A throttled response omits the partitions.
-      const data = byIndex.get(partition);
-      if (data !== undefined && data.errorCode !== ErrorCode.NONE) {
-        if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(target);
-        results.set(partition, this.#fetchError(partition, data.errorCode));
-        continue;
-      }
-      this.#isAuthorized ||= data !== undefined;
-      if (data !== undefined && data.divergingEpoch.endOffset >= 0) {
-        const { epoch: lastEpoch, endOffset } = data.divergingEpoch;
-        const nextOffset = Math.min(endOffset, fetchOffset);
-        results.set(partition, { ...NO_BATCHES, partition, nextOffset, lastEpoch, gap: 'truncated' });
-        continue;
-      }
-      const aborted = (isCommitted ? data?.abortedTransactions : null) ?? [];
-      const bytes = data?.records ?? NO_BYTES;
-      this.reportBatchSize(bytes.length);
-      const chunk = toChunk({ partition, fetchOffset, bytes, aborted }, this.ports.compute);
-      const endOffset = (isCommitted ? data?.lastStableOffset : data?.highWatermark) ?? -1;
+    for (const target of requested) {
+      const { partition, fetchOffset: nextOffset } = target;
+      const result = fetched.get(target);
       results.set(
         partition,
-        chunk instanceof ClientError
-          ? chunk
-          : { ...chunk, endOffset, highWatermark: data?.highWatermark ?? -1 },
+        result ? this.#toChunk(partition, result) : { ...NO_BATCHES, partition, nextOffset },
       );
     }
+    const outOfRange = targets.filter(({ partition }) => {
+      const result = results.get(partition);
+      return result instanceof ClientError && result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE;
+    });
     if (outOfRange.length > 0) await this.#skipDeleted(outOfRange, results);
-    return this.#throwIfDenied(results);
+    return { results: this.#throwIfDenied(results), isThrottled: throttleTimeMs > 0 };
+  }
+
+  #toChunk(partition: number, result: FetchResult): Fetched | ClientError {
+    if (result instanceof ClientError) return result;
+    this.#isAuthorized = true;
+    const { fetchOffset, divergence, lastStableOffset, highWatermark } = result;
+    if (divergence !== null) {
+      const nextOffset = Math.min(divergence.endOffset, fetchOffset);
+      return { ...NO_BATCHES, partition, nextOffset, lastEpoch: divergence.epoch, gap: 'truncated' };
+    }
+    this.reportBatchSize(result.bytes.length);
+    const chunk = toChunk(result, this.ports.compute);
+    const endOffset =
+      this.#isolationLevel === IsolationLevel.READ_COMMITTED ? lastStableOffset : highWatermark;
+    return chunk instanceof ClientError ? chunk : { ...chunk, partition, endOffset, highWatermark };
   }
 
   async #skipDeleted(targets: readonly FetchTarget[], results: ByPartition<Fetched>): Promise<void> {
@@ -340,14 +320,6 @@ export class TopicReader {
       else if (start > offset)
         results.set(partition, { ...NO_BATCHES, partition, nextOffset: start, gap: 'deleted' });
     }
-  }
-
-  #fetchError(partition: number, errorCode: ErrorCode): ClientError {
-    const detail =
-      errorCode === ErrorCode.KAFKA_STORAGE_ERROR
-        ? 'the leader cannot read from its disk or from remote storage'
-        : null;
-    return responseError(`fetch from ${this.topic}-${partition}`, errorCode, detail);
   }
 
   #throwIfDenied<T>(results: ByPartition<T>): ByPartition<T> {

@@ -1,20 +1,16 @@
 /** Finds what a consumer would receive next. Offsets alone cannot tell, because many hold no record. */
-import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKey, partitionKeyOf } from '../../../base/partition-key.ts';
 import type { Compute } from '../../../io/compute.ts';
-import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isKnownCodec } from '../../../records/batch.ts';
+import { BatchView } from '../../../records/batch.ts';
 import { BatchCursor } from '../../../records/batch-cursor.ts';
-import { decompressBlock } from '../../../records/reader.ts';
-import { FETCH } from '../../apis.ts';
-import { ClientError, responseError } from '../../client-error.ts';
-import { AbortedTransactionFilter } from '../../consumer/aborted-transaction-filter.ts';
-import { isCompleteBatch } from '../../consumer/fetch-decoder.ts';
+import type { RecordBlock } from '../../../records/reader.ts';
+import { ClientError } from '../../client-error.ts';
 import type { TopicPartition } from '../../consumer-protocol.ts';
 import { IsolationLevel } from '../../list-offsets.ts';
+import { CorruptBatchError, openBatch, toChunk } from '../../reader/chunk.ts';
+import { Fetch, type FetchResult } from '../../reader/fetch.ts';
 import { type BestEffortAdmin, BROKER_TIMEOUT_MS } from '../best-effort-admin.ts';
-import { groupByTopic } from '../offset-results.ts';
 
 export interface Position extends TopicPartition {
   readonly offset: number;
@@ -43,10 +39,6 @@ const MAX_CONCURRENT_LEADERS = 4;
 const INITIAL_PARTITION_BYTES = 16 * 1024;
 /** After the first fetch, the offsets are known to exist, so only a read from remote storage waits. */
 const FETCH_WAIT_MS = 250;
-/** The last version that identifies topics by name. */
-const FETCH_MAX_VERSION = 12;
-
-type PartitionData = FetchResponse['responses'][number]['partitions'][number];
 
 interface Cursor extends TopicPartition {
   offset: number;
@@ -109,28 +101,29 @@ class Search {
       const pending = cursors.filter(({ result }) => result === null);
       const isolationLevel = pending[0]?.isolationLevel;
       if (isolationLevel === undefined) return;
-      const selected = pending.filter((cursor) => cursor.isolationLevel === isolationLevel);
-      const partitionMaxBytes = Math.min(INITIAL_PARTITION_BYTES * 2 ** round, MAX_FETCH_BYTES);
-      const topics = groupByTopic(selected, ({ partition, offset }) => ({
-        partition,
-        fetchOffset: offset,
-        partitionMaxBytes,
-      }));
-      const request = {
-        maxWaitMs: round === 0 ? 0 : FETCH_WAIT_MS,
-        minBytes: 1,
-        maxBytes: MAX_FETCH_BYTES,
-        isolationLevel,
-        topics: topics.map(({ name, partitions }) => ({ topic: name, partitions })),
-        forgottenTopicsData: [],
-      };
-      const response = await this.#admin.send(leader, FETCH, () => request, FETCH_MAX_VERSION);
-      if (response instanceof ClientError || response.errorCode !== ErrorCode.NONE) {
-        const error = response instanceof ClientError ? response : responseError('fetch', response.errorCode);
-        for (const cursor of pending) cursor.result = { kind: 'unknown', error };
+      const maxBytes = Math.min(INITIAL_PARTITION_BYTES * 2 ** round, MAX_FETCH_BYTES);
+      const fetch = new Fetch(
+        pending
+          .filter((cursor) => cursor.isolationLevel === isolationLevel)
+          .map((cursor) => ({
+            topic: cursor.topic,
+            partition: cursor.partition,
+            fetchOffset: cursor.offset,
+            maxBytes,
+            cursor,
+          })),
+        { maxWaitMs: round === 0 ? 0 : FETCH_WAIT_MS, maxBytes: MAX_FETCH_BYTES, isolationLevel },
+      );
+      const response = await this.#admin.send(leader, fetch.call, fetch.request);
+      if (response instanceof ClientError) {
+        for (const cursor of pending) cursor.result = { kind: 'unknown', error: response };
         return;
       }
-      await this.#apply(response, new Map(selected.map((cursor) => [partitionKeyOf(cursor), cursor])));
+      for (const [{ cursor }, result] of fetch.resultsOf(response)) {
+        if (this.#isExhausted()) return;
+        if (!(result instanceof ClientError)) this.#remainingBytes -= result.bytes.length;
+        cursor.result = await advance(cursor, result, this.#admin.ports.compute);
+      }
       // The quota may be shared with the user's own consumers.
       if (response.throttleTimeMs > 0) return;
     }
@@ -139,39 +132,21 @@ class Search {
   #isExhausted(): boolean {
     return this.#remainingBytes <= 0 || this.#admin.ports.clock.monotonicMs() >= this.#deadlineMs;
   }
-
-  async #apply({ responses }: FetchResponse, cursors: ReadonlyMap<string, Cursor>): Promise<void> {
-    for (const { topic, partitions } of responses) {
-      for (const data of partitions) {
-        const cursor = cursors.get(partitionKey(topic, data.partitionIndex));
-        if (cursor === undefined || this.#isExhausted()) continue;
-        this.#remainingBytes -= data.records?.length ?? 0;
-        cursor.result = await advance(cursor, data, this.#admin.ports.compute);
-      }
-    }
-  }
 }
 
 /** Moves the cursor through the fetched batches. Returns null if another fetch is needed. */
-async function advance(cursor: Cursor, data: PartitionData, compute: Compute): Promise<NextRecord | null> {
-  if (data.errorCode !== ErrorCode.NONE)
-    return {
-      kind: 'unknown',
-      error: responseError(`read the next record of ${cursor.topic}`, data.errorCode),
-    };
-  const bytes = data.records ?? Buffer.alloc(0);
-  const aborted = new AbortedTransactionFilter(data.abortedTransactions ?? []);
+async function advance(cursor: Cursor, data: FetchResult, compute: Compute): Promise<NextRecord | null> {
+  if (data instanceof ClientError) return { kind: 'unknown', error: data };
+  const chunk = toChunk(data, compute);
+  if (chunk instanceof ClientError) return { kind: 'unknown', error: chunk };
   const batch = new BatchView();
-  for (let start = 0; isCompleteBatch(bytes, start); start += batch.sizeBytes) {
-    if (batch.moveTo(bytes, start).magic !== CURRENT_MAGIC) return unreadable(cursor);
-    const isSkipped = aborted.shouldSkip(batch) || batch.isControl || batch.recordCount === 0;
-    if (batch.endOffset <= cursor.offset) continue;
-    const found = isSkipped ? null : await findInBatch(batch, cursor.offset, compute);
-    if (found === 'unreadable') return unreadable(cursor);
+  for (const start of chunk.batches) {
+    const found = await findInBatch(batch.moveTo(chunk.bytes, start), cursor, compute);
+    if (found instanceof ClientError) return { kind: 'unknown', error: found };
     const kind = cursor.isAtTransaction ? 'transaction' : 'record';
     if (found !== null) return { kind, leaderEpoch: batch.partitionLeaderEpoch, ...found };
-    cursor.offset = batch.endOffset;
   }
+  cursor.offset = chunk.nextOffset;
   if (cursor.offset >= data.highWatermark) return { kind: 'none' };
   if (cursor.isolationLevel === IsolationLevel.READ_COMMITTED && cursor.offset >= data.lastStableOffset) {
     cursor.isolationLevel = IsolationLevel.READ_UNCOMMITTED;
@@ -181,18 +156,20 @@ async function advance(cursor: Cursor, data: PartitionData, compute: Compute): P
   return null;
 }
 
-/** Returns null if compaction has removed the batch's records from `minOffset` on. */
+/** Returns null if compaction has removed the batch's records from the position on. */
 async function findInBatch(
   batch: BatchView,
-  minOffset: number,
+  position: Position,
   compute: Compute,
-): Promise<FoundRecord | 'unreadable' | null> {
-  const block = await recordsOf(batch, compute);
-  if (block !== null) {
-    const records = new BatchCursor(batch, block);
+): Promise<FoundRecord | ClientError | null> {
+  const block = await new Promise<RecordBlock | ClientError>((done) => {
+    openBatch(position, batch, { compute, maxDecompressedBytes: MAX_DECOMPRESSED_BYTES }, done);
+  });
+  if (!(block instanceof ClientError)) {
+    const records = new BatchCursor(batch, block.buffer, block.start, block.end);
     while (records.next()) {
       const offset = batch.baseOffset + records.offsetDelta;
-      if (offset < minOffset) continue;
+      if (offset < position.offset) continue;
       const timestampMs = Number(records.timestamp);
       return {
         offset,
@@ -202,20 +179,8 @@ async function findInBatch(
     if (!records.corrupt) return null;
   }
   const hasGaps = batch.recordCount <= batch.lastOffsetDelta;
-  return hasGaps ? 'unreadable' : { offset: Math.max(minOffset, batch.baseOffset), timestampMs: null };
-}
-
-/** Returns null if the records are corrupt or too large to decompress. */
-function recordsOf(batch: BatchView, compute: Compute): Promise<Buffer | null> {
-  const { buffer, start, sizeBytes, codec } = batch;
-  return new Promise((resolve) => {
-    if (codec === 0) resolve(buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeBytes));
-    else if (!isKnownCodec(codec)) resolve(null);
-    else decompressBlock(batch, compute, MAX_DECOMPRESSED_BYTES, (_error, output) => resolve(output));
-  });
-}
-
-function unreadable(cursor: Cursor): NextRecord {
-  const message = `cannot decode the batch at offset ${cursor.offset} of ${partitionKeyOf(cursor)}`;
-  return { kind: 'unknown', error: new ClientError('MALFORMED_RECORDS', message) };
+  if (!hasGaps) return { offset: Math.max(position.offset, batch.baseOffset), timestampMs: null };
+  return block instanceof ClientError
+    ? block
+    : new CorruptBatchError(position, batch, 'has a malformed record');
 }

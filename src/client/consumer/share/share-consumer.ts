@@ -104,11 +104,12 @@ export class ShareConsumer {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     for (let hasFetched = false; ; hasFetched = true) {
       if (this.#cluster.closed) throw new ClientError('CLOSED', 'the share consumer is closed');
+      const records = this.#takeBuffered(maxRecords);
+      if (records.length > 0) return records;
       const error = this.#error;
       this.#error = null;
       if (error !== null) throw error;
-      const records = this.#takeBuffered(maxRecords);
-      if (records.length > 0 || (hasFetched && clock.monotonicMs() >= deadlineMs)) return records;
+      if (hasFetched && clock.monotonicMs() >= deadlineMs) return [];
       this.#member.start();
       this.#startFetches(maxRecords, remaining);
       await this.#waitUntil(Math.min(deadlineMs, clock.monotonicMs() + this.#cluster.retryBackoffMs));

@@ -19,7 +19,7 @@ import { ClientError, responseError } from '../../client-error.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { TopicPartition } from '../../consumer-protocol.ts';
 import { SHARE_ACKNOWLEDGE, SHARE_FETCH } from '../../share-apis.ts';
-import { type DecodedRecords, decodeFetched } from '../fetch-decoder.ts';
+import { type DecodedChunk, decodeChunk } from '../../reader/chunk.ts';
 import { Acknowledgements, type OffsetSpan, selectAcquired } from './acknowledgements.ts';
 
 export interface SharePartition extends TopicPartition {
@@ -162,37 +162,39 @@ export class ShareSession {
     this.#settle(sent, response, (entry) => [entry.acknowledgeErrorCode, entry.acknowledgeErrorMessage]);
     if (response instanceof ClientError) return { records: [], errors: [response] };
     this.#partitions = wanted;
-    const outcomes: (ShareRecord[] | ClientError)[] = [];
+    const outcomes: FetchOutcome[] = [];
     for (const [key, fetched] of byPartition(response.responses)) {
       const partition = wanted.get(key);
       if (partition !== undefined) outcomes.push(await this.#decode(partition, fetched));
     }
     return {
-      records: outcomes.flatMap((outcome) => (outcome instanceof ClientError ? [] : outcome)),
-      errors: outcomes.filter((outcome) => outcome instanceof ClientError),
+      records: outcomes.flatMap(({ records }) => records),
+      errors: outcomes.flatMap(({ errors }) => errors),
     };
   }
 
-  async #decode(source: SharePartition, fetched: FetchedPartition): Promise<ShareRecord[] | ClientError> {
+  async #decode(source: SharePartition, fetched: FetchedPartition): Promise<FetchOutcome> {
     const { errorCode, errorMessage, records: bytes, acquiredRecords } = fetched;
-    const partitionName = partitionKey(source.topic, source.partition);
-    if (errorCode !== ErrorCode.NONE)
-      return responseError(`fetch from ${partitionName}`, errorCode, errorMessage);
-    if (acquiredRecords.length === 0) return [];
+    if (errorCode !== ErrorCode.NONE) {
+      const operation = `fetch from ${partitionKey(source.topic, source.partition)}`;
+      return { records: [], errors: [responseError(operation, errorCode, errorMessage)] };
+    }
+    if (acquiredRecords.length === 0) return { records: [], errors: [] };
     const { compute } = this.#options.cluster.ports;
     // The broker does not acquire aborted records under `read_committed`.
-    const request = {
-      bytes: bytes ?? Buffer.alloc(0),
-      fetchOffset: 0,
-      aborted: null,
-      partitionName,
-      compute,
+    const chunk = await new Promise<DecodedChunk | ClientError>((done) =>
+      decodeChunk({ source, fetchOffset: 0, bytes: bytes ?? Buffer.alloc(0) }, compute, done),
+    );
+    if (chunk instanceof ClientError) return { records: [], errors: [chunk] };
+    const { delivered, gaps } = selectAcquired(chunk.records, acquiredRecords);
+    // The records from a corrupt batch on are no gap, which the broker would archive.
+    for (const gap of gaps)
+      if (chunk.corruption === null || gap.lastOffset < chunk.nextOffset)
+        this.pendingFor(source).add(gap, 'gap');
+    return {
+      records: delivered.map((entry) => ({ ...source, ...entry })),
+      errors: chunk.corruption === null ? [] : [chunk.corruption],
     };
-    const decoded = await new Promise<DecodedRecords | ClientError>((done) => decodeFetched(request, done));
-    if (decoded instanceof ClientError) return decoded;
-    const { delivered, gaps } = selectAcquired(decoded.records, acquiredRecords);
-    for (const gap of gaps) this.pendingFor(source).add(gap, 'gap');
-    return delivered.map((entry) => ({ ...source, ...entry }));
   }
 
   async #acknowledge(isFinal: boolean): Promise<void> {

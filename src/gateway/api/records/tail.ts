@@ -3,11 +3,10 @@ import { BatchView } from '../../../records/batch.ts';
 import { SchemaEpoch } from '../../../topic-data/codec/schema-epoch.ts';
 import { filterOf } from '../../../topic-data/filter/record-filter.ts';
 import { BatchScanner } from '../../../topic-data/scan/batch-scanner.ts';
-import type { Chunk } from '../../../topic-data/scan/chunk.ts';
 import type { Omission } from '../../../topic-data/scan/omissions.ts';
 import { cursorOf, planRead, type StartQuery } from '../../../topic-data/scan/read-plan.ts';
 import { MAX_TAIL_PARTITIONS, TopicFollower } from '../../../topic-data/scan/topic-follower.ts';
-import type { TopicReader } from '../../../topic-data/scan/topic-reader.ts';
+import type { Fetched, TopicReader } from '../../../topic-data/scan/topic-reader.ts';
 import type { StreamBody, StreamEvents } from '../../http/route.ts';
 import { PAGE_RETRY_MS, type ReadContext, withSharedReader, withStreamReader } from './clients.ts';
 import { codecOf } from './codec.ts';
@@ -115,7 +114,7 @@ class Tail {
     bytes,
     batches,
     nextOffset,
-  }: Chunk): AsyncGenerator<StreamEvents, void, void> {
+  }: Fetched): AsyncGenerator<StreamEvents, void, void> {
     const follower = this.#follower;
     const batch = new BatchView();
     const range = {

@@ -1,19 +1,15 @@
 /** Single attempts to read and write the schemas topic's only partition. Every method throws ClientError. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { topicMirrorOf, topicMirrorRequest } from '../../../client/admin/topic-mirror.ts';
-import { DESCRIBE_CONFIGS, FETCH, PRODUCE } from '../../../client/apis.ts';
+import { DESCRIBE_CONFIGS, PRODUCE } from '../../../client/apis.ts';
 import type { Call } from '../../../client/call.ts';
 import { ClientError, type Done, responseError, toPromise } from '../../../client/client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from '../../../client/cluster.ts';
-import { type DecodedRecords, decodeFetched } from '../../../client/consumer/fetch-decoder.ts';
-import { listOffsets, OffsetSpec } from '../../../client/list-offsets.ts';
+import { IsolationLevel, listOffsets, OffsetSpec } from '../../../client/list-offsets.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
-import {
-  addToSequence,
-  BATCH_HEADER_BYTES,
-  BatchView,
-  REGISTRY_PRODUCER_ID,
-} from '../../../records/batch.ts';
+import { type DecodedChunk, decodeChunk } from '../../../client/reader/chunk.ts';
+import { Fetch, type FetchResult } from '../../../client/reader/fetch.ts';
+import { addToSequence, BatchView, REGISTRY_PRODUCER_ID } from '../../../records/batch.ts';
 import { buildBatch } from '../../../records/builder.ts';
 import type { RecordView } from '../../../records/reader.ts';
 import type { StoreRecord } from '../state/records.ts';
@@ -21,7 +17,6 @@ import type { StoreRecord } from '../state/records.ts';
 /** Short, so that an unresponsive leader is abandoned soon after it has been replaced. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
 const MAX_FETCH_BYTES = 1024 * 1024;
-const FIRST_FETCH_VERSION_WITH_DIVERGENCE = 12;
 /** Every record has it, because compaction can remove any other record of the batch. */
 const EXPECTED_OFFSET_HEADER = 'odradek.offset';
 
@@ -35,7 +30,7 @@ export interface FetchedBatch {
   readonly records: readonly RecordView[];
 }
 
-export interface FetchedRecords extends Omit<DecodedRecords, 'records'> {
+export interface FetchedRecords extends Pick<DecodedChunk, 'nextOffset' | 'lastEpoch'> {
   readonly batches: readonly FetchedBatch[];
 }
 
@@ -86,32 +81,34 @@ export class SchemasPartition {
   async fetch(fetchOffset: number, lastEpoch: number): Promise<FetchedRecords | null> {
     const { metadata, ports } = this.#cluster;
     const topic = this.#topic;
-    const response = await this.#send(FETCH, (version) => {
-      const partition = {
-        partition: 0,
-        fetchOffset,
-        currentLeaderEpoch: metadata.leaderEpoch(topic, 0),
-        lastFetchedEpoch: version < FIRST_FETCH_VERSION_WITH_DIVERGENCE ? -1 : lastEpoch,
-        partitionMaxBytes: MAX_FETCH_BYTES,
-      };
-      const topics = [{ topic, topicId: metadata.topicId(topic), partitions: [partition] }];
-      return { maxWaitMs: 0, minBytes: 0, maxBytes: MAX_FETCH_BYTES, topics };
-    });
-    const result = response.responses[0]?.partitions[0];
-    if (result === undefined) throw this.#missingPartition('fetch', response.errorCode);
-    if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.divergingEpoch.endOffset >= 0)
-      return null;
-    if (result.errorCode !== ErrorCode.NONE) throw responseError(`fetch ${topic}`, result.errorCode);
-    const bytes = result.records ?? Buffer.alloc(0);
-    const request = {
-      bytes,
+    const target = {
+      topic,
+      topicId: metadata.topicId(topic),
+      partition: 0,
       fetchOffset,
-      aborted: null,
-      partitionName: `${topic}-0`,
-      compute: ports.compute,
+      leaderEpoch: metadata.leaderEpoch(topic, 0),
+      lastFetchedEpoch: lastEpoch,
+      maxBytes: MAX_FETCH_BYTES,
     };
-    const decoded = await toPromise((done: Done<DecodedRecords>) => decodeFetched(request, done));
-    return { ...decoded, batches: groupByBatch(bytes, decoded) };
+    // Writers compare offsets with the high watermark, which an open transaction must not hide.
+    const options = {
+      isolationLevel: IsolationLevel.READ_UNCOMMITTED,
+      maxWaitMs: 0,
+      maxBytes: MAX_FETCH_BYTES,
+    };
+    const result = await new Promise<FetchResult | undefined>((resolve) => {
+      new Fetch([target], options).send(this.#cluster, metadata.leader(topic, 0), (results) =>
+        resolve(results.get(target)),
+      );
+    });
+    if (result === undefined) throw this.#missingPartition('fetch');
+    if (result instanceof ClientError) {
+      if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return null;
+      throw result;
+    }
+    if (result.divergence !== null) return null;
+    const chunk = await toPromise((done: Done<DecodedChunk>) => decodeChunk(result, ports.compute, done));
+    return { ...chunk, batches: groupByBatch(chunk) };
   }
 
   /** Success proves only that some batch with this sequence number is committed, not that it is this one. */
@@ -132,7 +129,7 @@ export class SchemasPartition {
       topicData: [{ name, topicId: metadata.topicId(name), partitionData: [{ index: 0, records: batch }] }],
     }));
     const result = response.responses[0]?.partitionResponses[0];
-    if (result === undefined) throw this.#missingPartition('produce to', ErrorCode.NONE);
+    if (result === undefined) throw this.#missingPartition('produce to');
     if (result.errorCode !== ErrorCode.NONE)
       throw responseError(`produce to ${name}`, result.errorCode, result.errorMessage);
   }
@@ -150,20 +147,18 @@ export class SchemasPartition {
     return toPromise((done: Done<Response>) => this.#cluster.send(leader, call, build, {}, done));
   }
 
-  #missingPartition(operation: string, errorCode: ErrorCode): ClientError {
+  #missingPartition(operation: string): ClientError {
     const name = `${operation} ${this.#topic}`;
-    if (errorCode !== ErrorCode.NONE) return responseError(name, errorCode);
     return new ClientError('MALFORMED_RESPONSE', `${name}: the partition is missing from the response`);
   }
 }
 
-function groupByBatch(bytes: Buffer, { records, nextOffset }: DecodedRecords): FetchedBatch[] {
+function groupByBatch({ bytes, allBatches, records, nextOffset }: DecodedChunk): FetchedBatch[] {
   const batch = new BatchView();
   const batches: FetchedBatch[] = [];
   let end = 0;
-  for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += batch.sizeBytes) {
+  for (const position of allBatches) {
     batch.moveTo(bytes, position);
-    if (batch.sizeBytes < BATCH_HEADER_BYTES || batch.endOffset > nextOffset) break;
     const start = end;
     while ((records[end]?.offset ?? nextOffset) < batch.endOffset) end++;
     const members = records.slice(start, end);

@@ -19,11 +19,11 @@ test('sends a full request first, then only changed and removed partitions', () 
   const session = new ClientFetchSession();
   const first = session.nextRequest([target(0, 0), target(1, 0)]);
   assert.deepEqual([first.sessionId, first.sessionEpoch, first.targets.length], [0, 0, 2]);
-  assert.ok(session.onResponse(0, 77));
+  session.onResponse(0, 77);
   const second = session.nextRequest([target(0, 5), target(1, 0)]);
   assert.deepEqual([second.sessionId, second.sessionEpoch], [77, 1]);
   assert.deepEqual(second.targets, [target(0, 5)]);
-  assert.ok(session.onResponse(0, 77));
+  session.onResponse(0, 77);
   const third = session.nextRequest([target(1, 0)]);
   assert.deepEqual([third.sessionEpoch, third.targets], [2, []]);
   assert.deepEqual(third.forgotten, [target(0, 5)]);
@@ -34,7 +34,7 @@ test('restarts the session after an error, reusing the old ID unless the broker 
   session.nextRequest([target(0, 0)]);
   session.onResponse(0, 77);
   session.nextRequest([target(0, 0)]);
-  assert.ok(!session.onResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, 0));
+  session.onResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, 0);
   const restarted = session.nextRequest([target(0, 0)]);
   assert.deepEqual([restarted.sessionId, restarted.sessionEpoch, restarted.targets.length], [77, 0, 1]);
   session.onResponse(0, 78);

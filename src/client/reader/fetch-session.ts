@@ -13,16 +13,15 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
 
-/** The fetch parameters of one partition. */
-export interface FetchTarget {
-  readonly topic: string;
-  readonly topicId: Uuid;
-  readonly partition: number;
+export interface FetchTarget extends TopicPartition {
+  /** Without one, the request names its topics, so it cannot tell that one was re-created. */
+  readonly topicId?: Uuid;
   readonly fetchOffset: number;
-  readonly leaderEpoch: number;
-  /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
-  readonly lastFetchedEpoch: number;
+  readonly leaderEpoch?: number;
+  /** The leader epoch of the record before `fetchOffset`. It lets the leader detect a truncation. */
+  readonly lastFetchedEpoch?: number | undefined;
   readonly maxBytes: number;
 }
 
@@ -61,16 +60,12 @@ export class ClientFetchSession {
     };
   }
 
-  /**
-   * Updates the session from a response.
-   * @returns whether the response's partition data should be processed.
-   */
-  onResponse(errorCode: ErrorCode, sessionId: number): boolean {
+  onResponse(errorCode: ErrorCode, sessionId: number): void {
     if (errorCode !== ErrorCode.NONE) {
       // The broker has no such session, so there is nothing to close.
       if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#sessionId = 0;
       this.#epoch = 0;
-      return false;
+      return;
     }
     // The broker did not create a session or has closed it, so the next request is a full one.
     if (sessionId === 0) {
@@ -82,7 +77,6 @@ export class ClientFetchSession {
     } else {
       this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1;
     }
-    return true;
   }
 
   /** Called when a request fails without a response. The broker may or may not have processed it. */
