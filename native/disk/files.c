@@ -12,7 +12,8 @@
 // Platform-independent open modes. Must match FileMode in file-operations.ts.
 enum file_mode { MODE_CREATE, MODE_OPEN_OR_CREATE, MODE_READ_WRITE, MODE_READ };
 static const int mode_flags[] = {O_RDWR | O_CREAT | O_EXCL, O_RDWR | O_CREAT, O_RDWR, O_RDONLY};
-enum { PATH_BYTES = 4096, PERMISSIONS = 0666 };
+// PERMISSIONS must match FILE_MODE in permissions.ts.
+enum { PATH_BYTES = 4096, PERMISSIONS = 0660 };
 
 static int open_retrying(const char *path, int flags) {
   int fd;

@@ -309,6 +309,9 @@ export class VirtualDisk implements Disk, FileOwner {
     this.#tasks.run(path, (onFinished) => this.#replace(path, content, callThen(done, onFinished)));
   }
 
+  /** The virtual disk has no permissions. */
+  restrictAccess(): void {}
+
   lock(path: string): DiskLock {
     const node = this.tree.find(path) ?? this.tree.createFile(path, this.wallMs);
     if (this.#locks.has(node)) {

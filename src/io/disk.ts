@@ -304,6 +304,12 @@ export interface Disk {
    */
   lock(path: string): DiskLock;
   /**
+   * Revokes the access of other users to the entries of a directory that Kafka or an earlier release wrote. It
+   * does nothing unless they have access to the file `marker`, which it changes last.
+   * @throws DiskError
+   */
+  restrictAccess(directory: string, marker: string): void;
+  /**
    * Runs `work` in a mode where `DiskFile.read` throws `ColdRead` instead of blocking, as far as the
    * implementation can detect page cache misses. The caller should retry once the data is loaded. Calls must
    * not be nested.

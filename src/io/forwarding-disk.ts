@@ -122,6 +122,10 @@ export abstract class ForwardingDisk implements Disk {
     return this.disk.lock(path);
   }
 
+  restrictAccess(directory: string, marker: string): void {
+    this.disk.restrictAccess(directory, marker);
+  }
+
   nonBlocking<T>(work: () => T): T {
     return this.disk.nonBlocking(work);
   }

@@ -13,14 +13,14 @@ for (const prefer of ['addon', 'portable'] as const) {
   const skip =
     prefer === 'addon' && addonUnavailableReason !== null ? `no addon: ${addonUnavailableReason}` : false;
   for (const [umask, fileMode, directoryMode] of [
-    [0o000, '666', '777'],
-    [0o002, '664', '775'],
-    [0o022, '644', '755'],
+    [0o000, '660', '770'],
+    [0o002, '660', '770'],
+    [0o022, '640', '750'],
     [0o077, '600', '700'],
   ] as const) {
     const title =
-      `${prefer} disk: permissions of new files and directories are restricted only by the umask ` +
-      `(${umask.toString(8)})`;
+      `${prefer} disk: other users have no access to new files and directories ` +
+      `(umask ${umask.toString(8)})`;
     test(title, { skip }, async () => {
       const root = fs.mkdtempSync(join(tmpdir(), 'odradek-permissions-'));
       const { disk } = createPorts({ prefer });

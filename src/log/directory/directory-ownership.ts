@@ -38,12 +38,13 @@ function parentOf(path: string): string {
 }
 
 /**
- * Acquires the directory's lock file.
+ * Acquires the directory's lock file, and closes its contents to other users.
  * @throws BrokerError `DIRECTORY_LOCKED` if the lock is already held
  * @throws DiskError
  */
 export function lockDirectory(disk: Disk, path: string): DiskLock {
   try {
+    disk.restrictAccess(path, META_PROPERTIES_FILE);
     return disk.lock(`${path}/${LOCK_FILE}`);
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;

@@ -20,7 +20,7 @@ export interface FileOperations {
   readonly pool?: SharedJobQueue;
 
   /**
-   * Opens read-write, or read-only for mode `read`, with close-on-exec and permissions 0666 minus the umask.
+   * Opens read-write, or read-only for mode `read`, with close-on-exec and `FILE_MODE` minus the umask.
    */
   open(path: string, mode: OpenMode): number;
 

@@ -20,6 +20,7 @@ import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from './file-op
 import { describeLockHolder } from './lock-holder.ts';
 import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
+import { DIRECTORY_MODE, FILE_MODE, restrictAccess } from './permissions.ts';
 import { processLocks } from './process-locks.ts';
 import type { StartJob } from './job-queue.ts';
 import { poolThreads, SharedJobQueue } from './shared-job-queue.ts';
@@ -106,12 +107,12 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   makeDirectory(path: string): void {
-    wrapErrors(path, 'make directory', () => fs.mkdirSync(path, { recursive: true }));
+    wrapErrors(path, 'make directory', () => fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE }));
   }
 
   makeDirectoryAsync(path: string, done: DiskCallback): void {
     const start: StartJob = (onFinished) =>
-      fs.mkdir(path, (error) => onFinished(error === null ? null : systemCode(error)));
+      fs.mkdir(path, DIRECTORY_MODE, (error) => onFinished(error === null ? null : systemCode(error)));
     this.#pool.run(this.#deviceQueueIdOf(dirname(path)), start, (code) =>
       done(code === null || code === 'EEXIST' ? null : new DiskError(code, path, 'make directory')),
     );
@@ -203,6 +204,10 @@ export class NodeDisk implements Disk, NodeFileOwner {
     }
     const { dev, ino } = fs.statSync(path, { bigint: true });
     return registerLock(registry, `${dev}:${ino}`, lock);
+  }
+
+  restrictAccess(directory: string, marker: string): void {
+    this.#withDescriptor(directory, 'restrict access to', () => restrictAccess(directory, marker));
   }
 
   nonBlocking<T>(work: () => T): T {
@@ -303,7 +308,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   #replace(path: string, content: Buffer, done: DiskCallback): void {
     const temporary = `${path}.tmp`;
     try {
-      this.descriptors.openWithEviction(() => fs.writeFileSync(temporary, content, { mode: 0o666 }));
+      this.descriptors.openWithEviction(() => fs.writeFileSync(temporary, content, { mode: FILE_MODE }));
     } catch (error) {
       if (this.descriptors.retryOnShortage(error, () => this.#replace(path, content, done))) return;
       try {

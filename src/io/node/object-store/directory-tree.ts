@@ -1,6 +1,7 @@
 import { type FileHandle, mkdir, open, readdir, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { ObjectStoreError } from '../../object-store.ts';
+import { DIRECTORY_MODE, FILE_MODE } from '../disk/permissions.ts';
 import { systemCode } from '../system-code.ts';
 
 export const PARTIAL_SUFFIX = '.partial-upload';
@@ -48,7 +49,7 @@ export class DirectoryTree {
     for (let attempt = 1; ; attempt++) {
       try {
         if (attempt > 1) await this.#makeDirectory(dirname(path));
-        return await open(path, 'wx');
+        return await open(path, 'wx', FILE_MODE);
       } catch (error) {
         if (attempt === MAX_CREATE_ATTEMPTS) throw error;
         await this.tolerateMissing(error);
@@ -98,7 +99,7 @@ export class DirectoryTree {
   async #makeDirectory(path: string): Promise<void> {
     if (path === this.root) return;
     await this.#makeDirectory(dirname(path));
-    await mkdir(path).catch((error: unknown) => {
+    await mkdir(path, DIRECTORY_MODE).catch((error: unknown) => {
       if (systemCode(error) !== 'EEXIST') throw error;
     });
   }

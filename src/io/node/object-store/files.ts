@@ -3,6 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { ObjectStoreError } from '../../object-store.ts';
 import { loadAddon } from '../addon/loader.ts';
 import { errorName, systemError } from '../addon/system-error.ts';
+import { FILE_MODE } from '../disk/permissions.ts';
 import { systemCode } from '../system-code.ts';
 
 const COPY_BUFFER_BYTES = 1 << 20;
@@ -51,7 +52,7 @@ export async function openLocal(path: string, flags: 'r' | 'r+'): Promise<OpenFi
       `Cannot ${flags === 'r' ? 'read' : 'write'} ${path}: ${systemCode(error)}`,
     );
   };
-  const handle = await open(path, flags).catch(fail);
+  const handle = await open(path, flags, FILE_MODE).catch(fail);
   return {
     handle,
     fail,

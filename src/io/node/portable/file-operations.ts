@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
+import { FILE_MODE } from '../disk/permissions.ts';
 import type { JobCallback, StartJob } from '../disk/job-queue.ts';
 import { poolThreads, SharedJobQueue } from '../disk/shared-job-queue.ts';
 import { systemCode } from '../system-code.ts';
@@ -28,7 +29,7 @@ export class PortableFileOperations implements FileOperations {
   readonly #syncs = new SharedJobQueue(Math.max(1, poolThreads() - 2));
 
   open(path: string, mode: OpenMode): number {
-    return fs.openSync(path, FLAGS[mode], 0o666);
+    return fs.openSync(path, FLAGS[mode], FILE_MODE);
   }
 
   close(descriptor: number): void {

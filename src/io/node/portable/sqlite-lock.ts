@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import type * as sqlite from 'node:sqlite';
 import type { FileLock } from '../disk/file-operations.ts';
+import { FILE_MODE } from '../disk/permissions.ts';
 
 /** SQLite's result code when another process holds the lock. */
 const SQLITE_BUSY = 5;
@@ -19,8 +20,8 @@ const SQLITE_BUSY = 5;
  */
 export function lockWithSqlite(path: string): FileLock | null {
   const { DatabaseSync } = loadSqlite();
-  // Create the file with Kafka's permissions; SQLite would use 0644.
-  if (!fs.existsSync(path)) fs.closeSync(fs.openSync(path, 'a', 0o666));
+  // SQLite would create the file with mode 0644.
+  if (!fs.existsSync(path)) fs.closeSync(fs.openSync(path, 'a', FILE_MODE));
   let database: sqlite.DatabaseSync | null = null;
   try {
     database = new DatabaseSync(path);
