@@ -1,24 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../test/harness/temporary.ts';
-import { cgroupV2LimitBytes } from './memory-limits.ts';
-
-test('the lowest limit in the cgroup v2 hierarchy applies', (t) => {
-  const root = temporaryDirectory('cgroup');
-  t.after(() => root.remove());
-  const limitAfter = (directory: string, file: string, line: string): number => {
-    mkdirSync(`${root.path}/${directory}`, { recursive: true });
-    writeFileSync(`${root.path}/${directory}/${file}`, `${line}\n`);
-    return cgroupV2LimitBytes(root.path);
-  };
-  assert.equal(limitAfter('proc/self', 'cgroup', '0::/slice/unit'), Number.POSITIVE_INFINITY);
-  assert.equal(limitAfter('sys/fs/cgroup/slice/unit', 'memory.max', 'max'), Number.POSITIVE_INFINITY);
-  assert.equal(limitAfter('sys/fs/cgroup/slice', 'memory.max', '3000'), 3000);
-  assert.equal(limitAfter('sys/fs/cgroup/slice/unit', 'memory.max', '2000'), 2000);
-  assert.equal(limitAfter('sys/fs/cgroup', 'memory.max', '1000'), 1000);
-});
 
 test('the heap limit does not exceed --max-old-space-size', () => {
   const script = 'String(require(process.argv[1]).processMemoryLimits.heapBytes())';

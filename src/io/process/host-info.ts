@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, networkInterfaces } from 'node:os';
+import { cgroupCores } from '../node/cgroup-limits.ts';
 
 const LOOKUP_TIMEOUT_MS = 3000;
 
@@ -10,7 +11,7 @@ const QUORUM_STATE = '__cluster_metadata-0/quorum-state';
 
 /** The number of cores that the process can use, given its CPU affinity and its cgroup's CPU quota. */
 export function availableCores(): number {
-  return availableParallelism();
+  return Math.max(1, Math.min(availableParallelism(), Math.floor(cgroupCores())));
 }
 
 export function isFormatted(logDir: string): boolean {

@@ -22,7 +22,9 @@ const MAX_OOM_SCORE = 1000;
 /** The only command-line flags that a child inherits. Others, such as `--test`, describe the parent. */
 const NETWORK_FLAG =
   /^--(use-\w+-ca|tls-m\w+-v[\d.]+|\w+-fips|(tls-[\w-]+|openssl-config|dns-result-order)=\S+)$/;
-const PARENT_ONLY_OPTIONS = /(?<=^|\s)--(inspect[\w-]*|input-type|max-old-space-size-percentage)(=\S*)?/g;
+/** Node accepts `_` for `-`, quotes, and a required value as the next word. */
+const PARENT_ONLY_OPTIONS =
+  /(?<=^|\s)"?--((inspect[-_](port|publish[-_]uid)|input[-_]type|max[-_]old[-_]space[-_]size[-_]percentage)"?(=|\s+)\S+|inspect\S*)/g;
 
 let procBuffer: Buffer | undefined;
 
