@@ -21,6 +21,16 @@ test('generated certificates pass strict RFC 5280 verification', async (t) => {
   }
 });
 
+test('a name is encoded as a UTF8String', async (t) => {
+  if (toolOrSkip(t, 'openssl') === null) return;
+  const input = issueCertificate(
+    { name: 'order_service', days: 1, hosts: [] },
+    createCa('my_ca', 1),
+  ).certificate;
+  const { stdout } = await run('openssl', ['asn1parse'], { timeoutMs: 10_000, input });
+  assert.match(stdout, /UTF8STRING +:my_ca\n.*UTF8STRING +:order_service\n/s);
+});
+
 test('an IPv4-mapped address is certified as IPv4, and an IPv6 address without its zone', () => {
   const request = { name: 'node', days: 1, hosts: ['::ffff:10.0.0.1', 'fe80::1%eth0'] };
   const { certificate } = issueCertificate(request, createCa('ca', 1));
