@@ -4,7 +4,7 @@ export type KerberosFailure =
   | 'clock-skew'
   | 'wrong-key' // the keytab does not match the KDC's key or the ticket
   | 'unknown-service'
-  | 'transient' // an unreachable KDC, a suspected replay or too many calls
+  | 'transient' // an unreachable KDC, a suspected replay, too many calls or a local I/O error
   | 'other';
 
 export class KerberosError extends Error {
@@ -45,6 +45,11 @@ export interface KerberosContext {
   unwrap(token: Buffer): Promise<Buffer>;
 }
 
+export interface InitiatedContext extends KerberosContext {
+  /** Call if the service rejects the ticket, so that later attempts get a new one where that is possible. */
+  discardTicket?(): void;
+}
+
 export interface AcceptedContext extends KerberosContext {
   /** The ticket's principal, such as `anna@EXAMPLE.COM`. */
   readonly client: string;
@@ -56,7 +61,7 @@ export interface AcceptedContext extends KerberosContext {
 export type KerberosAcceptor = (token: Buffer) => Promise<AcceptedContext>;
 
 /** Contacts the KDC unless it has a ticket for the service. */
-export type KerberosInitiator = (service: string, host: string) => Promise<KerberosContext>;
+export type KerberosInitiator = (service: string, host: string) => Promise<InitiatedContext>;
 
 /** The methods throw a `KerberosError` if the library or the key is missing, and do not contact the KDC. */
 export interface Kerberos {

@@ -18,6 +18,8 @@ export interface SaslClient {
   prepare?(done: (error: Error | null) => void, host: string): void;
   /** Masks credentials in a failure message, which may come from the server. */
   redact?(message: string): string;
+  /** Called if the server rejects the credentials. */
+  onRejected?(): void;
   initialResponse(): Buffer;
   /**
    * Responds to a challenge, which may be empty. Reports an error if the server fails to prove its identity.

@@ -97,6 +97,7 @@ function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSes
   channel.send(SASL_AUTHENTICATE, { authBytes }, version, (response) => {
     if (response instanceof ClientError) return done(response);
     if (response.errorCode !== ErrorCode.NONE) {
+      saslClient.onRejected?.();
       const detail = saslClient.redact?.(response.errorMessage ?? '') ?? response.errorMessage;
       return done(responseError(errorPrefix, response.errorCode as ErrorCode, detail));
     }

@@ -1,17 +1,20 @@
 // Checks the errors for broken Kerberos setups, and the behavior while the KDC is unavailable.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { readdirSync, renameSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
+import { Admin } from '../../../src/client/admin/admin.ts';
+import { GssapiClient } from '../../../src/security/sasl/kerberos/gssapi-client.ts';
+import { realPorts } from '../../harness/clients/real-ports.ts';
 import { nodeKerberos } from '../../../src/io/node/kerberos/node-kerberos.ts';
 import { ODRADEK_PROGRAM } from '../../harness/brokers/odradek-broker.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { run } from '../../harness/run.ts';
 import { BROKER_PRINCIPAL, Kdc } from '../../harness/security/kdc.ts';
-import { eventually } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 import { prepareNode, saslOptions, WAIT } from './kerberos-node.ts';
 
 const LIST = ['topics', 'list'];
@@ -139,6 +142,44 @@ test('an acceptor rejects truncated tokens and tickets for another key in its ke
   const codes = Array.from({ length: 40 }, () => accept(large).catch(({ code }: { code: string }) => code));
   assert.deepEqual(new Set(await Promise.all(codes)), new Set(['other', 'transient']));
   assert.equal((await accept(token)).client, 'anna@TEST');
+});
+
+test('a client replaces a ticket that the service has rejected', async (t) => {
+  const kdc = await Kdc.startOrSkip(t);
+  if (kdc === null) return;
+  const node = await prepareNode(t, kdc.nodeSettings());
+  await node.process.start();
+  const initiate = nodeKerberos.keytabInitiator({ principal: 'anna', path: kdc.keytab('anna') }, RENEWAL);
+  const { ports, close } = realPorts();
+  t.after(close);
+  const connect = async (): Promise<unknown> => {
+    const security = { tls: null, createSaslClient: () => new GssapiClient(initiate, 'kafka') };
+    const admin = new Admin(ports, { bootstrap: [`localhost:${node.process.port}`], security });
+    return await admin.probe().finally(() => admin.close());
+  };
+  await connect();
+  await kdc.rotateKey(BROKER_PRINCIPAL, kdc.path('new.keytab'));
+  renameSync(kdc.path('new.keytab'), kdc.keytab(BROKER_PRINCIPAL));
+  await assert.rejects(connect(), /keytab has no key that matches/);
+  await retryUntilPasses(connect);
+});
+
+test('a full replay cache is not blamed on the credentials', async (t) => {
+  const kdc = await Kdc.startOrSkip(t);
+  if (kdc === null) return;
+  const path = kdc.keytab(BROKER_PRINCIPAL);
+  const accept = nodeKerberos.acceptor({ principal: BROKER_PRINCIPAL, path });
+  const initiate = nodeKerberos.keytabInitiator({ principal: 'anna', path: kdc.keytab('anna') }, RENEWAL);
+  const keepAlive = setTimeout(() => undefined, WAIT.timeoutMs);
+  t.after(() => {
+    clearTimeout(keepAlive);
+    delete process.env['KRB5RCACHENAME'];
+  });
+  for (const file of ['/dev/full', kdc.path('missing/cache')]) {
+    process.env['KRB5RCACHENAME'] = `file2:${file}`;
+    const { token } = await initiate('kafka', 'localhost');
+    await assert.rejects(accept(token), { code: 'transient', message: /replay cache/ });
+  }
 });
 
 test('a worker thread', async (t) => {

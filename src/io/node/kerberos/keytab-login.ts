@@ -4,6 +4,8 @@ import { callLibrary } from './library.ts';
 
 /** Ticket times are whole seconds, and a ticket must outlast the exchange that uses it. */
 const EXPIRY_MARGIN_MS = 2000;
+/** Limits the load on the KDC while a service rejects every ticket. */
+const MIN_DISCARD_INTERVAL_MS = 1000;
 
 /**
  * Keeps a ticket-granting ticket in an in-memory cache. It uses the wall clock, because tickets also expire
@@ -38,6 +40,12 @@ export class KeytabLogin {
   /** Makes renewal due, for a ticket that the KDC may no longer honor. */
   renewEarly(): void {
     this.#renewAtMs = 0;
+  }
+
+  /** Logs in again in the background, which empties the cache. If that fails, the tickets stay in use. */
+  discardServiceTickets(policy: RenewalPolicy): void {
+    if (Date.now() >= this.#attemptedAtMs + MIN_DISCARD_INTERVAL_MS)
+      this.#logIn(policy).catch(() => undefined);
   }
 
   #logIn({ windowFactor, jitter }: RenewalPolicy): Promise<void> {

@@ -26,6 +26,10 @@ const FAILURES: ReadonlyMap<number, KerberosFailure> = new Map([
   [156, 'transient'], // KRB5_KDC_UNREACH
   [220, 'transient'], // KRB5_REALM_CANT_RESOLVE
 ]);
+/** The library reports system errors by their errno. These say nothing about the peer's credentials. */
+const LOCAL_ERRORS = /^E(NOSPC|DQUOT|FBIG|IO|ROFS|MFILE|NFILE|NOMEM)$/;
+/** An acceptor opens only its own files, its keytab and its replay cache, and both were usable at startup. */
+const ACCEPTOR_ERRORS = /^E(NOENT|NOTDIR|ACCES|PERM)$/;
 const HINTS: Partial<Record<KerberosFailure, string>> = {
   'clock-skew': '; check for clock skew between the client, the broker and the KDC',
   'wrong-key': '; the keytab may be wrong or outdated',
@@ -58,13 +62,13 @@ export async function callLibrary(action: string, request: KerberosRequest): Pro
   const { promise, resolve } = Promise.withResolvers<KerberosResult>();
   const status = loadLibrary().kerberosStart(request, resolve);
   if (status < 0) throw new KerberosError('transient', `cannot ${action}: ${errorName(status)}`);
-  return checkResult(action, await promise);
+  return checkResult(action, request, await promise);
 }
 
 /** For operations that only read local files. */
 export function callLibrarySync(action: string, request: KerberosRequest): KerberosResult {
   checkRequest(request);
-  return checkResult(action, loadLibrary().kerberosRun(request));
+  return checkResult(action, request, loadLibrary().kerberosRun(request));
 }
 
 /** Without a replay cache, the library rejects every ticket. Requires a loaded library. */
@@ -105,8 +109,15 @@ function checkRequest(request: KerberosRequest): void {
       throw new KerberosError('other', `the Kerberos ${name} name is too long or contains a NUL character`);
 }
 
-function checkResult(action: string, result: KerberosResult): KerberosResult {
+function checkResult(action: string, { operation }: KerberosRequest, result: KerberosResult): KerberosResult {
   if (result.error === '') return result;
+  const errno = result.code > 0 ? errorName(-result.code) : '';
+  if (operation === 'accept' && (LOCAL_ERRORS.test(errno) || ACCEPTOR_ERRORS.test(errno)))
+    throw new KerberosError(
+      'transient',
+      `cannot ${action}: ${result.error}; check the keytab and the replay cache`,
+    );
+  if (LOCAL_ERRORS.test(errno)) throw new KerberosError('transient', `cannot ${action}: ${result.error}`);
   const failure = FAILURES.get(result.code - ERROR_BASE) ?? 'other';
   throw new KerberosError(failure, `cannot ${action}: ${result.error}${HINTS[failure] ?? ''}`);
 }

@@ -43,7 +43,8 @@ export const nodeKerberos: Kerberos = {
       await login.ensureTicket(renewal);
       try {
         // The cache has the KDC's spelling of the principal, which may differ from the configured one.
-        return contextOf(await serviceTickets.initiate({ principal: '', cache, service, host }), messages);
+        const result = await serviceTickets.initiate({ principal: '', cache, service, host });
+        return { ...contextOf(result, messages), discardTicket: () => login.discardServiceTickets(renewal) };
       } catch (error) {
         login.renewEarly();
         throw error;

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.ts';
-import type { KerberosContext, KerberosInitiator } from '../../../io/kerberos.ts';
+import type { InitiatedContext, KerberosContext, KerberosInitiator } from '../../../io/kerberos.ts';
 import type { SaslClient, SaslResponseCallback } from '../../peer-security.ts';
 import { NO_SECURITY_LAYER, offersNoLayer } from './security-layer.ts';
 
@@ -11,7 +11,7 @@ export class GssapiClient implements SaslClient {
   readonly mechanism = 'GSSAPI';
   readonly #initiate: KerberosInitiator;
   readonly #service: string;
-  #context: KerberosContext | null = null;
+  #context: InitiatedContext | null = null;
   #isServerVerified = false;
 
   constructor(initiate: KerberosInitiator, service: string) {
@@ -24,6 +24,10 @@ export class GssapiClient implements SaslClient {
       this.#context = context;
       done(null);
     }, done);
+  }
+
+  onRejected(): void {
+    this.#context?.discardTicket?.();
   }
 
   initialResponse(): Buffer {
