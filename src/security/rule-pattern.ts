@@ -8,7 +8,7 @@ interface Match {
 }
 
 interface Matcher {
-  matches(text: string): boolean;
+  matchWhole(text: string): Match | null;
   findAll(text: string): Match[];
 }
 
@@ -34,7 +34,13 @@ export class RulePattern {
 
   /** Whether the pattern matches the entire string. */
   matches(text: string): boolean {
-    return this.#matcher.matches(text);
+    return this.#matcher.matchWhole(text) !== null;
+  }
+
+  /** Expands the replacement with the groups of a match of the entire string. Returns null without one. */
+  replaceWhole(text: string): string | null {
+    const match = this.#matcher.matchWhole(text);
+    return match === null ? null : expand(this.#replacement, match.groups, this.#groupNames);
   }
 
   replace(text: string, occurrences: 'first' | 'all'): string {
@@ -69,17 +75,23 @@ function createMatcher(regex: JavaRegex): Matcher {
     // RE2 limits repetition counts.
     return regExpMatcher(regex);
   }
-  const findAll = (text: string): Match[] => {
-    const re2Matcher = compiled.matcher(text);
-    const matches: Match[] = [];
-    while (re2Matcher.find()) {
-      const length = re2Matcher.groupCount() + 1;
-      const groups = Array.from({ length }, (_, group) => re2Matcher.group(group) ?? undefined);
-      matches.push({ start: re2Matcher.start(), groups });
-    }
-    return matches;
+  return {
+    matchWhole(text) {
+      const matcher = compiled.matcher(text);
+      return matcher.matches() ? currentMatch(matcher) : null;
+    },
+    findAll(text) {
+      const matcher = compiled.matcher(text);
+      const matches: Match[] = [];
+      while (matcher.find()) matches.push(currentMatch(matcher));
+      return matches;
+    },
   };
-  return { matches: (text) => compiled.matches(text), findAll };
+}
+
+function currentMatch(matcher: ReturnType<RE2JS['matcher']>): Match {
+  const length = matcher.groupCount() + 1;
+  return { start: matcher.start(), groups: Array.from({ length }, (_, i) => matcher.group(i) ?? undefined) };
 }
 
 function regExpMatcher({ javascript, groupCount }: JavaRegex): Matcher {
@@ -90,7 +102,10 @@ function regExpMatcher({ javascript, groupCount }: JavaRegex): Matcher {
     groups: [match[0], ...Array.from({ length: groupCount }, (_, i) => match.groups?.[`g${i + 1}`])],
   });
   return {
-    matches: (text) => anchored.test(text),
+    matchWhole(text) {
+      const match = anchored.exec(text);
+      return match === null ? null : toMatch(match);
+    },
     findAll: (text) => [...text.matchAll(global)].map(toMatch),
   };
 }

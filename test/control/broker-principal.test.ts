@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../src/security/authorizer.ts';
-import { CreateTopics, DescribeQuorum, FindCoordinator } from '../broker/helpers/apis.ts';
+import { CreateTopics, DescribeQuorum, FindCoordinator, ListOffsets } from '../broker/helpers/apis.ts';
 import { BROKER_NODE, CONTROLLER_NODE, NODES, AclCluster } from '../requests/acl-cluster.ts';
 import { DESCRIBE_QUORUM_REQUEST, createTopicsRequest } from './requests.ts';
 
@@ -39,6 +39,40 @@ test("DescribeQuorum is authorized against the client's principal, not the forwa
     const client = await cluster.connectAs(BROKER_NODE, user);
     const { errorCode } = await cluster.wait(client.call(DescribeQuorum, 2, DESCRIBE_QUORUM_REQUEST));
     assert.equal(errorCode, expected[user]);
+  }
+});
+
+test('ListOffsets needs Describe as a consumer, Read for the log end offset, and ClusterAction as a follower', async () => {
+  const cluster = await AclCluster.start();
+  const admin = await cluster.connectAs(BROKER_NODE, 'admin');
+  await cluster.wait(admin.call(CreateTopics, 7, createTopicsRequest('t', [BROKER_NODE])));
+  const client = await cluster.connectAs(BROKER_NODE, 'nobody');
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1n }] }];
+  for (const [resourceType, resourceName, operation, expected] of [
+    [ResourceType.TOPIC, 't', AclOperation.DESCRIBE, [-1]],
+    [ResourceType.TOPIC, 't', AclOperation.READ, [-1, -2]],
+    [ResourceType.CLUSTER, CLUSTER_RESOURCE, AclOperation.CLUSTER_ACTION, [-1, -2, 0]],
+  ] as const) {
+    const grant = {
+      resourcePatternType: LITERAL,
+      principal: 'User:nobody',
+      host: '*',
+      permissionType: ALLOW,
+    };
+    await cluster.call(admin, 'CreateAcls', 3, {
+      creations: [{ ...grant, resourceType, resourceName, operation }],
+    });
+    await cluster.runFor(500);
+    const allowed: number[] = [];
+    for (const replicaId of [-1, -2, 0]) {
+      const response = await cluster.wait(
+        client.call(ListOffsets, 7, { replicaId, isolationLevel: 0, topics }),
+      );
+      const { errorCode } = response.topics[0]?.partitions[0] ?? assert.fail();
+      if (errorCode === ErrorCode.NONE) allowed.push(replicaId);
+      else assert.equal(errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+    }
+    assert.deepEqual(allowed, expected);
   }
 });
 

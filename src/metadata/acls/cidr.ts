@@ -30,14 +30,19 @@ export function parseCidr(text: string): CidrBlock | null {
 /** Whether the block contains the IP address `host`. Addresses of the other family never match. */
 export function isInBlock({ address, prefixBits }: CidrBlock, host: string): boolean {
   if (!host.includes(':') && !IPV4_ADDRESS.test(host)) return false;
-  const encoded = encodeAddress(host);
-  const bytes = isIpv4Mapped(encoded) ? encoded.subarray(IPV4_MAPPED_PREFIX.length) : encoded;
+  const bytes = addressBytes(host);
   if (bytes.length !== address.length) return false;
   for (let i = 0; 8 * i < prefixBits; i++) {
     const ignoredBits = Math.max(8 * (i + 1) - prefixBits, 0);
     if ((bytes.readUInt8(i) ^ address.readUInt8(i)) >> ignoredBits !== 0) return false;
   }
   return true;
+}
+
+/** Returns 4 bytes for an IPv4 address, also in its IPv6 form `::ffff:10.0.0.1`, and otherwise 16. */
+export function addressBytes(host: string): Buffer {
+  const bytes = encodeAddress(host);
+  return isIpv4Mapped(bytes) ? bytes.subarray(IPV4_MAPPED_PREFIX.length) : bytes;
 }
 
 /** Removes the brackets, zone and excess leading zeros that Java's `InetAddress` accepts. */

@@ -5,7 +5,7 @@ import { OffsetSpec } from '../../client/list-offsets.ts';
 import { chunksOf } from './chunks.ts';
 import type { SourceClient } from './source-client.ts';
 
-/** Asks for the log end offset instead of the high watermark, and needs only Describe on the topic. */
+/** Asks for the log end offset instead of the high watermark. */
 const DEBUGGING_REPLICA_ID = -2;
 const PARTITIONS_PER_REQUEST = 1000;
 

@@ -1,9 +1,8 @@
 import { type Acl, WILDCARD } from '../../metadata/acls/acl-index.ts';
-import { isInBlock, parseCidr } from '../../metadata/acls/cidr.ts';
+import { addressBytes, isInBlock, parseCidr } from '../../metadata/acls/cidr.ts';
 import { isHost } from '../../metadata/cluster/host-names.ts';
 import type { FeaturesImage } from '../../metadata/features/features-image.ts';
 import { hasCidrAcls } from '../../metadata/features/metadata-version.ts';
-import { encodeAddress } from '../../protocol/principal-bytes.ts';
 
 /** The protocol code of the DENY permission type. */
 export const DENY = 2;
@@ -19,9 +18,8 @@ export function matchesHost(acl: Acl, peerHost: string, features: FeaturesImage)
     const block = isDeny || hasCidrAcls(features.metadataVersion) ? parseCidr(host) : null;
     return block !== null && isInBlock(block, peerHost);
   }
-  // Java writes IPv6 addresses in full, while others abbreviate them.
-  if (!host.includes(':') || !peerHost.includes(':')) return false;
-  if (!encodeAddress(host).equals(encodeAddress(peerHost))) return false;
-  // `encodeAddress` tolerates malformed groups, which must not grant access.
+  // An IPv6 address has many spellings, and can stand for an IPv4 address.
+  if (!host.includes(':') || !addressBytes(host).equals(addressBytes(peerHost))) return false;
+  // `addressBytes` tolerates malformed groups, which must not grant access.
   return isDeny || isHost(host.split('%', 1)[0] ?? '');
 }

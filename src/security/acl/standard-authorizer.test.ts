@@ -88,6 +88,7 @@ test('an ACL applies to its principal and host, and * matches any', () => {
     acl({ host: '10.0.0.1' }),
     acl({ principal: 'User:*', resourceName: 'news' }),
     acl({ host: '0:0:0:0:0:0:0:1', resourceName: 'local' }),
+    acl({ host: '::ffff:10.0.0.3', resourceName: 'mapped' }),
   );
   const authorizer = new StandardAuthorizer(STRICT, metadataCache);
   const canRead = (requester: Requester, topic: string) =>
@@ -98,6 +99,8 @@ test('an ACL applies to its principal and host, and * matches any', () => {
   assert.ok(canRead(client('User:bert'), 'news'));
   assert.ok(canRead(client('User:anna', '::1'), 'local'));
   assert.ok(!canRead(client('User:anna', '::2'), 'local'));
+  assert.ok(canRead(client('User:anna', '10.0.0.3'), 'mapped'));
+  assert.ok(!canRead(client('User:anna', '10.0.0.4'), 'mapped'));
 });
 
 test('DENY overrides ALLOW but does not apply to super users', () => {

@@ -32,6 +32,13 @@ test('the first rule that matches the entire name applies', () => {
   assert.equal(toPrincipal('O=x'), 'User:O=x');
 });
 
+test('the replacement uses the groups that match the entire name, also without anchors', () => {
+  // The lookahead needs the backtracking matcher.
+  for (const pattern of ['CN=(.*?),OU=(.*?)', '(?=C)CN=(.*?),OU=(.*?)'])
+    assert.equal(mapperFor(`RULE:${pattern}/$1/`)('CN=bob,OU=eng'), 'User:bob');
+  assert.equal(mapperFor('RULE:.*/anyone/')('CN=bob'), 'User:anyone');
+});
+
 test('a client that matches no rule has no principal', () => {
   const toPrincipal = mapperFor('RULE:^CN=(.*?),O=x$/$1/');
   assert.equal(toPrincipal('CN=anna,O=x'), 'User:anna');

@@ -70,9 +70,8 @@ export function parseMappingRules(text: string): Rule[] {
 function mappingRule(pattern: string, replacement: string, caseFlag: string): Rule {
   const compiled = new RulePattern(pattern, replacement);
   return (distinguishedName) => {
-    if (!compiled.matches(distinguishedName)) return null;
-    const name = compiled.replace(distinguishedName, 'all');
-    if (caseFlag === '') return name;
+    const name = compiled.replaceWhole(distinguishedName);
+    if (name === null || caseFlag === '') return name;
     return caseFlag === 'L' ? name.toLowerCase() : name.toUpperCase();
   };
 }

@@ -18,6 +18,7 @@ import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
+import { canReplicate } from './partition-fetcher.ts';
 import { distinctPartitions } from './distinct-partitions.ts';
 
 const LATEST = -1;
@@ -43,6 +44,7 @@ const MAX_CONCURRENT_SEARCHES = 16;
 const FIRST_VERSION_WITH_LEADER_EPOCH = 4;
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5;
 const CONSUMER_REPLICA_ID = -1;
+const DEBUGGING_REPLICA_ID = -2;
 const READ_COMMITTED = 1;
 
 type Response = InputOf<typeof ListOffsetsResponse>;
@@ -88,10 +90,9 @@ class ListOffsetsCall {
 
   /** Processes the partitions in order, then responds. */
   *steps(): Steps<void> {
-    const { authorizer } = this.#services;
     const context = this.#context;
     for (const topic of distinctPartitions(this.#request.topics)) {
-      const allowed = authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic.name);
+      const allowed = this.#isAllowed(topic.name);
       const results: Result[] = [];
       for (const partition of topic.partitions) {
         const result: Result = { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.NONE };
@@ -106,6 +107,19 @@ class ListOffsetsCall {
     }
     while (this.#pendingSearches > 0) yield this.#waitForSearch();
     if (!context.cancelled) context.respond({ topics: this.#topics });
+  }
+
+  /** Only consumers are limited to committed offsets, so the other replica IDs need more than Describe. */
+  #isAllowed(topic: string): boolean {
+    const { authorizer } = this.#services;
+    const { replicaId } = this.#request;
+    const [context, { TOPIC }] = [this.#context, ResourceType];
+    if (replicaId === CONSUMER_REPLICA_ID)
+      return authorizer.authorize(context, AclOperation.DESCRIBE, TOPIC, topic);
+    // A mirror asks this way whether its source has records beyond the high watermark.
+    if (replicaId === DEBUGGING_REPLICA_ID && authorizer.permits(context, AclOperation.READ, TOPIC, topic))
+      return true;
+    return canReplicate(this.#services, context);
   }
 
   #waitForSearch(): Wait {
