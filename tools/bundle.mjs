@@ -30,10 +30,12 @@ const external = [
   '@hono/node-server',
   '@marcbachmann/cel-js',
   'ajv',
+  'ajv-draft-04',
   'ajv-formats',
   'avsc',
   'big.js',
   'csv-parse',
+  'csv-stringify',
   'hono',
   'jose',
   'lru-cache',
@@ -152,9 +154,11 @@ function bundledComponents(root, built) {
 }
 
 /** Returns code that throws on import if Node is too old, rather than failing later on a missing API. */
-function nodeVersionGuard(minVersion) {
-  const message = `odradek requires Node ${minVersion} or newer, but this is `;
-  return `if (parseInt(process.versions.node, 10) < ${minVersion}) throw new Error('${message}' + process.version + ' (' + process.execPath + ')');`;
+function nodeVersionGuard([major, minor]) {
+  // Bun reports the version of Node that it imitates, which lags behind.
+  const isOld = `!process.versions.bun && (process.versions.node.split('.')[0] - ${major} || process.versions.node.split('.')[1] - ${minor}) < 0`;
+  const message = `odradek requires Node ${major}.${minor} or newer, but this is `;
+  return `if (${isOld}) throw new Error('${message}' + process.version + ' (' + process.execPath + ')');`;
 }
 
 function commonOptions(root) {
@@ -305,7 +309,7 @@ export async function bundle({ root, release = false, addons = [] }) {
   const stamps = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];
   if (stamps.includes(release ? released : hash)) return;
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const minVersion = Number(engines.node.replace('>=', ''));
+  const minVersion = engines.node.replace('>=', '').split('.').map(Number);
   const { build } = await import('esbuild');
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });

@@ -28,7 +28,6 @@ const { values, positionals: filters } = parseArgs({
     'third-party': flag,
     sanitized: flag,
     tsan: flag,
-    'oldest-node': flag,
     isolate: flag,
     concurrency: { type: 'string' },
     shard: { type: 'string' },

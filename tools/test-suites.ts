@@ -44,13 +44,11 @@ const SYSTEM = [
   'test/embedded/{lifecycle,records}.test.ts',
 ];
 const SYSTEM_FULL_ONLY = [
-  // A quick run has these in the sanitized or the oldest-node suite.
+  // A quick run has these in the sanitized suite.
   'src/io/node/addon/network-send.test.ts',
   'src/io/node/addon/tls/{handshake-threads,session}.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'test/stress/*.test.ts',
-  'test/cli/compiled-code.test.ts',
-  'test/embedded/lifecycle.test.ts',
   // Real processes under faults that the simulators, the chaos run or tests in virtual time also inject.
   'test/cluster/{absent-brokers,client-failover,groups,log-directories,log-directory-moves}.test.ts',
   'test/cluster/{offset-commits,quorum,rack-aware-consumer,snapshot-catch-up,transaction-failover,voters}.test.ts',
@@ -185,29 +183,6 @@ export const SUITES = {
     ],
     concurrency: 2,
     env: { ODRADEK_THREADS: 'on' },
-  },
-  'oldest-node': {
-    patterns: [
-      // The tests that depend most on the runtime. `run-oldest-node.ts` runs them.
-      'src/io/node/addon/tls/*.test.ts',
-      'src/io/node/host-address.test.ts',
-      'src/io/node/portable/bind.test.ts',
-      'src/io/node/tls/handshakes.test.ts',
-      'test/conformance/addon-{compute,disk,network,validation}.test.ts',
-      'test/conformance/portable-*.test.ts',
-      'test/broker/{fetch,produce,threads}.test.ts',
-      'test/cli/{bundle,compiled-code}.test.ts',
-      'test/cluster/failover.test.ts',
-      'test/embedded/lifecycle.test.ts',
-    ],
-    fullOnly: [
-      'src/io/node/addon/tls/*.test.ts',
-      'test/conformance/addon-{compute,disk,network,validation}.test.ts',
-      'test/conformance/portable-{disk,network}.test.ts',
-      'test/broker/{fetch,produce}.test.ts',
-      'test/cluster/failover.test.ts',
-    ],
-    concurrency: 3,
   },
 } as const satisfies Record<string, Suite>;
 

@@ -59,7 +59,7 @@ const INTERNAL_CLIENT_IDS: readonly RegExp[] = [
   /^replica-fetcher-\d/,
   /^transaction-(markers|verification)-\d+$/,
   /^share-(state|dead-letters|lag)-\d+$/,
-  /^(peer-protocols|consumer-lag)-\d+$/,
+  /^consumer-lag-\d+$/,
   /^odradek-(gateway|schema-registry)$/,
 ];
 

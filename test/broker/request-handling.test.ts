@@ -321,23 +321,6 @@ testInEnvs('the admin port serves health checks and metrics', async (env) => {
   assert.equal((await env.http(harness.broker, '/other')).status, 404);
 });
 
-testInEnvs('renamed metrics are also exported under their released names', async (env) => {
-  const harness = await BrokerHarness.open(env, { 'odradek.admin.port': '0' });
-  await harness.createTopic('t');
-  const { body } = await env.http(harness.broker, '/metrics');
-  const seriesOf = (name: string) => body.match(new RegExp(`(?<=^odradek_${name})[ {].*`, 'gm'));
-  for (const [name, alias] of [
-    ['responses_total', 'answers_total'],
-    ['event_loop_iteration_max_seconds', 'longest_turn_seconds'],
-    ['slow_event_loop_iterations_total', 'long_turns_total'],
-    ['corrupt_replicas', 'damaged_replicas'],
-    ['corrupt_replicas_total', 'damaged_replicas_total'],
-  ] as const) {
-    assert.notEqual(seriesOf(name), null, name);
-    assert.deepEqual(seriesOf(alias), seriesOf(name), alias);
-  }
-});
-
 testInEnvs('startup fails if the directory belongs to another node or cluster', async (env) => {
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');

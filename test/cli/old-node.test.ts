@@ -10,7 +10,7 @@ import { run } from '../harness/run.ts';
 
 const RUN_OPTIONS = { timeoutMs: 60_000, expectCodes: 'any' } as const;
 
-for (const version of ['20.20.2', '24.21.0', '25.9.0']) {
+for (const version of ['20.20.2', '25.19.0', '26.9.0']) {
   test(`Node ${version} gets a one-line message with the required version`, async () => {
     const fakeVersion = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;
     const source = `data:text/javascript,${encodeURIComponent(fakeVersion)}`;
@@ -26,7 +26,8 @@ test('every Node on the PATH either runs the program or, if it is too old, print
     if (!isExecutable(node)) continue;
     const { stdout } = await run(node, ['--version'], RUN_OPTIONS);
     const result = await run(node, [ODRADEK_PROGRAM, '--version'], RUN_OPTIONS);
-    if (Number.parseInt(stdout.slice(1), 10) >= 26) assert.equal(result.code, 0, result.stderr);
+    if (stdout.localeCompare('v26.15', 'en', { numeric: true }) >= 0)
+      assert.equal(result.code, 0, result.stderr);
     else assertVersionError(result);
   }
 });
@@ -40,7 +41,7 @@ function assertVersionError({
   stdout: string;
   stderr: string;
 }): void {
-  assert.match(stderr, /^odradek requires Node 26 or newer, but this is v\S+ \(.+\)\n$/);
+  assert.match(stderr, /^odradek requires Node 26\.15 or newer, but this is v\S+ \(.+\)\n$/);
   assert.deepEqual({ code, stdout }, { code: 1, stdout: '' });
 }
 

@@ -1,25 +1,18 @@
 // Topic policies from end to end, through a broker whose controller is another process.
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import kafkajs from 'kafkajs';
-import { buildCommit } from '../../tools/build-commit.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
-import { ODRADEK_NODE, odradekProgram } from '../harness/cluster/node-program.ts';
+import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 
 test('topic policies', async (t) => {
-  // The first build can outlast the time that brokers wait for their controller.
-  const released = odradekProgram(join(buildCommit('0.3.0').directory, 'dist', 'odradek.mjs'), '0.3.0');
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
-    releaseVersion: '4.2',
-    // Earlier releases need at least one thread of each kind.
-    settings: { 'num.io.threads': '1', 'num.network.threads': '1' },
     nodes: [
       { id: 1, roles: 'broker', program: ODRADEK_NODE },
       { id: 2, roles: 'broker', program: ODRADEK_NODE },
@@ -85,14 +78,5 @@ test('topic policies', async (t) => {
         /retention.ms.max/,
       ),
     );
-  });
-
-  await t.test('a controller of release 0.3.0 keeps the policies, and causes a warning', async () => {
-    const controller = cluster.node(9);
-    await controller.process.stop();
-    controller.changeProgram(released);
-    await controller.process.start();
-    await expect('policies set q topics=*', /^1 .*the active controller does not support topic policies/);
-    await retryUntilPasses(() => expect('policies list', /^0 .*86400000.*Warning: Controller 9 has not/s));
   });
 });

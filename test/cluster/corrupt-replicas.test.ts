@@ -132,8 +132,6 @@ test('corruption at different offsets of every replica is repaired under load, a
     );
   }
   assert.equal(await sumMetric(cluster, 'corrupt_replicas_total'), 3);
-  // The same counter under its name from earlier releases.
-  assert.equal(await sumMetric(cluster, 'damaged_replicas_total'), 3);
   const written = await load.stop();
   await waitForIsr(cluster, 1, TOPIC);
   await eventually('all replicas are identical', () => replicasAreEqual(cluster, TOPIC), CLUSTER_WAIT);

@@ -29,14 +29,9 @@ test('an internal topic with too few replicas is reported, logged once, and fixe
   };
   await reduceToOneReplica();
   assert.ok((await cli.text(['cluster'])).includes(`\n${EXPECTED_WARNING}\n`));
-  const { undersizedInternalTopics, lackingTopics } = (await cli.json(['cluster'])) as Record<
-    string,
-    unknown
-  >;
+  const { undersizedInternalTopics } = (await cli.json(['cluster'])) as Record<string, unknown>;
   const setting = 'offsets.topic.replication.factor';
   assert.deepEqual(undersizedInternalTopics, [{ topic: OFFSETS_TOPIC, replicas: 1, configured: 3, setting }]);
-  // The key used by earlier releases is kept as an alias.
-  assert.deepEqual(lackingTopics, undersizedInternalTopics);
   const warnings = (): readonly string[] =>
     cluster.node(2).process.lines.filter(isEvent('topic.internal_under_replicated'));
   await eventually('the leader logs a warning', () => warnings().length === 1, CLUSTER_WAIT);

@@ -69,7 +69,6 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('cluster-no-threads', ['--system', 'test/cluster/'], { ODRADEK_THREADS: 'off' }),
     tests('tsan', ['--tsan'], randomSeedEnv),
     tests('sanitized', ['--sanitized'], randomSeedEnv),
-    { name: 'oldest-node', args: ['tools/run-oldest-node.ts'], env: { CI: 'true', ...randomSeedEnv } },
     { name: 'fuzz-native', args: ['tools/fuzz-native.ts', ...seedArgs] },
     ...Object.entries(SIMULATED_SEEDS).flatMap(([scenario, count]) => simulations(scenario, seed, count)),
     { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seedArgs, '--seeds', '1000', '--jobs', '2'] },
@@ -108,14 +107,7 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
 
 function chaosRuns(seedArgs: readonly string[]): Stage[] {
   return [
-    {
-      name: 'upgrade-eceb4b5',
-      args: ['test/chaos/main.ts', ...seedArgs, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
-    },
-    ...['0.2.0', '0.3.0'].map((version) => ({
-      name: `upgrade-${version}`,
-      args: ['test/chaos/main.ts', ...seedArgs, '--from', version, '--minutes', '2'],
-    })),
+    { name: 'upgrade', args: ['test/chaos/main.ts', ...seedArgs, '--from', '0.4.0', '--minutes', '2'] },
     { name: 'memory', args: ['test/memory/main.ts'] },
     { name: 'memory-portable', args: ['test/memory/main.ts', '--portable'] },
     { name: 'memory-gateway', args: ['test/memory/gateway.ts'] },

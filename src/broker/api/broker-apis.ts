@@ -17,7 +17,6 @@ import { unregisterBrokerApi } from '../../server/api/admin/unregister-broker.ts
 import { updateFeaturesApi } from '../../server/api/admin/update-features.ts';
 import type { ApiHandler, DispatchTable } from '../../server/dispatch-table.ts';
 import type { ProducerIdManager } from '../cluster/producer-id-manager.ts';
-import type { PeerProtocols } from '../cluster/peer-protocols.ts';
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts';
 import { offsetsTopicSettings } from '../coordinators/state-topics.ts';
 import type { TransactionCoordinator } from '../coordinators/transaction-coordinator.ts';
@@ -78,7 +77,6 @@ export interface BrokerApisOptions {
     readonly groups: GroupCoordinator;
     readonly transactions: TransactionCoordinator;
     readonly share: ShareServices;
-    readonly peers: PeerProtocols;
     readonly producerIds: ProducerIdManager;
     readonly verification: ProduceVerification;
   };
@@ -122,7 +120,7 @@ function groupApis(
   services: Services,
   { config, coordinators, delayedFetches }: BrokerApisOptions,
 ): ApiHandler[] {
-  const { groups, peers, share } = coordinators;
+  const { groups, share } = coordinators;
   return [
     findCoordinatorApi(services, coordinators, config),
     offsetCommitApi(services, groups),
@@ -137,8 +135,8 @@ function groupApis(
     deleteGroupsApi(services, coordinators),
     consumerGroupHeartbeatApi(services, groups),
     consumerGroupDescribeApi(services, groups),
-    ...shareApis({ ...services, share, peers }, groups, delayedFetches),
-    ...streamsApis(services, groups, peers),
+    ...shareApis({ ...services, share }, groups, delayedFetches),
+    ...streamsApis(services, groups),
   ];
 }
 

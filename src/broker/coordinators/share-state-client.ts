@@ -186,10 +186,7 @@ export class ShareStateClient {
    * initialization or deletion could then undo the progress made after its successful retry.
    */
   #onRequestFailed(attempts: readonly Attempt[], { code }: ClientError): void {
-    const { key, operation } = attempts[0] as Attempt;
-    // Brokers of earlier releases may lead partitions of the topic, but have no share coordinator.
-    if (code === 'VERSION_UNSUPPORTED')
-      this.#warn(key, operation, 'the share coordinator runs a release without share groups');
+    const { operation } = attempts[0] as Attempt;
     const wasSent = code !== 'VERSION_UNSUPPORTED' && code !== 'CONNECT_FAILED';
     const isUnsafe = wasSent && (operation.kind === 'initialize' || operation.kind === 'delete');
     for (const attempt of attempts) {

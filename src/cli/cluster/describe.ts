@@ -65,8 +65,6 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
         quorum,
         maintenance,
         undersizedInternalTopics,
-        // Alias for scripts written against earlier releases.
-        lackingTopics: undersizedInternalTopics,
       };
       session.out(JSON.stringify(output, null, 2));
       return;

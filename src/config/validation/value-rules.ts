@@ -79,7 +79,6 @@ export const nonEmptyString: Rule = {
   accepts: (value) => value !== '',
 };
 
-/** Early releases of Node 26 would bind to the part of a host before a NUL. */
 export const bindHost: Rule = {
   notation: 'host',
   allowed: 'a host name or IP address',

@@ -20,15 +20,9 @@ export interface LookupOptions {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-/** Throws as current releases of Node 26 do. Early ones would resolve the part of the host before the NUL. */
-export function rejectNul(host: string): void {
-  if (host.includes('\0')) throw new TypeError('the host contains a NUL');
-}
-
 /** Always calls `done` asynchronously, even for a host that Node rejects, such as an empty one. */
 export function systemLookup(host: string, done: ResolveCallback): void {
   try {
-    rejectNul(host);
     process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
   } catch (cause) {
     setImmediate(done, Object.assign(new Error('invalid host name', { cause }), { code: 'ENOTFOUND' }), []);

@@ -18,8 +18,8 @@ interface Program {
   readonly handles: string;
 }
 
-/** Injected by the bundler: the minimum major version of Node. */
-declare const ODRADEK_ENGINE: number;
+/** Injected by the bundler: the minimum major and minor version of Node. */
+declare const ODRADEK_ENGINE: readonly [number, number];
 /** Injected by the bundler. The last program handles any argument. */
 declare const ODRADEK_PROGRAMS: readonly Program[];
 
@@ -34,11 +34,14 @@ const NAME_PREFIX = 'odradek-';
 /** Maximum cache files per user and Node version. Each program has up to two. */
 const MAX_CACHE_FILES = 12;
 
-if (Number.parseInt(process.versions.node, 10) >= ODRADEK_ENGINE) {
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+// Bun reports the version of Node that it imitates, which lags behind.
+if ('bun' in process.versions || (major - ODRADEK_ENGINE[0] || minor - ODRADEK_ENGINE[1]) >= 0) {
   run(ODRADEK_PROGRAMS.find(({ handles }) => new RegExp(handles).test(process.argv[2] ?? '')) as Program);
 } else {
   console.error(
-    `odradek requires Node ${ODRADEK_ENGINE} or newer, but this is ${process.version} (${process.execPath})`,
+    `odradek requires Node ${ODRADEK_ENGINE.join('.')} or newer, but this is ${process.version} ` +
+      `(${process.execPath})`,
   );
   process.exitCode = 1;
 }

@@ -28,9 +28,9 @@ const REQUEST_DURATION: ScrapeFamily = {
 
 /** In output order, by the heading under which they are documented. */
 export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
-  Node: [REQUEST_DURATION, ...NODE_METRICS.flatMap(toFamilies)],
-  Replication: REPLICA_METRICS.flatMap(toFamilies),
-  Quorum: QUORUM_METRICS.flatMap(toFamilies),
+  Node: [REQUEST_DURATION, ...NODE_METRICS.map(toFamily)],
+  Replication: REPLICA_METRICS.map(toFamily),
+  Quorum: QUORUM_METRICS.map(toFamily),
   'Process, disks and TLS': SYSTEM_FAMILIES,
   'Memory budget': MEMORY_FAMILIES,
   "Kafka's names for node metrics": KAFKA_FAMILIES,
@@ -43,8 +43,8 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   'Client telemetry': TELEMETRY_FAMILIES,
 };
 
-function toFamilies({ kind, name, alias, help, label, value }: Metric): ScrapeFamily[] {
-  const family: ScrapeFamily = {
+function toFamily({ kind, name, help, label, value }: Metric): ScrapeFamily {
+  return {
     kind,
     name: `odradek_${name}`,
     help,
@@ -54,8 +54,6 @@ function toFamilies({ kind, name, alias, help, label, value }: Metric): ScrapeFa
       return typeof sampled === 'number' ? [{ labels: [], value: sampled }] : seriesByKey(sampled);
     },
   };
-  if (alias === undefined) return [family];
-  return [family, { ...family, name: `odradek_${alias}`, help: `Alias of ${family.name}.` }];
 }
 
 /** Returns an array, so that the buckets and the count of an API are read in one step. */

@@ -73,8 +73,6 @@ export type MetricValue = number | ReadonlyMap<string, number>;
 export interface Metric {
   readonly kind: MetricKind;
   readonly name: string;
-  /** A name from an earlier release, under which the metric is also exported. */
-  readonly alias?: string;
   readonly help: string;
   readonly label?: string;
   readonly value: (counters: Counters, gauges: Gauges) => MetricValue;

@@ -13,7 +13,6 @@ export const NODE_METRICS: readonly Metric[] = [
   {
     kind: 'counter',
     name: 'responses_total',
-    alias: 'answers_total',
     help: 'Responses sent.',
     label: 'api',
     value: (counters) => perApi(counters, (api) => api.responses),
@@ -125,14 +124,12 @@ export const NODE_METRICS: readonly Metric[] = [
   {
     kind: 'gauge',
     name: 'event_loop_iteration_max_seconds',
-    alias: 'longest_turn_seconds',
     help: 'Longest time spent handling frames in one event loop iteration since startup.',
     value: (counters) => counters.longestIterationMs / 1000,
   },
   {
     kind: 'counter',
     name: 'slow_event_loop_iterations_total',
-    alias: 'long_turns_total',
     help: 'Event loop iterations that spent more than 5 ms handling frames.',
     value: (counters) => counters.longIterations,
   },

@@ -31,7 +31,6 @@ export const REPLICA_METRICS: readonly Metric[] = [
       'Replicas on this broker with a corrupt log, whether repairable or not.',
       (replicas) => replicas.corruptReplicas,
     ),
-    alias: 'damaged_replicas',
   },
   gauge(
     'unrepairable_replicas',
@@ -44,7 +43,6 @@ export const REPLICA_METRICS: readonly Metric[] = [
       'Times that a replica on this broker was found to be corrupt.',
       (counters) => counters.corruptReplicas,
     ),
-    alias: 'damaged_replicas_total',
   },
   gauge(
     'partitions_with_late_transactions_count',

@@ -1,7 +1,6 @@
 import type { Random } from '../../base/random.ts';
 import type { ProduceVerification } from '../../broker/api/records/produce-verification.ts';
 import type { Services } from '../../broker/api/services.ts';
-import { PeerProtocols } from '../../broker/cluster/peer-protocols.ts';
 import { ProducerIdManager } from '../../broker/cluster/producer-id-manager.ts';
 import { GroupCoordinator } from '../../broker/coordinators/group-coordinator.ts';
 import { TransactionCoordinator } from '../../broker/coordinators/transaction-coordinator.ts';
@@ -26,7 +25,6 @@ export class Coordinators {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly share: ShareGroupServices;
-  readonly peers: PeerProtocols;
   readonly producerIds: ProducerIdManager;
   readonly verification: ProduceVerification;
   /** Markers use separate connections because they wait for replication and must not delay verification. */
@@ -62,11 +60,6 @@ export class Coordinators {
       addressOf,
       connect: (purpose) => createPeerConnections(context, purpose),
     });
-    this.peers = new PeerProtocols(
-      metadataCache,
-      createPeerConnections(context, 'peer-protocols'),
-      addressOf,
-    );
     const configs = new DynamicBrokerConfigs(config);
     this.verification = {
       verifier: new TransactionVerifier({
@@ -89,7 +82,6 @@ export class Coordinators {
   /** Unloads the shards, which completes their pending requests, and closes the connections. */
   close(): void {
     this.share.close();
-    this.peers.close();
     this.groups.close();
     this.transactions.close();
     this.#markerConnections.close();

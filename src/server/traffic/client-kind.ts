@@ -4,7 +4,7 @@ import type { ConnectionInfo } from '../request-context.ts';
 
 /** The client IDs of connections between brokers: a purpose and a node ID. */
 const BROKER_CLIENT_ID =
-  /^(replica-fetcher|transaction-(markers|verification)|share-[a-z-]+|peer-protocols|consumer-lag)-\d/;
+  /^(replica-fetcher|transaction-(markers|verification)|share-[a-z-]+|consumer-lag)-\d/;
 const CONSOLE_CLIENT_IDS: readonly string[] = ['odradek-gateway', 'odradek-schema-registry', 'odradek-top'];
 
 /** Views omit replication by default, so a client ID alone is not enough to be classified as such. */

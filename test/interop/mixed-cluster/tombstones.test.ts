@@ -1,17 +1,10 @@
-// Kafka and earlier releases do not report how far they are compacted, so the cleaner must not wait for them.
-import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
-import { buildCommit } from '../../../tools/build-commit.ts';
+// Apache Kafka does not report how far it has compacted, so the cleaner must not wait for it.
+import { test } from 'node:test';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { kafkajsClient } from '../../harness/clients/group-topics.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
-import {
-  kafkaProgram,
-  type NodeProgram,
-  ODRADEK_NODE,
-  odradekProgram,
-} from '../../harness/cluster/node-program.ts';
+import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { contentOf } from '../../harness/cluster/replica-files.ts';
 import { eventually } from '../../harness/wait.ts';
 
@@ -24,7 +17,10 @@ const CONFIGS = [
   'min.cleanable.dirty.ratio=0',
 ];
 
-async function removesTombstone(t: TestContext, other: NodeProgram): Promise<void> {
+test('a tombstone expires although a replica is on Apache Kafka', async (t) => {
+  const tools = await KafkaTools.orSkip(t);
+  if (tools === null) return;
+  const other = kafkaProgram(tools);
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
     settings: { 'log.cleaner.backoff.ms': '200' },
@@ -56,16 +52,4 @@ async function removesTombstone(t: TestContext, other: NodeProgram): Promise<voi
   } finally {
     await producer.disconnect();
   }
-}
-
-test('a tombstone expires although a replica is on Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
-  if (tools !== null) await removesTombstone(t, kafkaProgram(tools));
-});
-
-test('a tombstone expires although a replica is on release 0.3.0', async (t) => {
-  await removesTombstone(
-    t,
-    odradekProgram(join(buildCommit('0.3.0').directory, 'dist/odradek.mjs'), 'released'),
-  );
 });

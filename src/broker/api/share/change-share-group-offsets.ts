@@ -23,7 +23,7 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { ShareError } from '../../share/hosted-share-partition.ts';
 import type { ShareServices } from '../../share/share-services.ts';
 import { replyOnce } from '../groups/handler-helpers.ts';
-import { checkGroup, checkPeers, type ShareApiServices, shareError } from './share-access.ts';
+import { checkGroup, type ShareApiServices, shareError } from './share-access.ts';
 
 /** The error of the whole group, or the result of each topic whose state was to change. */
 export type ChangeOutcome = ShareError | ReadonlyMap<Uuid, ErrorCode>;
@@ -37,7 +37,7 @@ export function alterShareGroupOffsetsApi(services: ShareApiServices, groups: Gr
     response: AlterShareGroupOffsetsResponse,
     handle(context, { groupId, topics }) {
       const reply = replyOnce(context);
-      const error = checkGroupId(services, context, AclOperation.READ, groupId) ?? checkPeers(services);
+      const error = checkGroupId(services, context, AclOperation.READ, groupId);
       if (error !== null) return reply({ ...error, throttleTimeMs: 0, responses: [] });
       const startOffsets = new Map<TopicImage, Map<number, number>>();
       const responses = topics.map(({ topicName, partitions }) => {

@@ -3,7 +3,6 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
-import type { PeerProtocols } from '../../cluster/peer-protocols.ts';
 import type { ShareError } from '../../share/hosted-share-partition.ts';
 import type { ShareServices } from '../../share/share-services.ts';
 import type { Services } from '../services.ts';
@@ -11,7 +10,6 @@ import type { Services } from '../services.ts';
 /** The dependencies of the share group handlers. */
 export interface ShareApiServices extends Services {
   readonly share: ShareServices;
-  readonly peers: PeerProtocols;
 }
 
 const MAX_MEMBER_ID_LENGTH = 36;
@@ -31,12 +29,6 @@ export function checkGroup(
   return authorizer.authorize(context, operation, ResourceType.GROUP, groupId)
     ? null
     : shareError(ErrorCode.GROUP_AUTHORIZATION_FAILED);
-}
-
-/** Rejects a request that could create a share group while a rolling upgrade is in progress. */
-export function checkPeers({ peers }: ShareApiServices): ShareError | null {
-  const reason = peers.check('share');
-  return reason === null ? null : shareError(ErrorCode.COORDINATOR_NOT_AVAILABLE, reason);
 }
 
 /** Checks the sender of a heartbeat, a fetch or an acknowledgement. */

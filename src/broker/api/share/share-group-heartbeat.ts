@@ -12,7 +12,7 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { replyToHeartbeat } from '../groups/handler-helpers.ts';
-import { checkMember, checkPeers, type ShareApiServices } from './share-access.ts';
+import { checkMember, type ShareApiServices } from './share-access.ts';
 
 export function shareGroupHeartbeatApi(services: ShareApiServices, groups: GroupCoordinator): ApiHandler {
   const { authorizer, share } = services;
@@ -26,8 +26,7 @@ export function shareGroupHeartbeatApi(services: ShareApiServices, groups: Group
       const reply = replyToHeartbeat(services, context, request.memberEpoch);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0, throttleTimeMs: 0 });
-      const error =
-        checkMember(services, context, request) ?? (request.memberEpoch === 0 ? checkPeers(services) : null);
+      const error = checkMember(services, context, request);
       if (error !== null) return fail(error.errorCode, error.errorMessage);
       const canDescribe = (name: string): boolean =>
         authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, name);

@@ -1,5 +1,4 @@
 import type { ApiHandler } from '../../../server/dispatch-table.ts';
-import type { PeerProtocols } from '../../cluster/peer-protocols.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { Services } from '../services.ts';
 import { streamsGroupDescribeApi } from './streams-group-describe.ts';
@@ -7,13 +6,9 @@ import { streamsGroupHeartbeatApi } from './streams-group-heartbeat.ts';
 import { topologyDescriptionUpdateApi } from './topology-description-update.ts';
 
 /** Creates the handlers for streams groups (KIP-1071). */
-export function streamsApis(
-  services: Services,
-  groups: GroupCoordinator,
-  peers: PeerProtocols,
-): ApiHandler[] {
+export function streamsApis(services: Services, groups: GroupCoordinator): ApiHandler[] {
   return [
-    streamsGroupHeartbeatApi(services, groups, peers),
+    streamsGroupHeartbeatApi(services, groups),
     streamsGroupDescribeApi(services, groups),
     topologyDescriptionUpdateApi(services, groups),
   ];

@@ -16,7 +16,6 @@ import {
 } from '../../../protocol/messages/streams-group-heartbeat.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
-import type { PeerProtocols } from '../../cluster/peer-protocols.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { replyToHeartbeat } from '../groups/handler-helpers.ts';
 import type { Services } from '../services.ts';
@@ -25,11 +24,7 @@ import { InternalTopicCreator } from './internal-topic-creator.ts';
 /** Creation is not retried for this many heartbeat intervals, so that every member sees the error. */
 const BACKOFF_HEARTBEATS = 2;
 
-export function streamsGroupHeartbeatApi(
-  services: Services,
-  groups: GroupCoordinator,
-  peers: PeerProtocols,
-): ApiHandler {
+export function streamsGroupHeartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const { authorizer } = services;
   const creator = new InternalTopicCreator(services);
   return api({
@@ -57,8 +52,6 @@ export function streamsGroupHeartbeatApi(
         return fail(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       const rejection = validateStreamsHeartbeat(request);
       if (rejection !== null) return fail(rejection.errorCode, rejection.message);
-      const notReady = request.memberEpoch === 0 ? peers.check('streams') : null;
-      if (notReady !== null) return fail(ErrorCode.COORDINATOR_NOT_AVAILABLE, notReady);
       const { clientId, connection, apiVersion } = context;
       const client = { clientId, clientHost: connection.peerHost, apiVersion };
       return groups.streamsHeartbeat(client, request, (errorCode, outcome) => {

@@ -1,6 +1,5 @@
 import type net from 'node:net';
 import { BrokerError } from '../../../base/broker-error.ts';
-import { rejectNul } from '../host-resolver.ts';
 
 export interface BindOptions {
   /** Empty for all interfaces. */
@@ -27,7 +26,6 @@ export function bind(server: net.Server, { host, port, backlog }: BindOptions): 
     // Like Java, prefer IPv4 for localhost. `exclusive` keeps a cluster worker from sharing the port.
     const address = host === '' ? {} : { host: host === 'localhost' ? '127.0.0.1' : host };
     try {
-      rejectNul(host);
       server.listen({ ...address, port, backlog, exclusive: true }, () =>
         resolve((server.address() as net.AddressInfo).port),
       );

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { ROOT_DIRECTORY } from '../../../harness/environment.ts';
 
 const CHART_PATH = 'deploy/helm/odradek';
-/** Release 0.3.0, the first with a chart. */
-const RELEASED_COMMIT = 'd9c3d0b747ab2726d512e91b563c25fb14f4b236';
+/** Release 0.4.0. */
+const RELEASED_COMMIT = '9fd2cda64ca1f37cd419d18bba1a67a8166a6a1a';
 
 export const CHART = join(ROOT_DIRECTORY, CHART_PATH);
 export const RELEASE = 'events';

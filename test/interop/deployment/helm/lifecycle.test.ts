@@ -20,7 +20,7 @@ const PRODUCE = ['-P', '-t', 'orders', '-p', '0'];
 const CONSUME = ['-C', '-t', 'orders', '-e', '-q'];
 const LIST = ['-L', '-m', '2'];
 
-isolatedTest('a cluster from the 0.3.0 chart gains every feature and keeps its records', TOOLS, async (t) => {
+isolatedTest('a cluster from the 0.4.0 chart gains every feature and keeps its records', TOOLS, async (t) => {
   const cluster = await Cluster.start(t);
   await cluster.deploy({ replicas: POD_COUNT }, releasedChart(volume('charts')));
   await checkUpgradePermissions(cluster);
