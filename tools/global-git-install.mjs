@@ -1,9 +1,9 @@
 // Works around npm's handling of `npm install --global git+…`. To prepare the package, npm runs a nested
 // `npm install` in a temporary clone, which inherits `--global`. Instead of installing the build tools, it
 // replaces the destination, including the dependencies already unpacked there, with a link to the clone.
-import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { installMissingDependencies } from './install-dependencies.mjs';
 
 const { env } = process;
 
@@ -21,20 +21,8 @@ export function repairGlobalGitInstall(root) {
     unlinkSync(destination);
     mkdirSync(destination);
   }
-  if (!existsSync(join(root, 'node_modules/esbuild'))) installBuildTools(root);
+  installMissingDependencies(root);
   if (isReplaced) copyDependencies(root, destination);
-}
-
-function installBuildTools(root) {
-  const local = [
-    '--global=false',
-    '--location=project',
-    `--prefix=${root}`,
-    '--include=dev',
-    '--include=optional',
-  ];
-  const args = [env.npm_execpath, 'ci', ...local, '--ignore-scripts', '--no-audit', '--no-fund'];
-  execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 2, 2] });
 }
 
 function copyDependencies(root, destination) {

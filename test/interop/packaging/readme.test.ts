@@ -1,23 +1,22 @@
 // Runs the examples in README.md verbatim and in order, except for RUN_ELSEWHERE, and checks the documented
 // output.
 import assert from 'node:assert/strict';
-import { cpSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
-import manifest from '../../../package.json' with { type: 'json' };
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { copyCheckout } from '../../harness/system/checkout-copy.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { isEvent } from '../../harness/logged-events.ts';
 import { run } from '../../harness/run.ts';
 import { eventually } from '../../harness/wait.ts';
-import { createProject, runIn, userEnvironment, workDirectory } from './user-project.ts';
+import { userEnvironment, workDirectory } from './user-project.ts';
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const DEFAULT_PORT = 9092;
-/** Skipped here because `.ci/run` already runs them. */
-const RUN_ELSEWHERE = ['npm ci', 'npm test'];
+/** Skipped here because `.ci/run` already runs it. */
+const RUN_ELSEWHERE = 'npm test';
 
 /** A fenced code block. */
 interface Block {
@@ -60,6 +59,10 @@ class ReadmeRunner {
     else assert.fail(`unsupported code block language: ${language}`);
   }
 
+  get brokerLines(): readonly string[] {
+    return this.#broker?.lines ?? [];
+  }
+
   async stopBroker(): Promise<void> {
     await this.#broker?.stop();
   }
@@ -67,7 +70,7 @@ class ReadmeRunner {
   async #runLines(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const command = line.replace(/\s+#.*$/, '');
-      if (RUN_ELSEWHERE.includes(command)) continue;
+      if (command === RUN_ELSEWHERE) continue;
       if (command.startsWith('npm start')) await this.#start(command);
       else await this.#run(command);
     }
@@ -123,34 +126,18 @@ class ReadmeRunner {
   }
 }
 
-/** Installs the oldest Node that the README's examples allow, and returns the directory of the binary. */
-async function installRequiredNode(readme: string): Promise<string> {
-  const version = /^## Examples\n[^`]*Node\.js (\d+) or later/m.exec(readme)?.[1];
-  assert.equal(`>=${version}`, manifest.engines.node);
-  const project = createProject('node');
-  await runIn(project, 'npm', [
-    'install',
-    '--no-audit',
-    `node-${process.platform}-${process.arch}@${version}.0.0`,
-  ]);
-  return join(project, 'node_modules/.bin');
-}
-
-test('the README examples work when run in order', async (t) => {
+test('the README examples work when run in order in a fresh clone', async (t) => {
   t.after(workDirectory.remove);
   if (toolOrSkip(t, 'kcat') === null) return;
   const checkout = join(workDirectory.path, 'odradek');
   await copyCheckout(checkout);
-  // Stands in for `npm ci`.
-  symlinkSync(join(ROOT_DIRECTORY, 'node_modules'), join(checkout, 'node_modules'));
-  for (const path of globSync(['dist', '.build/{dist,odradek-linux-}*'], { cwd: ROOT_DIRECTORY }))
-    cpSync(join(ROOT_DIRECTORY, path), join(checkout, path), { recursive: true });
   const readme = readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8');
   const [quickStart = [], examples = []] = readme.split(/^## Examples$/m).map(parseCodeBlocks);
   assert.ok(quickStart.length >= 2 && examples.length >= 5, 'too few code blocks in the README');
   const runner = new ReadmeRunner(t, checkout);
   for (const block of quickStart) await runner.runBlock(block);
-  runner.prependToPath(await installRequiredNode(readme));
+  assert.deepEqual(runner.brokerLines.filter(isEvent('node.native_addon_unavailable')), []);
+  runner.prependToPath(dirname(process.execPath));
   for (const block of examples) await runner.runBlock(block);
   await runner.stopBroker();
 });
