@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button, IconButton } from './button.tsx';
-import { asApiError } from './data/api.ts';
+import { asApiError, isStalePreview } from './data/api.ts';
 import { type Requirement, useDenial } from './data/permissions.ts';
 import { useMutation } from './data/query.ts';
 import { Form, TextField } from './form.tsx';
@@ -77,13 +77,15 @@ interface FormDialogProps extends Pick<DialogProps, 'title' | 'onClose' | 'wide'
   /** The dialog closes when this resolves, and shows the error if it rejects. */
   readonly onSubmit: () => Promise<unknown>;
   readonly canSubmit?: boolean;
+  /** Loads the preview again, after the action was refused because the one on screen is out of date. */
+  readonly onStale?: () => void;
   /** Prevents submitting, with an explanation, if the user lacks one of these permissions. */
   readonly requires?: Requirement;
   readonly danger?: boolean;
 }
 
 export function FormDialog(props: FormDialogProps): VNode {
-  const { submitLabel, onSubmit, canSubmit = true, requires, danger, children, ...dialog } = props;
+  const { submitLabel, onSubmit, canSubmit = true, onStale, requires, danger, children, ...dialog } = props;
   const denial = useDenial(requires);
   const isOpen = useRef(true);
   useLayoutEffect(() => () => void (isOpen.current = false), []);
@@ -93,6 +95,7 @@ export function FormDialog(props: FormDialogProps): VNode {
       await onSubmit();
     } catch (error) {
       if (!isOpen.current) toast(`${submitLabel} failed: ${asApiError(error).message}`, 'danger');
+      if (isStalePreview(error)) onStale?.();
       throw error;
     }
     if (isOpen.current) dialog.onClose();
@@ -100,7 +103,12 @@ export function FormDialog(props: FormDialogProps): VNode {
   const footer = (
     <>
       {denial !== null && <Notice tone="warning">{denial}</Notice>}
-      {submit.error && <Notice tone="danger">{submit.error.message}</Notice>}
+      {submit.error && (
+        <Notice tone="danger">
+          {submit.error.message}
+          {onStale && isStalePreview(submit.error) && ' Review the new preview.'}
+        </Notice>
+      )}
       <Button onClick={dialog.onClose}>Cancel</Button>
       <Button
         type="submit"

@@ -69,6 +69,8 @@ test('odradek transactions lists and describes transactions, and finds and abort
     wrongOffset.stderr,
     /no open transaction starts at offset 7 of bills:0; open transactions start at 0/,
   );
+  const live = await cli.call(['transactions', 'abort', 'orders:0', '0', '--yes']);
+  assert.deepEqual([live.code, /is not hanging.*--force/.test(live.stderr)], [1, true]);
   assert.match(
     await cli.text(['transactions', 'abort', 'bills:0', '0', '--yes']),
     /^Aborted the transaction of producer \d+ in bills:0\.\n$/,

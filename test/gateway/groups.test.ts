@@ -2,12 +2,25 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { encodeSubscription } from '../../src/client/consumer-protocol.ts';
 import { Empty } from '../../src/gateway/api/common.ts';
-import { GroupDetail, GroupList, OffsetResults, ResetPreview } from '../../src/gateway/api/groups/model.ts';
-import { CreatedTopic, PartitionResults, TopicDetail } from '../../src/gateway/api/topics/model.ts';
+import {
+  GroupDetail,
+  GroupList,
+  OffsetResults,
+  ResetPreview,
+  SkipPreview,
+} from '../../src/gateway/api/groups/model.ts';
+import {
+  CreatedTopic,
+  PartitionResults,
+  TopicDetail,
+  TopicList,
+} from '../../src/gateway/api/topics/model.ts';
+import { Transaction } from '../../src/gateway/api/transactions/model.ts';
 import { Broker } from '../../src/index.ts';
 import { ApiCalls, startRestricted } from '../harness/gateway/api-calls.ts';
 import { GroupMembers } from '../harness/gateway/group-members.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
+import { OpenTransactions } from '../harness/gateway/open-transactions.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 
 const cluster = await Broker.startCluster({
@@ -15,6 +28,7 @@ const cluster = await Broker.startCluster({
   topics: { orders: { partitions: 2 }, payments: { partitions: 1 } },
   settings: {
     'offsets.topic.num.partitions': 3,
+    'transaction.state.log.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
     'share.coordinator.state.topic.replication.factor': 3,
   },
@@ -48,8 +62,8 @@ async function committed(groupId: string): Promise<(string | null)[]> {
   return (await describe(groupId)).offsets.map(({ committedOffset }) => committedOffset);
 }
 
-function preview(groupId: string, target: object, topics?: object[]): Promise<ResetPreview> {
-  return api.ok(ResetPreview, on(groupId, 'POST /group/offsets/preview'), { target, topics });
+function preview(groupId: string, target: object, topics?: object[], clamp?: boolean): Promise<ResetPreview> {
+  return api.ok(ResetPreview, on(groupId, 'POST /group/offsets/preview'), { target, topics, clamp });
 }
 
 test('groups of every type are listed and described with their members and lag', async () => {
@@ -117,7 +131,7 @@ test("a topic's groups report only their lag in that topic, and an offset past t
 test('a preview computes each kind of target and changes nothing', async () => {
   await members.commit('previewed', 'orders', [5, 1]);
   const offsets = async (target: object, topics?: object[]): Promise<string> => {
-    const plan = (await preview('previewed', target, topics)).offsets;
+    const plan = (await preview('previewed', target, topics, true)).offsets;
     return plan.map(({ offset, isClamped }) => (isClamped ? `(${offset})` : offset)).join(' ');
   };
   assert.equal(await offsets({ to: 'earliest' }), '0 0');
@@ -132,6 +146,10 @@ test('a preview computes each kind of target and changes nothing', async () => {
   assert.deepEqual(await committed('previewed'), ['5', '1']);
   const request = on('previewed', 'POST /group/offsets/preview');
   const target = { to: 'latest' };
+  await api.fails(/^409 OFFSET_OUT_OF_RANGE.*7 .* orders-1 \(0 to 4\)/, request, {
+    target: { to: 'offset', offset: '7' },
+  });
+  await api.fails(/^409 OFFSET_OUT_OF_RANGE/, request, { target: { to: 'shift', by: '-2' } });
   await api.fails(/^409 NO_OFFSET/, request, {
     target: { to: 'shift', by: '1' },
     topics: [{ topic: 'payments' }],
@@ -154,6 +172,47 @@ test('a reset commits the previewed offsets even if the log has grown since', as
     offsets: [...offsets, ...offsets],
   });
   await api.fails(/^404 GROUP_ID_NOT_FOUND/, on('missing', 'POST /group/offsets'), { offsets });
+});
+
+test('a reset includes the partitions without a commit', async () => {
+  await members.commit('partial', 'orders', [5]);
+  const { offsets } = await preview('partial', { to: 'earliest' });
+  await api.ok(OffsetResults, on('partial', 'POST /group/offsets'), { offsets });
+  assert.deepEqual(await committed('partial'), ['0', '0']);
+});
+
+test('a reset changes nothing if an offset or the log has changed since its preview', async () => {
+  const create = async (): Promise<void> => {
+    await api.ok(CreatedTopic, 'POST /topics', { name: 'changing', partitionCount: 2 });
+    await cluster.produce(
+      'changing',
+      [0, 0, 1, 1].map((partition) => ({ partition, value: 'v' })),
+    );
+    await members.commit('stale', 'changing', [2, 1]);
+  };
+  const request = on('stale', 'POST /group/offsets');
+  const failsAfter = async (expected: RegExp, change: () => Promise<unknown>): Promise<void> => {
+    const { offsets } = await preview('stale', { to: 'earliest' });
+    await change();
+    await api.fails(expected, request, { offsets });
+    assert.equal((await committed('stale'))[0], '2');
+  };
+  await create();
+  await failsAfter(/^409 PREVIEW_CHANGED.*ID of topic changing/, async () => {
+    await api.ok(Empty, 'DELETE /topics/changing');
+    await create();
+  });
+  await failsAfter(/^409 OFFSET_MOVED.*changing-1 .* from 1 to 2/, () =>
+    members.commit('stale', 'changing', [2, 2]),
+  );
+  await failsAfter(/^409 PREVIEW_CHANGED.*Offset 0 of changing-1 has been deleted/, () =>
+    api.ok(PartitionResults, 'POST /topics/changing/delete-records', {
+      partitions: [{ partition: 1, beforeOffset: '1' }],
+    }),
+  );
+  await api.fails(/^409 OFFSET_OUT_OF_RANGE/, request, {
+    offsets: [{ topic: 'changing', partition: 0, offset: '20' }],
+  });
 });
 
 for (const type of ['classic', 'consumer', 'share', 'streams'] as const) {
@@ -240,12 +299,11 @@ test('a user sees only the groups and the topics that the ACLs allow', async (t)
   await limited.fails(/^403 GROUP_AUTH/, on('secret', 'GET /group'));
   await limited.fails(/^403 GROUP_AUTH/, on('owned', 'DELETE /group'));
   const offsets = ['visible', 'hidden'].map((topic) => ({ topic, partition: 0, offset: '1' }));
-  await limited.fails(/^403 GROUP_AUTH/, on('watched', 'POST /group/offsets'), { offsets });
-  const { results } = await limited.ok(OffsetResults, on('owned', 'POST /group/offsets'), { offsets });
-  assert.deepEqual(
-    results.map(({ error }) => error?.code),
-    [undefined, 'TOPIC_AUTHORIZATION_FAILED'],
-  );
+  await limited.fails(/^403 GROUP_AUTH/, on('watched', 'POST /group/offsets'), {
+    offsets: offsets.slice(0, 1),
+  });
+  await limited.fails(/^403 TOPIC_AUTH/, on('owned', 'POST /group/offsets'), { offsets });
+  assert.equal((await limited.ok(GroupDetail, on('owned', 'GET /group'))).lag, '2');
 });
 
 test('an offline share coordinator blocks neither other groups nor topics', async (t) => {
@@ -289,6 +347,74 @@ test('an offline share coordinator blocks neither other groups nor topics', asyn
   }
   assert.equal(answered, 0);
 });
+
+/** Stops a node while it is holding a request of the action, and waits until it is back in sync. */
+async function failOverDuring(
+  nodeId: number | null | undefined,
+  held: string,
+  action: () => Promise<unknown>,
+): Promise<void> {
+  const node = cluster.nodes.find((each) => each.nodeId === nodeId) ?? assert.fail();
+  const request = cluster.failNext(held, { delayMs: 500, includeInternal: true });
+  const outcome = Promise.allSettled([action()]);
+  await retryUntilPasses(async () => assert.equal(request.struck, 1));
+  await node.stop();
+  const [result] = await outcome;
+  await node.start();
+  await retryUntilPasses(async () => {
+    const { topics } = await api.ok(TopicList, 'GET /topics');
+    assert.deepEqual(
+      topics.filter((topic) => topic.underReplicatedPartitions > 0),
+      [],
+    );
+  });
+  if (result.status === 'rejected') throw result.reason;
+}
+
+for (const role of ['leader', 'coordinator'] as const) {
+  test(`a skip, a reset and an abort each apply once although the ${role} changes`, async (t) => {
+    const [groupId, topic] = [`moving-${role}`, `moved-${role}`];
+    const open = new OpenTransactions({ bootstrap: cluster.bootstrapServers.split(',') });
+    t.after(() => open.close());
+    await api.ok(CreatedTopic, 'POST /topics', { name: topic, partitionCount: 1, replicationFactor: 3 });
+    await cluster.produce(topic, ['a', 'b', 'c']);
+    await members.commit(groupId, topic, [0]);
+    const leader = async () => (await api.ok(TopicDetail, `GET /topics/${topic}`)).partitions[0]?.leader;
+    const applyOnce = async (path: string, body: object, expected: string): Promise<void> => {
+      const apply = () => api.ok(Empty.or(OffsetResults), on(groupId, path), body);
+      if (role === 'leader') await failOverDuring(await leader(), 'ListOffsets', apply);
+      else await failOverDuring((await describe(groupId)).coordinator, 'OffsetCommit', apply);
+      await api.fails(/^409 OFFSET_MOVED/, on(groupId, path), body);
+      assert.deepEqual(await committed(groupId), [expected]);
+    };
+    const { skip } = await api.ok(SkipPreview, on(groupId, 'POST /group/skip/preview'), {
+      topic,
+      partition: 0,
+    });
+    await applyOnce('POST /group/skip', { skip }, '1');
+    const { offsets } = await preview(groupId, { to: 'latest' });
+    await applyOnce('POST /group/offsets', { offsets }, '3');
+
+    const producer = await open.ongoing(groupId, topic);
+    const { transactionalId, producerId, producerEpoch, startTimeMs, coordinator } = await api.ok(
+      Transaction,
+      `GET /transactions/describe?transactionalId=${groupId}`,
+    );
+    const previewed = { transactionalId, producerId, producerEpoch, startTimeMs };
+    await failOverDuring(role === 'leader' ? await leader() : coordinator, 'InitProducerId', () =>
+      api.ok(Empty, 'POST /transactions/abort', previewed),
+    );
+    await assert.rejects(producer.commit());
+    await (await open.ongoing(groupId, topic)).commit();
+    await api.fails(/^409 PREVIEW_CHANGED/, 'POST /transactions/abort', previewed);
+    await retryUntilPasses(async () => {
+      assert.deepEqual(
+        (await cluster.records(topic)).map(({ offset }) => Number(offset)),
+        [0, 1, 2, 5],
+      );
+    });
+  });
+}
 
 // This test comes last because it kills a broker.
 test('with a dead broker, the lag is partial and says so', async () => {

@@ -138,6 +138,45 @@ test('a skip whose response is lost checks the offset instead of committing agai
   assert.deepEqual([next.struck, await committed('failover')], [1, ['2', '3']]);
 });
 
+test('a skip can target a later record, on which a consumer that commits automatically fails', async () => {
+  await members.commit('automatic', 'orders', [1, 3]);
+  const request = 'POST /group/skip/preview?groupId=automatic';
+  const at = (offset: string): object => ({ topic: 'orders', partition: 0, offset });
+  await api.fails(/^409 NOTHING_TO_SKIP.*already passed offset 0/, request, at('0'));
+  await api.fails(/^409 NOTHING_TO_SKIP.*no committed record at offset 3/, request, at('3'));
+  const { skip, nextOffset } = await api.ok(SkipPreview, request, at('2'));
+  assert.deepEqual([nextOffset, skip.recordOffset], ['1', '2']);
+  await api.ok(Empty, 'POST /group/skip?groupId=automatic', { skip });
+  assert.deepEqual(await committed('automatic'), ['3', '3']);
+});
+
+test('a pending transactional commit is named as the cause of a stall, and blocks a skip and a reset', async () => {
+  await api.ok(Empty, 'POST /topics', { name: 'results', partitionCount: 1 });
+  await members.commit('pending', 'orders', [0, 0]);
+  const producer = await transactions.ongoing('pending-commit', 'results');
+  const offsets = [{ topic: 'orders', partition: 0, offset: 2 }];
+  await producer.sendOffsets(offsets, {
+    groupId: 'pending',
+    memberId: '',
+    generationId: -1,
+    groupInstanceId: null,
+  });
+  const pending = async (): Promise<boolean[]> =>
+    (await describe('pending')).backlogs.map(({ isCommitPending }) => isCommitPending);
+  assert.deepEqual(await pending(), [true, false]);
+  const partition = { topic: 'orders', partition: 0 };
+  await api.fails(
+    /^409 NOTHING_TO_SKIP.*not for a record/,
+    'POST /group/skip/preview?groupId=pending',
+    partition,
+  );
+  await api.fails(/^409 UNSTABLE_OFFSET_COMMIT.*abort it/, 'POST /group/offsets?groupId=pending', {
+    offsets: [{ ...partition, offset: '1' }],
+  });
+  await producer.abort();
+  await retryUntilPasses(async () => assert.deepEqual(await pending(), [false, false]));
+});
+
 test('a group view does not load a huge batch, but its record can be skipped', async () => {
   await api.ok(Empty, 'POST /topics', {
     name: 'videos',

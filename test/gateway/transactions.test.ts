@@ -41,6 +41,7 @@ test('transactions are listed, filtered, described and aborted by fencing', asyn
   assert.deepEqual(await ids('state=Ongoing'), [transactionalId]);
   assert.deepEqual(await ids(`producerId=${producer.producerId}`), [transactionalId]);
   assert.deepEqual(await ids('olderThanMs=3600000'), []);
+  await api.fails(/^400 .*must be an integer/, 'GET /transactions?olderThanMs=');
   const limited = await api.ok(TransactionList, 'GET /transactions?limit=1');
   assert.deepEqual([limited.transactions.length, limited.total], [1, 2]);
 
@@ -55,6 +56,39 @@ test('transactions are listed, filtered, described and aborted by fencing', asyn
   await assert.rejects(producer.commit(), { reason: 'PRODUCER_FENCED' });
   await api.fails(/^409 INVALID_TXN_STATE/, 'POST /transactions/abort', { transactionalId });
   await api.fails(/^404 TRANSACTIONAL_ID_NOT_FOUND/, 'POST /transactions/abort', { transactionalId: 'none' });
+});
+
+test("an abort never hits the producer's next transaction", async () => {
+  const producer = await open.ongoing('next', 'orders');
+  const preview = async (): Promise<object> => {
+    const described = await api.ok(Transaction, 'GET /transactions/describe?transactionalId=next');
+    const { transactionalId, producerId, producerEpoch, startTimeMs } = described;
+    return { transactionalId, producerId, producerEpoch, startTimeMs };
+  };
+  const beginNext = async (): Promise<void> => {
+    await producer.commit();
+    await producer.begin();
+    await producer.send({ topic: 'orders', partition: 0, value: Buffer.from('next') });
+  };
+  const first = await preview();
+  await beginNext();
+  await api.fails(/^409 PREVIEW_CHANGED/, 'POST /transactions/abort', first);
+
+  // The next transaction begins while the abort is waiting to be retried.
+  const fence = broker.failNext('InitProducerId', { error: 'NOT_COORDINATOR', delayMs: 1_000 });
+  const abort = api.fails(/^409 ABORT_UNCONFIRMED/, 'POST /transactions/abort', await preview());
+  await retryUntilPasses(async () => assert.equal(fence.struck, 1));
+  await beginNext();
+  await abort;
+  await producer.commit();
+});
+
+test('a hanging transaction is found although its record has a timestamp in the future', async () => {
+  await open.hanging(9_000_002, 'orders', Date.now() + 1_800_000);
+  const { transactions } = await api.ok(HangingTransactions, 'GET /transactions/hanging?topic=orders');
+  const { topic, partition, producerId, startOffset } = transactions[0] ?? assert.fail();
+  assert.equal(producerId, '9000002');
+  await api.ok(Empty, 'POST /transactions/hanging/abort', { topic, partition, producerId, startOffset });
 });
 
 test('only a transaction that no coordinator tracks is found and aborted as hanging', async () => {

@@ -90,6 +90,12 @@ export function StalledPartitions({
           An open transaction blocks only <code>read_committed</code> consumers.
         </div>
       )}
+      {rows.some((row) => row.isCommitPending) && (
+        <div>
+          A consumer cannot start while an open transaction is committing its offset. Wait for that
+          transaction to end, or abort it.
+        </div>
+      )}
       {state === 'Empty' && <div>The group has no members at the moment.</div>}
     </>
   );
@@ -118,7 +124,8 @@ export function skipColumn<Row>(
 ): Column<Row> {
   const cell = (row: Row): VNode | null => {
     const backlog = backlogOf(row);
-    if (backlog === undefined || backlog.status === 'caught-up' || backlog.isTransactionOpen) return null;
+    if (backlog === undefined || backlog.status === 'caught-up') return null;
+    if (backlog.isTransactionOpen || backlog.isCommitPending) return null;
     const { topic, partition } = backlog;
     return (
       <Button
@@ -146,8 +153,11 @@ export function NextRecord({
   status,
   nextOffset: offset,
   isTransactionOpen,
+  isCommitPending,
   error,
 }: PartitionBacklog): VNode {
+  if (isCommitPending)
+    return <a href={topicLink('__consumer_offsets', 'transactions')}>Pending offset commit</a>;
   if (error !== null)
     return (
       <span class="muted" title={error.message}>

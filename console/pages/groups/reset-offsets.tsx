@@ -1,4 +1,4 @@
-/** The offset reset dialog. It commits the offsets of the preview on screen and never recomputes them. */
+/** The offset reset dialog. It commits the offsets of the preview on screen, unless that is out of date. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type {
@@ -14,11 +14,12 @@ import { api } from '../../ui/data/api.ts';
 import { onTopic } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
-import { Select, TextField } from '../../ui/form.tsx';
-import { formatCount, formatInt, formatTime, MISSING } from '../../ui/format.ts';
+import { Checkbox, Select, TextField } from '../../ui/form.tsx';
+import { formatCount, formatInt, MISSING } from '../../ui/format.ts';
 import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
+import { fromTimeText, TimeField, toTimeText } from '../../ui/time-field.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { checkResults } from '../topics/problems.tsx';
 import { parseIds } from '../topics/values.ts';
@@ -32,6 +33,7 @@ interface ResetForm {
   readonly scope: string;
   readonly otherTopic: string;
   readonly partitions: string;
+  readonly clamp: boolean;
 }
 
 /** Neither is a valid topic name. */
@@ -50,7 +52,12 @@ const TARGETS = [
 const COLUMNS: readonly Column<PlannedOffset>[] = [
   { id: 'topic', header: 'Topic', cell: (o) => o.topic },
   { id: 'partition', header: 'Partition', width: '90px', cell: (o) => o.partition },
-  { id: 'current', header: 'Current', align: 'right', cell: (o) => formatInt(o.committedOffset) },
+  {
+    id: 'current',
+    header: 'Current',
+    align: 'right',
+    cell: (o) => (o.committedOffset === null ? 'None' : formatInt(o.committedOffset)),
+  },
   {
     id: 'new',
     header: 'New offset',
@@ -89,6 +96,7 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
     scope: topics.length > 0 ? ALL_TOPICS : OTHER_TOPIC,
     otherTopic: '',
     partitions: '',
+    clamp: false,
   });
   const request = toRequest(form);
   // The state is part of the key, because consumers commit once more when they stop.
@@ -98,9 +106,8 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
   const planned = preview.data?.offsets ?? [];
   const plannedTopics = [...new Set(planned.map(({ topic }) => topic))];
   const apply = async (): Promise<void> => {
-    const offsets = planned.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
-    const { results } = await api.post<OffsetResults>(withQuery('group/offsets', { groupId }), { offsets });
-    onChange();
+    const path = withQuery('group/offsets', { groupId });
+    const { results } = await api.post<OffsetResults>(path, { offsets: planned }).finally(onChange);
     checkResults(results);
     toast(`Reset the offsets of ${formatCount(results.length, 'partition')}`);
   };
@@ -113,6 +120,7 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
       requires={plannedTopics.slice(0, MAX_CHECKED_TOPICS).map((topic) => onTopic('READ', topic))}
       canSubmit={state === 'Empty' && planned.length > 0}
       onSubmit={apply}
+      onStale={preview.refresh}
       onClose={onClose}
     >
       {state !== 'Empty' && <ActiveGroupNotice group={group} action="reset its offsets" />}
@@ -144,7 +152,7 @@ function ResetFields({ form, topics, onChange }: ResetFieldsProps): VNode {
   const selectTarget = (next: ResetTarget['to']): void =>
     onChange({
       to: next,
-      argument: next === 'timestamp' ? formatTime(Date.now() - HOUR_MS).replace(' ', 'T') : '',
+      argument: next === 'timestamp' ? toTimeText(String(Date.now() - HOUR_MS)) : '',
     });
   return (
     <>
@@ -164,10 +172,8 @@ function ResetFields({ form, topics, onChange }: ResetFieldsProps): VNode {
       <div class="field-row">
         <Select label="Reset to" value={to} options={TARGETS} onChange={selectTarget} />
         {to === 'timestamp' && (
-          <TextField
-            label="Local time"
-            type="datetime-local"
-            step={1}
+          <TimeField
+            label="Time"
             hint="The first record at or after this time, or else the end of the log."
             {...argument}
           />
@@ -182,6 +188,13 @@ function ResetFields({ form, topics, onChange }: ResetFieldsProps): VNode {
           />
         )}
       </div>
+      {(to === 'offset' || to === 'shift') && (
+        <Checkbox
+          label="Use the nearest end of the log if the offset is outside it"
+          checked={form.clamp}
+          onChange={(clamp) => onChange({ clamp })}
+        />
+      )}
     </>
   );
 }
@@ -192,6 +205,8 @@ function Preview({ offsets }: { readonly offsets: readonly PlannedOffset[] }): V
   const changes = offsets.map(changeOf);
   const replayed = changes.reduce((sum, change) => (change < 0n ? sum - change : sum), 0n);
   const skipped = changes.reduce((sum, change) => (change > 0n ? sum + change : sum), 0n);
+  const uncommitted = offsets.filter(({ committedOffset }) => committedOffset === null);
+  const passed = uncommitted.reduce((sum, o) => sum + BigInt(o.offset) - BigInt(o.startOffset), 0n);
   return (
     <>
       <Table
@@ -200,10 +215,13 @@ function Preview({ offsets }: { readonly offsets: readonly PlannedOffset[] }): V
         columns={COLUMNS}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
       />
-      <Notice tone={skipped > 0n ? 'warning' : 'info'}>
+      <Notice tone={skipped + passed > 0n ? 'warning' : 'info'}>
         {replayed > 0n && `The group will consume up to ${formatCount(replayed, 'record')} again. `}
-        {skipped > 0n && `The group will skip up to ${formatCount(skipped, 'record')}.`}
-        {replayed + skipped === 0n && 'No committed offset moves.'}
+        {skipped > 0n && `The group will skip up to ${formatCount(skipped, 'record')}. `}
+        {replayed + skipped === 0n && 'No committed offset moves. '}
+        {uncommitted.length > 0 &&
+          `The group gets its first offset in ${formatCount(uncommitted.length, 'partition')}` +
+            (passed > 0n ? `, and will not read up to ${formatCount(passed, 'earlier record')} there.` : '.')}
       </Notice>
     </>
   );
@@ -216,11 +234,12 @@ function changeOf({ offset, committedOffset }: PlannedOffset): bigint {
 /** Returns null while the form is incomplete or invalid. */
 function toRequest(form: ResetForm): ResetRequest | null {
   const target = toTarget(form);
-  if (target === null || form.scope === ALL_TOPICS) return target && { target };
+  const { clamp } = form;
+  if (target === null || form.scope === ALL_TOPICS) return target && { target, clamp };
   const topic = form.scope === OTHER_TOPIC ? form.otherTopic.trim() : form.scope;
   const partitions = parseIds(form.partitions);
   if (topic === '' || partitions === null) return null;
-  return { target, topics: [partitions.length > 0 ? { topic, partitions } : { topic }] };
+  return { target, clamp, topics: [partitions.length > 0 ? { topic, partitions } : { topic }] };
 }
 
 function toTarget({ to, argument }: ResetForm): ResetTarget | null {
@@ -228,6 +247,6 @@ function toTarget({ to, argument }: ResetForm): ResetTarget | null {
   if (to === 'offset') return /^\d+$/.test(text) ? { to, offset: text } : null;
   if (to === 'shift') return /^-?\d+$/.test(text) ? { to, by: text } : null;
   if (to !== 'timestamp') return { to };
-  const timestampMs = Date.parse(text);
-  return Number.isNaN(timestampMs) ? null : { to, timestampMs: Math.max(0, timestampMs) };
+  const timeMs = fromTimeText(argument);
+  return timeMs ? { to, timestampMs: Number(timeMs) } : null;
 }

@@ -5,9 +5,11 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import type { GroupDetail, Skip, SkipPartition, SkipPreview } from '../../../src/gateway/api/groups/model.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { Button } from '../../ui/button.tsx';
-import { api, asApiError } from '../../ui/data/api.ts';
-import { useMutation, useQuery } from '../../ui/data/query.ts';
+import { api, asApiError, isStalePreview } from '../../ui/data/api.ts';
+import { useDebounced } from '../../ui/data/debounce.ts';
+import { type Query, useMutation, useQuery } from '../../ui/data/query.ts';
 import { Dialog } from '../../ui/dialog.tsx';
+import { TextField } from '../../ui/form.tsx';
 import { formatCount, formatInt } from '../../ui/format.ts';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
@@ -17,7 +19,7 @@ import type { GroupDialogProps } from './delete-dialogs.tsx';
 /** How long each request waits for the group to become empty. */
 const WAIT_MS = 5_000;
 const MAX_NAMED_MEMBERS = 3;
-const STALE_PREVIEW_CODES = new Set(['OFFSET_MOVED', 'RECORD_CHANGED']);
+const OFFSET = /^\s*\d*\s*$/;
 
 export function SkipDialog({
   group,
@@ -28,9 +30,8 @@ export function SkipDialog({
 }: GroupDialogProps & SkipPartition): VNode {
   const { groupId, state } = group;
   const [attempt, setAttempt] = useState(0);
-  const preview = useQuery<SkipPreview>(String(attempt), {
-    load: (signal) => api.post(withQuery('group/skip/preview', { groupId }), { topic, partition }, signal),
-  });
+  const [typed, setTyped] = useState('');
+  const preview = useSkipPreview(groupId, { topic, partition }, typed.trim(), attempt);
   const [closed] = useState(() => new AbortController());
   useLayoutEffect(() => () => closed.abort(), [closed]);
   const apply = useMutation(async (skip: Skip) => {
@@ -40,7 +41,7 @@ export function SkipDialog({
     );
     onClose();
   });
-  const isStale = STALE_PREVIEW_CODES.has(apply.error?.code ?? '');
+  const isStale = isStalePreview(apply.error);
   const previewAgain = (): void => {
     apply.reset();
     setAttempt(attempt + 1);
@@ -76,10 +77,44 @@ export function SkipDialog({
   );
   return (
     <Dialog title={`Skip a record in ${topic}-${partition}`} wide footer={footer} onClose={onClose}>
-      <QueryView query={preview}>
-        {(data) => <Preview {...data} isShare={group.type === 'share'} />}
-      </QueryView>
+      <OffsetField value={typed} onChange={setTyped} disabled={apply.isPending} />
+      {OFFSET.test(typed) && (
+        <QueryView query={preview}>
+          {(data) => <Preview {...data} isShare={group.type === 'share'} />}
+        </QueryView>
+      )}
     </Dialog>
+  );
+}
+
+/** Has no data while the user is typing, so that the skip cannot apply to another record than the typed one. */
+function useSkipPreview(
+  groupId: string,
+  partition: SkipPartition,
+  offset: string,
+  attempt: number,
+): Query<SkipPreview> {
+  const isSettled = useDebounced(offset) === offset && OFFSET.test(offset);
+  const selection = { ...partition, ...(offset !== '' && { offset }) };
+  return useQuery<SkipPreview>(isSettled ? `${attempt} ${offset}` : null, {
+    load: (signal) => api.post(withQuery('group/skip/preview', { groupId }), selection, signal),
+  });
+}
+
+function OffsetField(props: {
+  readonly value: string;
+  readonly disabled: boolean;
+  readonly onChange: (value: string) => void;
+}): VNode {
+  return (
+    <TextField
+      label="Offset in the consumer’s error"
+      inputMode="numeric"
+      placeholder="The group’s next record"
+      hint="A consumer that commits in batches or automatically can fail on a later record than the next one."
+      error={OFFSET.test(props.value) ? null : 'Enter a whole number.'}
+      {...props}
+    />
   );
 }
 
@@ -96,12 +131,13 @@ async function skipWhenEmpty(groupId: string, skip: Skip, signal: AbortSignal): 
 
 function Preview({
   skip,
+  nextOffset,
   redeliveredRecords,
-  warning,
   isShare,
 }: SkipPreview & { readonly isShare: boolean }): VNode {
   const { topic, partition, committedOffset, recordOffset } = skip;
-  const gap = BigInt(recordOffset) - BigInt(committedOffset ?? recordOffset);
+  const gap = BigInt(nextOffset) - BigInt(committedOffset ?? nextOffset);
+  const earlier = BigInt(recordOffset) - BigInt(nextOffset);
   return (
     <>
       <p>
@@ -109,14 +145,18 @@ function Preview({
         {formatInt(BigInt(recordOffset) + 1n)}.
         {gap > 0n &&
           ` It also passes ${formatCount(gap, 'offset')} with only transaction markers, aborted records or compacted gaps.`}{' '}
-        The record stays in the topic. Compare its offset with the consumer’s error, because a consumer that
-        commits in batches may be failing on a later record.
+        The record stays in the topic.
       </p>
-      <p class="muted">{warning}</p>
+      {earlier > 0n && (
+        <Notice tone="warning">
+          This also commits up to {formatCount(earlier, 'earlier record')}, from offset{' '}
+          {formatInt(nextOffset)} on. Skip only if the consumer processes them before it fails.
+        </Notice>
+      )}
       {committedOffset === null && (
         <Notice tone="warning">
-          The group has no offset here, so this is the first record of the log. A consumer that started at the
-          end will now read all the others.
+          The group has no offset here. A consumer that started at the end of the log will now read all the
+          records after this one.
         </Notice>
       )}
       {isShare && (

@@ -104,7 +104,7 @@ export function CutoverDialog(props: DialogProps & Pick<CutoverRequest, 'mode'>)
   });
   const isReady = preview.data?.problems.every(({ severity }) => severity !== 'blocker') ?? false;
   const start = async (): Promise<void> => {
-    await change(props, 'cutover', { mode }, started);
+    await change(props, 'cutover', { mode, previewed: preview.data }, started);
     if (mode === 'failover') setQueryParams({ tab: 'failover', q: null, sort: null });
   };
   return (
@@ -115,6 +115,7 @@ export function CutoverDialog(props: DialogProps & Pick<CutoverRequest, 'mode'>)
       danger={mode === 'failover'}
       canSubmit={isReady && typed === name}
       onSubmit={start}
+      onStale={() => setAttempt(attempt + 1)}
       onClose={onClose}
     >
       <p>Copying ends permanently, and clients can write here. {effect}</p>

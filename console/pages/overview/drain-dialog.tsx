@@ -30,7 +30,7 @@ export function DrainDialog({ kind, nodeId, workers, onChange, onClose }: DrainD
     load: (signal) => api.post('cluster/drain/preview', { brokers }, signal),
   });
   const submit = async (): Promise<void> => {
-    await api.post(isStart ? 'cluster/drain' : 'cluster/drain/stop', { brokers });
+    await api.post(isStart ? 'cluster/drain' : 'cluster/drain/stop', { brokers, previewed: preview.data });
     onChange();
     toast(`${isStart ? 'Started' : 'Stopped'} draining ${name}`);
   };
@@ -41,6 +41,7 @@ export function DrainDialog({ kind, nodeId, workers, onChange, onClose }: DrainD
       canSubmit={!isStart || preview.data !== undefined}
       danger={(preview.data?.unmet.length ?? 0) > 0}
       onSubmit={submit}
+      onStale={preview.refresh}
       onClose={onClose}
     >
       {workers.length > 1 && (

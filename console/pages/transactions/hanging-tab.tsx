@@ -53,7 +53,7 @@ export function HangingTransactionsTab(): VNode {
       </p>
       <Form class="toolbar" onSubmit={search}>
         <TextField label="Topic" placeholder="All topics" value={typedTopic} onChange={setTypedTopic} />
-        <Select label="Last write" value={idleMs} options={IDLE_TIMES} onChange={setIdleMs} />
+        <Select label="Last timestamp" value={idleMs} options={IDLE_TIMES} onChange={setIdleMs} />
         <Button type="submit" icon="search">
           Search
         </Button>
@@ -108,7 +108,7 @@ function hangingColumns(onAbort: (row: HangingTransaction) => void): Column<Hang
     },
     {
       id: 'written',
-      header: 'Last write',
+      header: 'Last timestamp',
       width: '180px',
       cell: (row) => formatTime(row.lastWriteTimeMs),
       sort: (row) => row.lastWriteTimeMs,
@@ -161,7 +161,6 @@ function AbortDialog({ transaction, onAborted, onClose }: AbortDialogProps): VNo
         Its records from offset {formatInt(startOffset)} on will never be visible to{' '}
         <code>read_committed</code> consumers.
       </p>
-      <p>A healthy transaction also appears to hang if you may not describe its transactional ID.</p>
     </ConfirmDialog>
   );
 }

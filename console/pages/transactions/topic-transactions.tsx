@@ -37,7 +37,7 @@ const COLUMNS: readonly Column<OpenTransaction>[] = [
     ),
   },
   { id: 'producer', header: 'Producer ID', width: '160px', align: 'right', cell: (row) => row.producerId },
-  { id: 'written', header: 'Last write', width: '190px', cell: (row) => formatTime(row.lastWriteTimeMs) },
+  { id: 'written', header: 'Last timestamp', width: '190px', cell: (row) => formatTime(row.lastWriteTimeMs) },
 ];
 
 /** Only the source knows the transactional IDs. */

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Transaction } from '../../../src/gateway/api/transactions/model.ts';
+import type { AbortRequest, Transaction } from '../../../src/gateway/api/transactions/model.ts';
 import { topicLink } from '../../shell/links.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { useQueryParam } from '../../shell/router.ts';
@@ -9,11 +9,11 @@ import { Card, Stat, Stats } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
 import { onTransactionalId } from '../../ui/data/permissions.ts';
 import { useQuery } from '../../ui/data/query.ts';
-import { ConfirmDialog } from '../../ui/dialog.tsx';
+import { FormDialog } from '../../ui/dialog.tsx';
 import { formatCount, formatDuration, formatTime, MISSING } from '../../ui/format.ts';
 import { Page } from '../../ui/page.tsx';
 import { BrokerLink } from '../../ui/resource-links.tsx';
-import { EmptyState, QueryView } from '../../ui/states.tsx';
+import { EmptyState, Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { toast } from '../../ui/toast.tsx';
@@ -37,11 +37,6 @@ export function TransactionPage(): VNode {
     refreshMs: REFRESH_MS,
   });
   const state = query.data?.state;
-  const abort = async (): Promise<void> => {
-    await api.post('transactions/abort', { transactionalId });
-    toast(`Aborted the transaction of ${transactionalId}`);
-    query.refresh();
-  };
   return (
     <Page
       title={transactionalId || 'Transaction'}
@@ -63,21 +58,65 @@ export function TransactionPage(): VNode {
     >
       <QueryView query={query}>{(transaction) => <Details transaction={transaction} />}</QueryView>
       {isAborting && (
-        <ConfirmDialog
-          title="Abort transaction"
-          confirmLabel="Abort and fence producer"
-          onConfirm={abort}
+        <AbortDialog
+          transactionalId={transactionalId}
+          onChange={query.refresh}
           onClose={() => setAborting(false)}
-        >
-          <p>
-            The open transaction of <strong>{transactionalId}</strong> is aborted, so{' '}
-            <code>read_committed</code> consumers will never see its records.
-          </p>
-          <p>Its producer is fenced. The application must create a new producer to continue.</p>
-        </ConfirmDialog>
+        />
       )}
     </Page>
   );
+}
+
+interface AbortDialogProps {
+  readonly transactionalId: string;
+  readonly onChange: () => void;
+  readonly onClose: () => void;
+}
+
+/** Has its own description, because the page's may move on to the next transaction while the user reads. */
+function AbortDialog({ transactionalId, onChange, onClose }: AbortDialogProps): VNode {
+  const preview = useQuery<Transaction>(withQuery('transactions/describe', { transactionalId }));
+  const request = preview.data ? toAbortRequest(preview.data) : null;
+  const abort = async (): Promise<void> => {
+    await api.post('transactions/abort', request).finally(onChange);
+    toast(`Aborted the transaction of ${transactionalId}`);
+  };
+  return (
+    <FormDialog
+      title="Abort transaction"
+      submitLabel="Abort and fence producer"
+      danger
+      canSubmit={request !== null}
+      onSubmit={abort}
+      onStale={preview.refresh}
+      onClose={onClose}
+    >
+      <QueryView query={preview}>
+        {({ startTimeMs, partitions }) =>
+          request === null ? (
+            <Notice>{transactionalId} has no ongoing transaction now.</Notice>
+          ) : (
+            <div class="prose">
+              <p>
+                This aborts the transaction that <strong>{transactionalId}</strong> began at{' '}
+                {formatTime(startTimeMs, { milliseconds: true })}, in{' '}
+                {formatCount(partitions.length, 'partition')} so far. <code>read_committed</code> consumers
+                will never see its records.
+              </p>
+              <p>Its producer is fenced. The application must create a new producer to continue.</p>
+            </div>
+          )
+        }
+      </QueryView>
+    </FormDialog>
+  );
+}
+
+function toAbortRequest(transaction: Transaction): AbortRequest | null {
+  const { transactionalId, state, producerId, producerEpoch, startTimeMs } = transaction;
+  if (state !== 'Ongoing' || startTimeMs === null) return null;
+  return { transactionalId, producerId, producerEpoch, startTimeMs };
 }
 
 function Details({ transaction }: { readonly transaction: Transaction }): VNode {

@@ -1,4 +1,5 @@
 /** The client of the gateway's HTTP API. Paths are relative to `api/v1/`, such as `topics/orders`. */
+import type { StalePreviewCode } from '../../../src/client/admin/previewed.ts';
 import type { ErrorBody } from '../../../src/gateway/api/common.ts';
 import { expireSession } from '../../shell/session.ts';
 
@@ -62,6 +63,16 @@ export async function apiFetch(path: string, { method, body, signal }: ApiReques
 export function throwNetworkError(signal: AbortSignal | undefined): never {
   signal?.throwIfAborted();
   throw new ApiError(0, 'NETWORK_ERROR', "The connection to the console's server failed.");
+}
+
+/** Whether an action was refused because the cluster has changed since its preview. */
+export function isStalePreview(error: unknown): boolean {
+  const codes: readonly string[] = [
+    'OFFSET_MOVED',
+    'RECORD_CHANGED',
+    'PREVIEW_CHANGED',
+  ] satisfies StalePreviewCode[];
+  return error instanceof ApiError && codes.includes(error.code);
 }
 
 export function asApiError(error: unknown): ApiError {

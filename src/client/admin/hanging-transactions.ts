@@ -21,7 +21,8 @@ export interface HangingSearch {
 
 /**
  * Returns the open transactions, idle for at least `olderThanMs`, whose coordinator does not list the
- * partition and so will never write a marker to it.
+ * partition and so will never write a marker to it. The only evidence of idleness is the timestamp that the
+ * producer chose, so one in the future does not exclude a transaction.
  * @throws ClientError, also if an offline coordinator or a hidden transactional ID may explain one of them
  */
 export async function findHangingTransactions(
@@ -31,7 +32,8 @@ export async function findHangingTransactions(
   { nowMs, olderThanMs }: { readonly nowMs: number; readonly olderThanMs: number },
 ): Promise<HangingSearch> {
   const open = (await transactions.producers(partitions)).filter(
-    ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= nowMs - olderThanMs,
+    ({ transactionStart, lastTimeMs }) =>
+      transactionStart !== null && (lastTimeMs <= nowMs - olderThanMs || lastTimeMs > nowMs),
   );
   let warning: string | null = null;
   const untracked = await filterUntracked(admin, transactions, open, (error, unlisted) => {

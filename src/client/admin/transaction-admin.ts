@@ -11,6 +11,7 @@ import {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../protocol/messages/list-transactions.ts';
+import { sleep } from '../../io/sleep.ts';
 import type { AdminOptions } from './admin.ts';
 import { defineCall, INIT_PRODUCER_ID } from '../apis.ts';
 import type { Call } from '../call.ts';
@@ -60,6 +61,11 @@ export interface TransactionDescription {
   /** Null if no transaction is open. */
   readonly startTimeMs: number | null;
   readonly partitions: readonly TopicPartition[];
+}
+
+export interface TransactionStatus extends Omit<TransactionDescription, 'coordinator' | 'startTimeMs'> {
+  /** Identifies the latest transaction, also after it has ended. -1 if the producer has begun none. */
+  readonly startTimeMs: number;
 }
 
 /** The state that a partition leader keeps for a producer. */
@@ -112,6 +118,17 @@ export class TransactionAdmin {
 
   /** @throws ClientError */
   async describe(transactionalId: string): Promise<TransactionDescription> {
+    const { startTimeMs, partitions, ...status } = await this.status(transactionalId);
+    return {
+      ...status,
+      coordinator: await this.#coordinators.find(transactionalId),
+      startTimeMs: startTimeMs < 0 || partitions.length === 0 ? null : startTimeMs,
+      partitions,
+    };
+  }
+
+  /** @throws ClientError */
+  async status(transactionalId: string): Promise<TransactionStatus> {
     const { transactionStates } = await this.#coordinators.send(transactionalId, {
       call: DESCRIBE_TRANSACTIONS,
       buildRequest: () => ({ transactionalIds: [transactionalId] }),
@@ -121,15 +138,13 @@ export class TransactionAdmin {
     const errorCode = state?.errorCode ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
     if (state === undefined || errorCode !== ErrorCode.NONE)
       throw responseError(`transactional id ${transactionalId}`, errorCode);
-    const startMs = Number(state.transactionStartTimeMs);
     return {
       transactionalId,
-      coordinator: await this.#coordinators.find(transactionalId),
       state: state.transactionState,
       producerId: state.producerId,
       producerEpoch: state.producerEpoch,
       timeoutMs: state.transactionTimeoutMs,
-      startTimeMs: startMs < 0 || state.topics.length === 0 ? null : startMs,
+      startTimeMs: Number(state.transactionStartTimeMs),
       partitions: state.topics
         .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
         .sort(compareTopicPartitions),
@@ -168,8 +183,7 @@ export class TransactionAdmin {
   }
 
   /**
-   * Aborts a hanging transaction by writing an abort marker directly to one partition, bypassing the
-   * coordinator.
+   * Writes an abort marker directly to one partition, bypassing the coordinator. Does not retry.
    * @throws ClientError
    */
   async abort({ topic, partition, ...producer }: PartitionProducer): Promise<void> {
@@ -183,6 +197,7 @@ export class TransactionAdmin {
     };
     await this.#sendToLeaders([{ topic, partition }], {
       call: WRITE_TXN_MARKERS,
+      retryMs: 0,
       buildRequest: (topics) => ({ markers: [{ ...marker, topics }] }),
       resultsOf: ({ markers }) =>
         markers.flatMap(({ topics }) =>
@@ -192,18 +207,24 @@ export class TransactionAdmin {
   }
 
   /**
-   * Bumps the producer's epoch, which fences it and makes the coordinator abort its open transaction.
-   * @param transactionTimeoutMs replaces the transactional ID's timeout until a producer initializes it
-   * @throws ClientError
+   * Bumps the producer's epoch, which makes the coordinator abort whichever transaction is open. Does not
+   * retry, and has no effect if another producer has taken over and is between transactions.
+   * @throws ClientError, with CONCURRENT_TRANSACTIONS if an abort or commit is now in progress
    */
-  async fence(transactionalId: string, transactionTimeoutMs: number): Promise<void> {
+  async fence({ transactionalId, timeoutMs, producerId, producerEpoch }: TransactionStatus): Promise<void> {
     const { errorCode } = await this.#coordinators.send(transactionalId, {
       call: INIT_PRODUCER_ID,
-      buildRequest: () => ({ transactionalId, transactionTimeoutMs }),
+      retryMs: 0,
+      buildRequest: () => ({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }),
       errorCodeOf: (response) => response.errorCode,
     });
-    if (errorCode !== ErrorCode.NONE)
+    if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.PRODUCER_FENCED)
       throw responseError(`fence the producer of ${transactionalId}`, errorCode);
+  }
+
+  /** Waits for the client's retry backoff. */
+  backOff(): Promise<void> {
+    return sleep(this.#cluster.ports.clock, this.#cluster.retryBackoffMs);
   }
 
   /** Closes the client immediately. Requests in flight fail. */
@@ -221,7 +242,7 @@ export class TransactionAdmin {
   ): Promise<Response[]> {
     const cluster = this.#cluster;
     const topics = [...new Set(partitions.map(({ topic }) => topic))];
-    return withRetries(cluster, this.#timeoutMs, (done: Done<Response[]>) =>
+    return withRetries(cluster, request.retryMs ?? this.#timeoutMs, (done: Done<Response[]>) =>
       cluster.refresh(topics, false, (error) => {
         if (error !== null) return done(error);
         const leaders = Map.groupBy(partitions, ({ topic, partition }) =>
@@ -270,6 +291,8 @@ export class TransactionAdmin {
 /** Describes how to build a per-leader request and how to extract the partition results from its response. */
 interface LeaderRequest<Request, Response> {
   readonly call: Call<Request, Response>;
+  /** 0 allows a single attempt. Defaults to the client's timeout. */
+  readonly retryMs?: number;
   readonly buildRequest: (
     topics: { readonly name: string; readonly partitionIndexes: readonly number[] }[],
   ) => Request;

@@ -1,5 +1,8 @@
 /** Errors of the HTTP API, and the HTTP status of each Kafka error. */
+import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
+import { InvalidTimeError } from '../../base/time.ts';
+import { StalePreviewError } from '../../client/admin/previewed.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { TopicDataError } from '../../topic-data/topic-data-error.ts';
 
@@ -26,7 +29,7 @@ const STATUS_BY_ERROR_NAME: readonly (readonly [RegExp, ErrorStatus])[] = [
   [/AUTHORIZATION_FAILED$|^TOPIC_DELETION_DISABLED$/, 403],
   [/^UNKNOWN_TOPIC|NOT_FOUND$|^NO_REASSIGNMENT_IN_PROGRESS$/, 404],
   [/ALREADY_EXISTS$|^(NON_EMPTY_GROUP|GROUP_SUBSCRIBED_TO_TOPIC|REASSIGNMENT_IN_PROGRESS)$/, 409],
-  [/^(UNKNOWN_MEMBER_ID|CONCURRENT_TRANSACTIONS|INVALID_TXN_STATE)$/, 409],
+  [/^(UNKNOWN_MEMBER_ID|CONCURRENT_TRANSACTIONS|INVALID_TXN_STATE|UNSTABLE_OFFSET_COMMIT)$/, 409],
   [/TOO_LARGE$/, 413],
   [/^THROTTLING_QUOTA_EXCEEDED$/, 429],
   [/^(SECURITY_DISABLED|UNSUPPORTED_VERSION)$/, 501],
@@ -51,9 +54,17 @@ export function kafkaError(errorCode: ErrorCode, detail?: string | null): ApiErr
   return new ApiError(status, name, detail || name);
 }
 
+/** Rethrows the refusal of a shared admin operation as a 409, or as a 404 if its target does not exist. */
+export function throwAsConflict(error: unknown): never {
+  if (!(error instanceof BrokerError)) throw error;
+  throw new ApiError(error.code.endsWith('NOT_FOUND') ? 404 : 409, error.code, error.message);
+}
+
 /** Returns null for an unexpected error, which is a bug. */
 export function toApiError(error: unknown): ApiError | null {
   if (error instanceof ApiError) return error;
+  if (error instanceof StalePreviewError) return new ApiError(409, error.code, error.message);
+  if (error instanceof InvalidTimeError) return new ApiError(400, 'INVALID_REQUEST', error.message);
   if (error instanceof TopicDataError)
     return new ApiError(STATUS_BY_KIND[error.kind], error.code, error.message);
   if (!(error instanceof ClientError)) return null;

@@ -31,6 +31,10 @@ export function queryReader(schema: z.ZodType | undefined): (search: URLSearchPa
       const allowed = [...properties.keys()].join(', ') || 'none';
       throw invalidRequest(`Unknown query parameter "${name.slice(0, 100)}"; allowed: ${allowed}`);
     }
+    const { type } = (property.items ?? property) as z.core.JSONSchema.JSONSchema;
+    // Coercion would read an empty value as 0.
+    if (type === 'integer' && !values.every((value) => /^-?\d+$/.test(value)))
+      throw invalidRequest(`Query parameter "${name}" must be an integer`);
     if (property.type === 'array') return [name, values];
     if (values.length > 1) throw invalidRequest(`Query parameter "${name}" must not be repeated`);
     return [name, values[0] ?? ''];

@@ -36,9 +36,9 @@ export class OpenTransactions {
   }
 
   /** Requires `transaction.partition.verification.enable=false`. */
-  async hanging(producerId: number, topic: string): Promise<void> {
+  async hanging(producerId: number, topic: string, timestampMs = Date.now() - 3_600_000): Promise<void> {
     const batch = { producerId, producerEpoch: 0, baseSequence: 0, transactional: true };
-    const records = batchOf(['hanging'], batch, Date.now() - 3_600_000);
+    const records = batchOf(['hanging'], batch, timestampMs);
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
     const request = { transactionalId: 'unknown-to-the-coordinator', acks: -1, timeoutMs: 10_000, topicData };
     await retryUntilPasses(async () => {

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { setQueryParams } from '../../../shell/router.ts';
 import { Button } from '../../../ui/button.tsx';
 import { Checkbox, Form, Select, TextField } from '../../../ui/form.tsx';
-import { formatTime } from '../../../ui/format.ts';
+import { fromTimeText, TimeField, toTimeText } from '../../../ui/time-field.tsx';
 import { changedDecoding, changeView, type RecordView } from '../view-state.ts';
 import { labelled, partitionOptions, useDraft } from './controls.ts';
 import { presetBounds, type TimeBounds, type TimeRange, timeZoneName } from './time-range.ts';
@@ -55,7 +55,7 @@ export function SourceBar({ view, partitionCount, children }: SourceBarProps): V
       </div>
       <Select label="Start" value={from} options={STARTS} disabled={startsAtEnd} onChange={changeStart} />
       {from === 'offset' && <OffsetField offset={view.offset} />}
-      {from === 'timestamp' && <TimeField timestamp={view.timestamp} />}
+      {from === 'timestamp' && <StartTimeField timestamp={view.timestamp} />}
       <Select
         label="Partition"
         value={view.partition}
@@ -81,22 +81,21 @@ export function SourceBar({ view, partitionCount, children }: SourceBarProps): V
 }
 
 function CustomRange(bounds: TimeBounds): VNode {
-  const [since, setSince] = useDraft(toLocalTime(bounds.since));
-  const [until, setUntil] = useDraft(toLocalTime(bounds.until));
-  const draft: TimeBounds = { since: toEpochMs(since), until: toEpochMs(until) };
-  const isReversed = until !== '' && Number(draft.until) <= Number(draft.since);
+  const [sinceText, setSince] = useDraft(toTimeText(bounds.since));
+  const [untilText, setUntil] = useDraft(toTimeText(bounds.until));
+  const [since, until] = [fromTimeText(sinceText), fromTimeText(untilText)];
+  const isReversed = Boolean(until) && Number(until) <= Number(since);
+  const isValid = since !== null && until !== null && !isReversed;
   return (
-    <Form class="row" onSubmit={() => changeView(draft)}>
-      <TextField label="From" type="datetime-local" step={1} value={since} onChange={setSince} />
-      <TextField
+    <Form class="row" onSubmit={() => isValid && changeView({ since, until })}>
+      <TimeField label="From" value={sinceText} onChange={setSince} />
+      <TimeField
         label="Until"
-        type="datetime-local"
-        step={1}
-        value={until}
+        value={untilText}
         error={isReversed ? 'Must be after the start.' : null}
         onChange={setUntil}
       />
-      <Button type="submit" small disabled={isReversed}>
+      <Button type="submit" small disabled={!isValid}>
         Set range
       </Button>
     </Form>
@@ -123,30 +122,15 @@ function OffsetField({ offset }: { readonly offset: string }): VNode {
   );
 }
 
-function TimeField({ timestamp }: { readonly timestamp: string }): VNode {
-  const [draft, setDraft] = useDraft(toLocalTime(timestamp));
+function StartTimeField({ timestamp }: { readonly timestamp: string }): VNode {
+  const [draft, setDraft] = useDraft(toTimeText(timestamp));
+  const next = fromTimeText(draft);
   return (
-    <Form class="row" onSubmit={() => changeView({ timestamp: toEpochMs(draft) })}>
-      <TextField
-        label="Local start time"
-        hideLabel
-        type="datetime-local"
-        step={1}
-        required
-        value={draft}
-        onChange={setDraft}
-      />
+    <Form class="row" onSubmit={() => next && changeView({ timestamp: next })}>
+      <TimeField label="Start time" hideLabel required value={draft} onChange={setDraft} />
       <Button type="submit" small>
         Go
       </Button>
     </Form>
   );
-}
-
-function toLocalTime(epochMs: string): string {
-  return epochMs && formatTime(epochMs).replace(' ', 'T');
-}
-
-function toEpochMs(localTime: string): string {
-  return localTime && String(Math.max(0, new Date(localTime).getTime()));
 }

@@ -1,15 +1,18 @@
-/** Plans the reset of a group's offsets. */
+/** Plans and applies the reset of a group's offsets. */
 import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
-import { partitionKey, partitionKeyOf } from '../../../base/partition-key.ts';
-import { ClientError } from '../../client-error.ts';
-import type { TopicPartition } from '../../consumer-protocol.ts';
+import { partitionKeyOf, topicsOf } from '../../../base/partition-key.ts';
+import { ClientError, responseError } from '../../client-error.ts';
+import { compareTopicPartitions, type TopicPartition } from '../../consumer-protocol.ts';
 import { OffsetSpec } from '../../list-offsets.ts';
+import type { TopicInfo } from '../../metadata-cache.ts';
 import type { Admin } from '../admin.ts';
 import type { GroupAdmin } from '../group-admin.ts';
 import type { GroupDescription } from '../group-description.ts';
 import type { OffsetResult } from '../offset-results.ts';
+import { requireUnchanged, StalePreviewError } from '../previewed.ts';
 import type { StoredOffset } from './group-lag.ts';
+import { commitOffsetChanges, type OffsetChange, type OffsetCommit } from './offset-commit.ts';
 
 export type OffsetTarget =
   | { readonly kind: 'earliest' | 'latest' | 'current' }
@@ -20,46 +23,92 @@ export type OffsetTarget =
   /** An offset for each `partitionKey`. */
   | { readonly kind: 'explicit'; readonly offsets: ReadonlyMap<string, number> };
 
-export interface PlannedReset extends TopicPartition {
-  /** Null if the group has no committed offset. */
-  readonly current: number | null;
-  /** The offset that the target selects, which may be out of range. */
-  readonly requested: number;
-  /** `requested`, clamped to the partition's range unless the target is `current`. */
-  readonly offset: number;
+interface LogRange extends TopicPartition {
+  readonly topicId: string;
   readonly startOffset: number;
   readonly endOffset: number;
 }
 
+export interface PlannedReset extends LogRange {
+  /** Null if the group has no committed offset. */
+  readonly current: number | null;
+  /** The offset that the target selects. */
+  readonly requested: number;
+  /** Differs from `requested` only if that was clamped. */
+  readonly offset: number;
+}
+
+/** A `PlannedReset`, or an offset that was not previewed. */
+export interface Reset extends OffsetChange {
+  readonly topicId?: string | undefined;
+}
+
+export type ResetClients = Pick<OffsetCommit, 'clock' | 'groups' | 'group'> & { readonly admin: Admin };
+
 /**
  * Computes the new offset of each partition, in input order.
- * @throws ClientError, or BrokerError `NO_OFFSET` if a partition to shift has no committed offset
+ * @param partitions null for every partition of the topics that have an offset. A consumer would otherwise
+ * start those without a commit wherever its `auto.offset.reset` says.
+ * @param options with `clamp`, a target outside the log selects the nearest end, as in Kafka's tools
+ * @throws ClientError, or BrokerError `OFFSET_OUT_OF_RANGE`, or `NO_OFFSET` if the target is relative to a
+ * committed offset that does not exist
  */
 export async function planOffsetReset(
   admin: Admin,
-  partitions: readonly TopicPartition[],
+  partitions: readonly TopicPartition[] | null,
   target: OffsetTarget,
   stored: readonly StoredOffset[],
+  { clamp = false }: { readonly clamp?: boolean | undefined } = {},
 ): Promise<PlannedReset[]> {
-  if (partitions.length === 0) return [];
-  const fetchOffsets = async (timestampMs: number): Promise<number[]> => {
-    const queries = partitions.map(({ topic, partition }) => ({ topic, partition, timestampMs }));
-    return (await admin.listOffsets(queries)).map(({ offset }) => offset);
-  };
-  const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
-  const latest = await fetchOffsets(OffsetSpec.LATEST);
-  const byTime = target.kind === 'time' ? await fetchOffsets(target.timeMs) : [];
+  const selected = partitions ?? (target.kind === 'current' ? stored : await allPartitions(admin, stored));
+  // The end of the log is fetched last, so that it is not before a record that was found by its time.
+  const byTime = target.kind === 'time' ? await fetchOffsets(admin, selected, target.timeMs) : [];
   const currentOffsets = new Map(stored.map((entry) => [partitionKeyOf(entry), entry.offset]));
-  return partitions.map(({ topic, partition }, i) => {
-    const key = partitionKey(topic, partition);
-    const known = {
-      current: currentOffsets.get(key) ?? null,
-      startOffset: earliest[i] ?? 0,
-      endOffset: latest[i] ?? 0,
+  return (await fetchLogRanges(admin, selected)).map((log, i) => {
+    const key = partitionKeyOf(log);
+    const current = currentOffsets.get(key) ?? null;
+    if (current === null && (target.kind === 'shift' || (target.kind === 'current' && !clamp)))
+      throw new BrokerError(
+        'NO_OFFSET',
+        `the group has no committed offset for ${key}; select only the partitions that have one`,
+      );
+    const requested = targetOffset(target, log, current ?? log.endOffset, byTime[i] ?? -1);
+    if (target.kind === 'current' || isInLog(requested, log))
+      return { ...log, current, requested, offset: requested };
+    if (!clamp) throw outOfRange(requested, log);
+    return {
+      ...log,
+      current,
+      requested,
+      offset: Math.min(Math.max(requested, log.startOffset), log.endOffset),
     };
-    const requested = targetOffset(target, key, known, byTime[i] ?? -1);
-    const clamped = Math.min(Math.max(requested, known.startOffset), known.endOffset);
-    return { topic, partition, ...known, requested, offset: target.kind === 'current' ? requested : clamped };
+  });
+}
+
+/**
+ * Commits exactly these offsets, unless a current offset or a log has changed since they were planned.
+ * @throws StalePreviewError, ClientError, or BrokerError `OFFSET_OUT_OF_RANGE` or `RESET_UNCONFIRMED`
+ */
+export async function applyOffsetReset(
+  { admin, ...clients }: ResetClients,
+  resets: readonly Reset[],
+): Promise<OffsetResult[]> {
+  if (resets.length === 0) return [];
+  const checkLogs = async (): Promise<void> => {
+    for (const [i, log] of (await fetchLogRanges(admin, resets)).entries()) {
+      const { topicId, current, offset } = resets[i] as Reset;
+      requireUnchanged(`The ID of topic ${log.topic}`, topicId, log.topicId);
+      // A consumer whose offset is outside the log falls back to `auto.offset.reset`.
+      if (offset === current || isInLog(offset, log)) continue;
+      if (topicId === undefined) throw outOfRange(offset, log);
+      throw new StalePreviewError(`Offset ${offset} of ${partitionKeyOf(log)} has been deleted`);
+    }
+  };
+  return await commitOffsetChanges({
+    ...clients,
+    changes: resets,
+    checkLogs,
+    unconfirmedCode: 'RESET_UNCONFIRMED',
   });
 }
 
@@ -84,46 +133,79 @@ export async function checkGroupInactive(
   );
 }
 
-/**
- * Sets the committed offsets or, in a share group, the start offsets.
- * @throws ClientError if the entire request fails
- */
 export function storeOffsets(
   groups: GroupAdmin,
   { groupId, type }: Pick<GroupDescription, 'groupId' | 'type'>,
   offsets: readonly StoredOffset[],
-  retryMs?: number,
 ): Promise<OffsetResult[]> {
   return type === 'share'
-    ? groups.shareOffsets.alter(groupId, offsets, retryMs)
-    : groups.commitOffsets(groupId, offsets, retryMs);
+    ? groups.shareOffsets.alter(groupId, offsets)
+    : groups.commitOffsets(groupId, offsets);
+}
+
+async function allPartitions(admin: Admin, stored: readonly StoredOffset[]): Promise<TopicPartition[]> {
+  return (await describeTopicsOf(admin, stored))
+    .flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
+    .sort(compareTopicPartitions);
+}
+
+async function describeTopicsOf(admin: Admin, partitions: readonly TopicPartition[]): Promise<TopicInfo[]> {
+  const topics = partitions.length === 0 ? [] : await admin.describeTopics(topicsOf(partitions));
+  for (const { name, errorCode } of topics)
+    if (errorCode !== ErrorCode.NONE) throw responseError(`topic ${name}`, errorCode);
+  return topics;
+}
+
+async function fetchLogRanges(admin: Admin, partitions: readonly TopicPartition[]): Promise<LogRange[]> {
+  const topicIds = new Map((await describeTopicsOf(admin, partitions)).map((t) => [t.name, t.topicId]));
+  const starts = await fetchOffsets(admin, partitions, OffsetSpec.EARLIEST);
+  const ends = await fetchOffsets(admin, partitions, OffsetSpec.LATEST);
+  return partitions.map(({ topic, partition }, i) => ({
+    topic,
+    partition,
+    topicId: topicIds.get(topic) as string,
+    startOffset: starts[i] as number,
+    endOffset: ends[i] as number,
+  }));
+}
+
+async function fetchOffsets(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+  timestampMs: number,
+): Promise<number[]> {
+  if (partitions.length === 0) return [];
+  const queries = partitions.map(({ topic, partition }) => ({ topic, partition, timestampMs }));
+  return (await admin.listOffsets(queries)).map(({ offset }) => offset);
 }
 
 /** @param offsetForTime -1 if no record is at or after the target time, or the target is not a time */
-function targetOffset(
-  target: OffsetTarget,
-  key: string,
-  { current, startOffset, endOffset }: Pick<PlannedReset, 'current' | 'startOffset' | 'endOffset'>,
-  offsetForTime: number,
-): number {
+function targetOffset(target: OffsetTarget, log: LogRange, current: number, offsetForTime: number): number {
   switch (target.kind) {
     case 'earliest':
-      return startOffset;
+      return log.startOffset;
     case 'latest':
-      return endOffset;
+      return log.endOffset;
     case 'current':
-      return current ?? endOffset;
+      return current;
     case 'offset':
       return target.offset;
     case 'shift':
-      if (current !== null) return current + target.count;
-      throw new BrokerError(
-        'NO_OFFSET',
-        `cannot shift ${key}: the group has no committed offset for this partition`,
-      );
+      return current + target.count;
     case 'time':
-      return offsetForTime < 0 ? endOffset : offsetForTime;
+      return offsetForTime < 0 ? log.endOffset : Math.max(offsetForTime, log.startOffset);
     case 'explicit':
-      return target.offsets.get(key) ?? endOffset;
+      return target.offsets.get(partitionKeyOf(log)) as number;
   }
+}
+
+function isInLog(offset: number, { startOffset, endOffset }: LogRange): boolean {
+  return offset >= startOffset && offset <= endOffset;
+}
+
+function outOfRange(offset: number, log: LogRange): BrokerError {
+  return new BrokerError(
+    'OFFSET_OUT_OF_RANGE',
+    `offset ${offset} is out of range for ${partitionKeyOf(log)} (${log.startOffset} to ${log.endOffset})`,
+  );
 }

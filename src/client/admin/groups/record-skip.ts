@@ -1,17 +1,21 @@
-/** Moves a group past exactly one record. */
+/** Moves a group past the record that its consumer cannot process. */
 import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKeyOf } from '../../../base/partition-key.ts';
+import { sleep } from '../../../io/sleep.ts';
+import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import { ClientError, responseError } from '../../client-error.ts';
 import type { TopicPartition } from '../../consumer-protocol.ts';
 import { OffsetSpec } from '../../list-offsets.ts';
 import type { BestEffortAdmin } from '../best-effort-admin.ts';
 import type { GroupAdmin } from '../group-admin.ts';
 import type { GroupDescription } from '../group-description.ts';
+import { StalePreviewError } from '../previewed.ts';
 import { fetchStoredOffsets, type StoredOffset } from './group-lag.ts';
-import { findNextRecords } from './next-record.ts';
-import { checkGroupInactive, storeOffsets } from './offset-reset.ts';
-import { sleep } from '../../../io/sleep.ts';
+import { findNextRecords, type NextRecord } from './next-record.ts';
+import { commitOffsetChanges, requireUnmoved } from './offset-commit.ts';
+import { checkGroupInactive } from './offset-reset.ts';
+import { findPendingCommits } from './pending-commits.ts';
 
 export interface SkipTarget {
   readonly admin: BestEffortAdmin;
@@ -21,7 +25,7 @@ export interface SkipTarget {
 
 export interface Skip extends TopicPartition {
   readonly topicId: string;
-  /** Null if the group has none, in which case the first record of the log is skipped. */
+  /** Null if the group has none. */
   readonly committedOffset: number | null;
   readonly recordOffset: number;
   /** A record that takes the same offset after a truncation has another leader epoch. */
@@ -29,13 +33,23 @@ export interface Skip extends TopicPartition {
 }
 
 export interface PlannedSkip extends Skip {
+  /** The group's next record. The skip also passes the records from here to `recordOffset`. */
+  readonly nextOffset: number;
   /** The completed records that a share group may deliver again, or null if their number is unknown. */
   readonly redeliveredRecords: number | null;
 }
 
+interface Log extends TopicPartition {
+  readonly metadata: MetadataResponse;
+  readonly topicId: string;
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
+
 /** Short enough to catch a consumer between two restarts. */
 const POLL_INTERVAL_MS = 100;
-const MAX_COMMIT_ATTEMPTS = 5;
+/** Longer than a leader election after a broker has stopped. */
+const MAX_LOOKUP_MS = 5_000;
 /** The group has members, or a transaction is about to change its offsets. */
 const BUSY_ERRORS: readonly ErrorCode[] = [
   ErrorCode.NON_EMPTY_GROUP,
@@ -44,16 +58,55 @@ const BUSY_ERRORS: readonly ErrorCode[] = [
   ErrorCode.UNSTABLE_OFFSET_COMMIT,
 ];
 
-/** @throws ClientError, or BrokerError `NOTHING_TO_SKIP` */
-export async function planSkip(target: SkipTarget, partition: TopicPartition): Promise<PlannedSkip> {
-  return await planFrom(target, partition, await storedOffset(target, partition, false));
+/**
+ * @param recordOffset defaults to the group's next record. A consumer that commits in batches or on a timer
+ * fails on a later one.
+ * @throws ClientError, or BrokerError `NOTHING_TO_SKIP`
+ */
+export function planSkip(
+  target: SkipTarget,
+  partition: TopicPartition,
+  recordOffset?: number,
+): Promise<PlannedSkip> {
+  return untilAvailable(target, async () => {
+    const key = partitionKeyOf(partition);
+    const stored = await storedOffset(target, partition);
+    const log = await describeLog(target, partition);
+    await requireNoPendingCommit(target, partition);
+    const offset = stored?.offset ?? log.startOffset;
+    if (offset < log.startOffset || offset > log.endOffset)
+      throw nothingToSkip(`Offset ${offset} is outside the log of ${key}. Reset the offset instead.`);
+    const next = await findRecord(target, log, offset);
+    if (next.kind === 'none' || stored?.lag === 0)
+      throw nothingToSkip(`The group has consumed every record of ${key}.`);
+    if (recordOffset !== undefined && recordOffset < offset)
+      throw nothingToSkip(`The group has already passed offset ${recordOffset} of ${key}.`);
+    const isNext = recordOffset === undefined || next.kind === 'transaction';
+    const record = isNext ? next : await findRecord(target, log, recordOffset);
+    if (record.kind === 'transaction')
+      throw nothingToSkip(
+        `Offset ${record.offset} of ${key} begins an open transaction, which must end first.`,
+      );
+    if (record.kind === 'none' || record.offset !== (recordOffset ?? record.offset))
+      throw nothingToSkip(`${key} has no committed record at offset ${recordOffset}.`);
+    const backlog = log.endOffset - offset;
+    const lag = target.group.type === 'share' && stored !== undefined ? (stored.lag ?? null) : backlog;
+    return {
+      topic: partition.topic,
+      partition: partition.partition,
+      topicId: log.topicId,
+      committedOffset: stored?.offset ?? null,
+      recordOffset: record.offset,
+      recordEpoch: record.leaderEpoch,
+      nextOffset: next.offset,
+      redeliveredRecords: lag === null ? null : Math.max(0, backlog - lag),
+    };
+  });
 }
 
 /**
- * Applies a planned skip as soon as the group is empty. Kafka has no conditional commit, so the offset is
- * compared just before each attempt to commit, which the coordinator rejects while the group has a member.
- * Any other commit between the two is overwritten, but the new offset always follows the planned record.
- * @throws BrokerError `OFFSET_MOVED` or `RECORD_CHANGED` if the plan no longer holds
+ * Applies a planned skip as soon as the group is empty.
+ * @throws StalePreviewError `OFFSET_MOVED` or `RECORD_CHANGED` if the plan no longer holds
  * @throws BrokerError `SKIP_UNCONFIRMED` if a commit may or may not have been applied
  * @throws ClientError NON_EMPTY_GROUP if the group is still active after `waitMs`, or on an abort
  */
@@ -66,59 +119,57 @@ export async function applySkip(
   const { admin, groups, group } = target;
   const { clock } = admin.ports;
   const deadlineMs = clock.monotonicMs() + waitMs;
-  await requireSameRecord(target, skip);
+  const { topic, partition } = skip;
+  const change = { topic, partition, current: skip.committedOffset, offset: skip.recordOffset + 1 };
+  const checkLogs = (): Promise<void> => untilAvailable(target, () => requireSameRecord(target, skip));
+  // The user should not stop the consumers for a skip that is already bound to fail.
+  requireUnmoved(change, (await storedOffset(target, skip))?.offset ?? null);
+  await checkLogs();
   while (!signal.aborted) {
     try {
       if ((await checkGroupInactive(groups, group.groupId)) === null)
         throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.GROUP_ID_NOT_FOUND);
-      // The log may have changed during the wait. The offset changes faster, so it is checked last.
-      await requireSameRecord(target, skip);
-      await requireUnmoved(target, skip, true);
-      if (signal.aborted) break;
-      return await commit(target, skip, signal);
+      const commit = { clock, groups, group, changes: [change], checkLogs, signal };
+      for (const { error } of await commitOffsetChanges({ ...commit, unconfirmedCode: 'SKIP_UNCONFIRMED' }))
+        if (error !== null) throw error;
+      return;
     } catch (error) {
       if (!(error instanceof ClientError && BUSY_ERRORS.includes(error.errorCode))) throw error;
     }
     if (clock.monotonicMs() >= deadlineMs) break;
-    await pause(target);
+    await sleep(clock, POLL_INTERVAL_MS);
   }
   const detail = 'it has members or a pending transactional commit; stop its consumers first';
   throw responseError(`skip a record in group ${group.groupId}`, ErrorCode.NON_EMPTY_GROUP, detail);
 }
 
-/** The client's own retries could overwrite a commit that was made during a coordinator failover. */
-async function commit(target: SkipTarget, skip: Skip, signal: AbortSignal): Promise<void> {
-  const next = { topic: skip.topic, partition: skip.partition, offset: skip.recordOffset + 1 };
-  for (let attempt = 1; attempt <= MAX_COMMIT_ATTEMPTS && !signal.aborted; attempt++) {
-    try {
-      for (const { error } of await storeOffsets(target.groups, target.group, [next], 0))
-        if (error !== null) throw error;
-      return;
-    } catch (error) {
-      if (!(error instanceof ClientError && error.retriable)) throw error;
-    }
-    await pause(target);
-    if ((await target.admin.metadata([skip.topic])).topics[0]?.topicId !== skip.topicId) break;
-    const offset = (await storedOffset(target, skip, true))?.offset ?? null;
-    if (offset === next.offset) return;
-    if (offset !== skip.committedOffset) break;
-  }
-  throw new BrokerError(
-    'SKIP_UNCONFIRMED',
-    `The coordinator did not confirm the skip, which may have been applied. Check the offset of ${partitionKeyOf(skip)}.`,
-  );
+async function requireSameRecord(target: SkipTarget, skip: Skip): Promise<void> {
+  const log = await describeLog(target, skip);
+  const record = await findRecord(target, log, skip.recordOffset);
+  const isSame =
+    log.topicId === skip.topicId &&
+    record.kind === 'record' &&
+    record.offset === skip.recordOffset &&
+    record.leaderEpoch === skip.recordEpoch;
+  if (isSame) return;
+  const change = `Record ${skip.recordOffset} of ${partitionKeyOf(skip)} has been deleted or replaced`;
+  throw new StalePreviewError(change, 'RECORD_CHANGED');
 }
 
-function pause({ admin }: SkipTarget): Promise<void> {
-  const { clock } = admin.ports;
-  return sleep(clock, POLL_INTERVAL_MS);
+async function requireNoPendingCommit(
+  { admin, groups, group: { groupId, type } }: SkipTarget,
+  partition: TopicPartition,
+): Promise<void> {
+  if (type === 'share') return;
+  const coordinator = (await groups.coordinator(groupId))?.nodeId ?? -1;
+  if ((await findPendingCommits(admin, { groupId, coordinator }, [partition])).size > 0)
+    throw nothingToSkip(
+      `The group is waiting for an open transaction that commits its offset of ${partitionKeyOf(partition)}, ` +
+        'not for a record. Wait for that transaction to end, or abort it.',
+    );
 }
 
-async function planFrom(
-  { admin, group }: SkipTarget,
-  { topic, partition }: TopicPartition,
-  stored: StoredOffset | undefined,
-): Promise<PlannedSkip> {
+async function describeLog({ admin }: SkipTarget, { topic, partition }: TopicPartition): Promise<Log> {
   const key = partitionKeyOf({ topic, partition });
   const metadata = await admin.metadata([topic]);
   const lookUp = async (timestampMs: number): Promise<number> => {
@@ -131,62 +182,43 @@ async function planFrom(
     lookUp(OffsetSpec.EARLIEST),
     lookUp(OffsetSpec.LATEST),
   ]);
-  const offset = stored?.offset ?? startOffset;
-  if (offset < startOffset || offset > endOffset)
-    throw nothingToSkip(`Offset ${offset} is outside the log of ${key}. Reset the offset instead.`);
+  return { topic, partition, metadata, topicId: metadata.topics[0]?.topicId ?? '', startOffset, endOffset };
+}
+
+/** Finds the first record at or after the offset. There is none outside the log. */
+async function findRecord(
+  { admin }: SkipTarget,
+  { topic, partition, metadata, startOffset, endOffset }: Log,
+  offset: number,
+): Promise<Exclude<NextRecord, { kind: 'unknown' }>> {
+  if (offset < startOffset || offset >= endOffset) return { kind: 'none' };
+  const key = partitionKeyOf({ topic, partition });
   const next = (await findNextRecords(admin, metadata, [{ topic, partition, offset }])).get(key);
-  if (next === undefined || next.kind === 'unknown')
-    throw next?.error ?? nothingToSkip(`The search for the next record of ${key} reached its limit.`);
-  if (next.kind === 'none' || stored?.lag === 0)
-    throw nothingToSkip(`The group has consumed every record of ${key}.`);
-  if (next.kind === 'transaction')
-    throw nothingToSkip(`Offset ${next.offset} of ${key} begins an open transaction, which must end first.`);
-  const lag = group.type === 'share' && stored !== undefined ? (stored.lag ?? null) : endOffset - offset;
-  return {
-    topic,
-    partition,
-    topicId: metadata.topics[0]?.topicId ?? '',
-    committedOffset: stored?.offset ?? null,
-    recordOffset: next.offset,
-    recordEpoch: next.leaderEpoch,
-    redeliveredRecords: lag === null ? null : Math.max(0, endOffset - offset - lag),
-  };
+  if (next !== undefined && next.kind !== 'unknown') return next;
+  throw next?.error ?? nothingToSkip(`The search for the next record of ${key} reached its limit.`);
 }
 
 async function storedOffset(
   { groups, group }: SkipTarget,
   { topic, partition }: TopicPartition,
-  requireStable: boolean,
 ): Promise<StoredOffset | undefined> {
-  const stored = await fetchStoredOffsets(groups, group, requireStable);
+  const stored = await fetchStoredOffsets(groups, group);
   return stored.find((entry) => entry.topic === topic && entry.partition === partition);
 }
 
-async function requireSameRecord(target: SkipTarget, skip: Skip): Promise<void> {
-  const current = await planFrom(target, skip, await requireUnmoved(target, skip, false));
-  if (
-    current.topicId !== skip.topicId ||
-    current.recordOffset !== skip.recordOffset ||
-    current.recordEpoch !== skip.recordEpoch
-  )
-    throw new BrokerError(
-      'RECORD_CHANGED',
-      `The next record of ${partitionKeyOf(skip)} is no longer the previewed one. Nothing was skipped.`,
-    );
-}
-
-async function requireUnmoved(
-  target: SkipTarget,
-  skip: Skip,
-  requireStable: boolean,
-): Promise<StoredOffset | undefined> {
-  const stored = await storedOffset(target, skip, requireStable);
-  if ((stored?.offset ?? null) === skip.committedOffset) return stored;
-  const change = `from ${skip.committedOffset ?? 'none'} to ${stored?.offset ?? 'none'}`;
-  throw new BrokerError(
-    'OFFSET_MOVED',
-    `The offset of ${partitionKeyOf(skip)} has moved ${change} since the preview. Nothing was skipped.`,
-  );
+/** `BestEffortAdmin` does not retry, so this repeats a lookup while a leader or coordinator is changing. */
+async function untilAvailable<T>({ admin }: SkipTarget, lookUp: () => Promise<T>): Promise<T> {
+  const { clock } = admin.ports;
+  const deadlineMs = clock.monotonicMs() + MAX_LOOKUP_MS;
+  for (;;) {
+    try {
+      return await lookUp();
+    } catch (error) {
+      if (!(error instanceof ClientError && error.retriable) || clock.monotonicMs() >= deadlineMs)
+        throw error;
+    }
+    await sleep(clock, POLL_INTERVAL_MS);
+  }
 }
 
 function nothingToSkip(message: string): BrokerError {

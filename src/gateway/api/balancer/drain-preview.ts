@@ -1,11 +1,12 @@
 import { pluralize } from '../../../base/units.ts';
 import { fetchAssignments } from '../../../client/admin/assignments.ts';
 import type { BrokerDescription } from '../../../client/admin/cluster-description.ts';
+import { requireNoneAdded, requireUnchanged } from '../../../client/admin/previewed.ts';
 import { describePlanningState, planReassignmentsInSteps } from '../../../client/admin/reassignment-plan.ts';
 import { formatSomePartitions } from '../../../client/format-partitions.ts';
 import { Pacer } from '../../../topic-data/pacer.ts';
 import type { Caller } from '../../auth/caller.ts';
-import type { DrainPreview } from './model.ts';
+import type { DrainPreview, DrainStart } from './model.ts';
 
 export async function previewDrain(
   { admin, ports: { clock } }: Caller,
@@ -40,4 +41,18 @@ export async function previewDrain(
   const isKnown = sizes.every((size) => size !== undefined);
   const sizeBytes = isKnown ? String(sizes.reduce((sum, size) => sum + size, 0)) : null;
   return { replicaCount: sizes.length, sizeBytes, unmet, notes };
+}
+
+/**
+ * Sizes change with every write, and an earlier drain keeps lowering the number of replicas.
+ * @throws StalePreviewError
+ */
+export function requireSameDrain(
+  previewed: NonNullable<DrainStart['previewed']>,
+  current: DrainPreview,
+): void {
+  const goalsOf = ({ unmet }: typeof previewed): string[] => unmet.map(({ goal }) => goal);
+  requireNoneAdded('unmet goal', goalsOf(previewed), goalsOf(current));
+  if (current.replicaCount > previewed.replicaCount)
+    requireUnchanged('The number of replicas to copy', previewed.replicaCount, current.replicaCount);
 }

@@ -60,3 +60,10 @@ export const DrainPreview = z.object({
   notes: z.array(z.string()).describe('Brokers that receive no replicas, and what the preview omits'),
 });
 export type DrainPreview = z.infer<typeof DrainPreview>;
+
+export const DrainStart = DrainSelection.extend({
+  previewed: DrainPreview.pick({ replicaCount: true, unmet: true })
+    .optional()
+    .describe('The response of the preview'),
+});
+export type DrainStart = z.infer<typeof DrainStart>;

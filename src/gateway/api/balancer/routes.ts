@@ -9,8 +9,8 @@ import { jsonRoute, type Route } from '../../http/route.ts';
 import { onCluster } from '../authorize.ts';
 import { createClusterView } from '../cluster/cluster-view.ts';
 import { Empty } from '../common.ts';
-import { previewDrain } from './drain-preview.ts';
-import { Balancer, DrainPreview, DrainSelection } from './model.ts';
+import { previewDrain, requireSameDrain } from './drain-preview.ts';
+import { Balancer, DrainPreview, DrainSelection, DrainStart } from './model.ts';
 
 const tag = 'Cluster';
 
@@ -57,13 +57,17 @@ export const BALANCER_ROUTES: readonly Route[] = [
     path: '/cluster/drain',
     tag,
     summary: 'Start moving all replicas off brokers',
-    description: 'Requires Describe and AlterConfigs on the cluster. The balancer reports the progress.',
-    body: DrainSelection,
+    description:
+      'Requires Describe and AlterConfigs on the cluster. Fails with 409 and PREVIEW_CHANGED if it would copy ' +
+      'more replicas or miss more goals than previewed. The balancer reports the progress.',
+    body: DrainStart,
     authorize: onCluster('ALTER_CONFIGS'),
     response: Empty,
-    async handle({ caller: { admin }, body }) {
-      await checkDrainable(admin, body);
-      await changeBrokerList(admin, DRAIN_CONFIG, 'add', [...new Set(body.brokers)]);
+    async handle({ caller, body }) {
+      const registered = await checkDrainable(caller.admin, body);
+      if (body.previewed !== undefined)
+        requireSameDrain(body.previewed, await previewDrain(caller, registered, body.brokers));
+      await changeBrokerList(caller.admin, DRAIN_CONFIG, 'add', [...new Set(body.brokers)]);
       return {};
     },
   }),

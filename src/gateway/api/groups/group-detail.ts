@@ -1,6 +1,8 @@
 /** Adds stalls and lag history to the description of a group. */
+import { partitionKeyOf } from '../../../base/partition-key.ts';
 import { BestEffortAdmin } from '../../../client/admin/best-effort-admin.ts';
 import { findNextRecords } from '../../../client/admin/groups/next-record.ts';
+import { findPendingCommits } from '../../../client/admin/groups/pending-commits.ts';
 import {
   type FindNextRecords,
   MAX_TRACKED_PARTITIONS,
@@ -8,8 +10,10 @@ import {
   type StallTracker,
 } from '../../../client/admin/groups/stall-tracker.ts';
 import { findRemotePositions } from '../../../client/admin/remote-positions.ts';
+import { ClientError } from '../../../client/client-error.ts';
 import type { Caller } from '../../auth/caller.ts';
-import { toInt64, toProblem } from '../topics/partial-results.ts';
+import { orClientError } from '../cluster/cluster-view.ts';
+import { createBestEffortAdmin, toInt64, toProblem } from '../topics/partial-results.ts';
 import { describeGroup, type GroupSnapshot } from './group-state.ts';
 import { HISTORY_MS, LagHistory } from './lag-history.ts';
 import type { GroupDetail, PartitionBacklog } from './model.ts';
@@ -35,8 +39,11 @@ export async function viewGroup(caller: Caller, groupId: string): Promise<GroupD
   const { description, lag } = snapshot;
   const { samples, stalls } = caller.shared(createLagHistory).view(groupId, description);
   caller.keepAlive(HISTORY_MS);
-  const backlogs = (await observe(caller, stalls, snapshot, true)).map(toBacklog);
-  const warnings = [...description.warnings];
+  const progress = await observe(caller, stalls, snapshot, true);
+  const pending = await orClientError(pendingCommits(caller, description, progress));
+  const isKnown = !(pending instanceof ClientError);
+  const backlogs = progress.map((each) => toBacklog(each, isKnown && pending.has(partitionKeyOf(each))));
+  const warnings = [...description.warnings, ...(isKnown ? [] : [toProblem(pending)])];
   if (backlogs.length < lag.backlogs.length)
     warnings.push({
       code: 'TOO_MANY_PARTITIONS',
@@ -64,20 +71,27 @@ function observe(
   return stalls.observe(lag, findNext, isViewed);
 }
 
+/** A transactional application has a pending commit much of the time, so one matters only without progress. */
+async function pendingCommits(
+  caller: Caller,
+  { groupId, type, coordinator }: GroupSnapshot['description'],
+  progress: readonly PartitionProgress[],
+): Promise<ReadonlySet<string>> {
+  if (type === 'share') return new Set();
+  const stuck = progress.filter(({ status }) => status !== 'behind' && status !== 'caught-up');
+  const admin = caller.shared(createBestEffortAdmin);
+  return await findPendingCommits(admin, { groupId, coordinator: coordinator ?? -1 }, stuck);
+}
+
 /** Fetches have their own connections, because they can wait for a disk or a quota. */
 function createSearchAdmin({ ports, clientOptions }: Caller): BestEffortAdmin {
   return new BestEffortAdmin(ports, { ...clientOptions, maxResponseBytes: MAX_SEARCH_RESPONSE_BYTES });
 }
 
-function toBacklog({
-  topic,
-  partition,
-  status,
-  next,
-  timeLagMs,
-  waitingSinceMs,
-  isLowerBound,
-}: PartitionProgress): PartitionBacklog {
+function toBacklog(
+  { topic, partition, status, next, timeLagMs, waitingSinceMs, isLowerBound }: PartitionProgress,
+  isCommitPending: boolean,
+): PartitionBacklog {
   const limit = { code: 'SEARCH_LIMIT', message: 'The search for the next record reached its limit' };
   return {
     topic,
@@ -85,6 +99,7 @@ function toBacklog({
     status,
     nextOffset: toInt64('offset' in next ? next.offset : null),
     isTransactionOpen: next.kind === 'transaction',
+    isCommitPending,
     timeLagMs,
     waitingSinceMs,
     isLowerBound,

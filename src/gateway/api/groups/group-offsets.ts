@@ -1,18 +1,17 @@
 /** Previews, commits and deletes a group's offsets. */
-import { BrokerError } from '../../../base/broker-error.ts';
 import { partitionKey, topicsOf } from '../../../base/partition-key.ts';
 import { fetchStoredOffsets } from '../../../client/admin/groups/group-lag.ts';
 import {
+  applyOffsetReset,
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
-  storeOffsets,
 } from '../../../client/admin/groups/offset-reset.ts';
 import type { OffsetResult } from '../../../client/admin/offset-results.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { compareTopicPartitions, type TopicPartition } from '../../../client/consumer-protocol.ts';
 import type { Caller } from '../../auth/caller.ts';
-import { ApiError, kafkaError } from '../../http/api-error.ts';
+import { ApiError, kafkaError, throwAsConflict } from '../../http/api-error.ts';
 import {
   checkAnySucceeded,
   createBestEffortAdmin,
@@ -40,20 +39,24 @@ export async function previewReset(
   const target = toOffsetTarget(request.target);
   const group = await requireGroup(caller, groupId);
   const stored = await fetchStoredOffsets(offsetsAdminFor(caller, group.type), group);
-  const partitions = await resolvePartitions(caller, request.topics ?? toSelections(stored), {
-    requireLeader: true,
-  });
-  const plan = await planOffsetReset(caller.admin, partitions, target, stored).catch(throwAsConflict);
+  const selections = request.topics ?? topicsOf(stored).map((topic) => ({ topic }));
+  const partitions = await resolvePartitions(caller, selections, { requireLeader: true });
+  const plan = await planOffsetReset(caller.admin, partitions, target, stored, request).catch(
+    throwAsConflict,
+  );
   return {
-    offsets: plan.map(({ topic, partition, current, requested, offset, startOffset, endOffset }) => ({
-      topic,
-      partition,
-      committedOffset: toInt64(current),
-      offset: String(offset),
-      startOffset: String(startOffset),
-      endOffset: String(endOffset),
-      isClamped: requested !== offset,
-    })),
+    offsets: plan.map(
+      ({ topic, topicId, partition, current, requested, offset, startOffset, endOffset }) => ({
+        topic,
+        topicId,
+        partition,
+        committedOffset: toInt64(current),
+        offset: String(offset),
+        startOffset: String(startOffset),
+        endOffset: String(endOffset),
+        isClamped: requested !== offset,
+      }),
+    ),
     isActive: group.state !== 'Empty',
   };
 }
@@ -63,11 +66,22 @@ export async function commitOffsets(
   groupId: string,
   request: NewOffsets,
 ): Promise<OffsetResults> {
-  const offsets = request.offsets.map((entry) => ({ ...entry, offset: parseInt64('offset', entry.offset) }));
+  const offsets = request.offsets.map(({ committedOffset, offset, ...partition }) => ({
+    ...partition,
+    current:
+      typeof committedOffset === 'string' ? parseInt64('committedOffset', committedOffset) : committedOffset,
+    offset: parseInt64('offset', offset),
+  }));
   const type = await checkGroupInactive(caller.shared(createGroupAdmin), groupId);
   // A commit would recreate a deleted share or streams group as a classic group, and block its ID.
   if (type === null) throw kafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} does not exist`);
-  return toResults(await storeOffsets(offsetsAdminFor(caller, type), { groupId, type }, offsets));
+  await resolvePartitions(caller, toSelections(offsets), { requireLeader: true });
+  const {
+    admin,
+    ports: { clock },
+  } = caller;
+  const clients = { admin, clock, groups: offsetsAdminFor(caller, type), group: { groupId, type } };
+  return toResults(await applyOffsetReset(clients, offsets).catch(throwAsConflict));
 }
 
 export async function deleteOffsets(
@@ -122,10 +136,6 @@ export async function resolvePartitions(
       throw new ApiError(400, 'INVALID_REQUEST', `Select at most ${MAX_OFFSETS} partitions`);
   }
   return resolved.sort(compareTopicPartitions);
-}
-
-export function throwAsConflict(error: unknown): never {
-  throw error instanceof BrokerError ? new ApiError(409, error.code, error.message) : error;
 }
 
 function toSelections(partitions: readonly TopicPartition[]): TopicSelection[] {

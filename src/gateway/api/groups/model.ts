@@ -88,6 +88,9 @@ export const PartitionBacklog = z.object({
     ),
   nextOffset: Int64.nullable().describe('The next record. With no-commit, the first record of the log'),
   isTransactionOpen: z.boolean().describe('Whether that record begins an open transaction'),
+  isCommitPending: z
+    .boolean()
+    .describe('Whether consumers are waiting for an open transaction that commits this offset'),
   timeLagMs: z.int().nullable().describe('The age of that record, by its timestamp'),
   waitingSinceMs: z.int().describe('Since when the offset has been seen unchanged with this backlog'),
   isLowerBound: z.boolean().describe('Whether the wait may have begun before it was first observed'),
@@ -126,12 +129,14 @@ export type ResetTarget = z.infer<typeof ResetTarget>;
 
 export const ResetRequest = z.strictObject({
   target: ResetTarget,
-  topics: TopicSelections.optional().describe('Defaults to the partitions for which the group has an offset'),
+  topics: TopicSelections.optional().describe('Defaults to the topics in which the group has an offset'),
+  clamp: z.boolean().optional().describe('Selects the nearest end of the log if the target is outside it'),
 });
 export type ResetRequest = z.infer<typeof ResetRequest>;
 
 export const PlannedOffset = z.object({
   topic: z.string(),
+  topicId: z.string(),
   partition: z.int(),
   committedOffset: Int64.nullable(),
   offset: Int64.describe('The new offset'),
@@ -149,7 +154,15 @@ export type ResetPreview = z.infer<typeof ResetPreview>;
 
 export const NewOffsets = z.strictObject({
   offsets: z
-    .array(z.object({ topic: TopicName, partition: Index, offset: Int64 }))
+    .array(
+      z.object({
+        topic: TopicName,
+        partition: Index,
+        offset: Int64,
+        topicId: z.string().max(100).optional().describe('As previewed'),
+        committedOffset: Int64.nullable().optional().describe('As previewed'),
+      }),
+    )
     .min(1)
     .max(MAX_OFFSETS)
     .refine(
@@ -171,6 +184,13 @@ export type OffsetResults = z.infer<typeof OffsetResults>;
 export const SkipPartition = z.strictObject({ topic: TopicName, partition: Index });
 export type SkipPartition = z.infer<typeof SkipPartition>;
 
+export const SkipSelection = SkipPartition.extend({
+  offset: Int64.optional().describe(
+    "The record on which the consumer fails. Defaults to the group's next record",
+  ),
+});
+export type SkipSelection = z.infer<typeof SkipSelection>;
+
 export const Skip = SkipPartition.extend({
   topicId: z.string().max(100),
   committedOffset: Int64.nullable(),
@@ -181,10 +201,12 @@ export type Skip = z.infer<typeof Skip>;
 
 export const SkipPreview = z.object({
   skip: Skip,
+  nextOffset: Int64.describe(
+    "The group's next record. The skip also passes those from here to `recordOffset`",
+  ),
   redeliveredRecords: Int64.nullable().describe(
     'How many completed records a share group may deliver again. Null if unknown',
   ),
-  warning: z.string().describe('What the skip cannot rule out'),
 });
 export type SkipPreview = z.infer<typeof SkipPreview>;
 

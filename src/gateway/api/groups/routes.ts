@@ -14,9 +14,9 @@ import {
   OffsetResults,
   ResetPreview,
   ResetRequest,
-  SkipPartition,
   SkipPreview,
   SkipRequest,
+  SkipSelection,
 } from './model.ts';
 import { previewSkip, skipRecord } from './skip.ts';
 
@@ -64,7 +64,9 @@ export const GROUP_ROUTES: readonly Route[] = [
     path: '/group/offsets/preview',
     tag: 'Groups',
     summary: 'Compute the offsets of a reset without committing them',
-    description: 'To apply the reset, pass the returned offsets to `POST /group/offsets`.',
+    description:
+      'Fails with 409 and OFFSET_OUT_OF_RANGE if the target is outside a log, unless `clamp` is set. To apply ' +
+      'the reset, pass the returned offsets to `POST /group/offsets`.',
     isReadOnly: true,
     query: GroupQuery,
     body: ResetRequest,
@@ -78,7 +80,9 @@ export const GROUP_ROUTES: readonly Route[] = [
     path: '/group/offsets',
     tag: 'Groups',
     summary: 'Set the offsets of an empty group',
-    description: 'Commits exactly these offsets. A group with members is rejected with NON_EMPTY_GROUP.',
+    description:
+      'Commits exactly these offsets. Fails with 409 and NON_EMPTY_GROUP, OFFSET_OUT_OF_RANGE, or OFFSET_MOVED ' +
+      'or PREVIEW_CHANGED if the preview no longer holds. After RESET_UNCONFIRMED, check the offsets.',
     query: GroupQuery,
     body: NewOffsets,
     authorize: onGroup('READ'),
@@ -107,7 +111,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     description: 'To apply the skip, pass it to `POST /group/skip`.',
     isReadOnly: true,
     query: GroupQuery,
-    body: SkipPartition,
+    body: SkipSelection,
     worker: 'read',
     authorize: onGroup('DESCRIBE'),
     response: SkipPreview,
@@ -118,7 +122,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     method: 'POST',
     path: '/group/skip',
     tag: 'Groups',
-    summary: 'Skip one record as soon as the group is empty',
+    summary: 'Skip a record as soon as the group is empty',
     description:
       'Fails with 409 and OFFSET_MOVED or RECORD_CHANGED if the preview no longer holds, or with ' +
       'NON_EMPTY_GROUP if the group is still active after `waitMs`. After SKIP_UNCONFIRMED, check the offset.',

@@ -1,30 +1,30 @@
 /** Previews and applies the skip of a record. */
 import { applySkip, planSkip, type SkipTarget } from '../../../client/admin/groups/record-skip.ts';
 import type { Caller } from '../../auth/caller.ts';
+import { throwAsConflict } from '../../http/api-error.ts';
 import { createBestEffortAdmin, parseInt64, toInt64 } from '../topics/partial-results.ts';
-import { resolvePartitions, throwAsConflict } from './group-offsets.ts';
+import { resolvePartitions } from './group-offsets.ts';
 import { offsetsAdminFor, requireGroup } from './group-state.ts';
-import type { SkipPartition, SkipPreview, SkipRequest } from './model.ts';
-
-const CONCURRENT_COMMIT_WARNING =
-  'Kafka has no conditional commit, so the skip overwrites a reset or commit that arrives just after its ' +
-  'final check. The group then still continues after this record.';
+import type { SkipPartition, SkipPreview, SkipRequest, SkipSelection } from './model.ts';
 
 export async function previewSkip(
   caller: Caller,
   groupId: string,
-  partition: SkipPartition,
+  { offset, ...partition }: SkipSelection,
 ): Promise<SkipPreview> {
   const target = await targetOf(caller, groupId, partition);
-  const { redeliveredRecords, ...skip } = await planSkip(target, partition).catch(throwAsConflict);
+  const recordOffset = offset === undefined ? undefined : parseInt64('offset', offset);
+  const { nextOffset, redeliveredRecords, ...skip } = await planSkip(target, partition, recordOffset).catch(
+    throwAsConflict,
+  );
   return {
     skip: {
       ...skip,
       committedOffset: toInt64(skip.committedOffset),
       recordOffset: String(skip.recordOffset),
     },
+    nextOffset: String(nextOffset),
     redeliveredRecords: toInt64(redeliveredRecords),
-    warning: CONCURRENT_COMMIT_WARNING,
   };
 }
 

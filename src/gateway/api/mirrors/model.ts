@@ -131,3 +131,14 @@ export type CutoverRequest = z.infer<typeof CutoverRequest>;
 
 export const Cutover = z.object({ topics: z.array(z.string()), problems: z.array(MirrorProblem) });
 export type Cutover = z.infer<typeof Cutover>;
+
+export const CutoverStart = CutoverRequest.extend({
+  previewed: z
+    .object({
+      topics: z.array(TopicName).max(MAX_PARTITIONS),
+      problems: z.array(MirrorProblem.pick({ code: true, topic: true })).max(MAX_PARTITIONS),
+    })
+    .optional()
+    .describe('The response of the preview'),
+});
+export type CutoverStart = z.infer<typeof CutoverStart>;

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { changeMirror, cutOver, describeMirrors } from '../../../client/admin/mirror-admin.ts';
+import { requireNoneAdded, requireUnchanged } from '../../../client/admin/previewed.ts';
 import type { MirrorDescription } from '../../../protocol/mirrors/mirror-status.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
@@ -10,6 +11,7 @@ import { toDetail, toPartitions, toSummary } from './mirror-views.ts';
 import {
   Cutover,
   CutoverRequest,
+  CutoverStart,
   MirrorDetail,
   MirrorList,
   MirrorParams,
@@ -22,6 +24,8 @@ import {
 const tag = 'Mirrors';
 const CHANGE = { method: 'POST', tag, params: MirrorParams, authorize: onCluster('ALTER') } as const;
 const MAX_LISTED_BLOCKERS = 5;
+/** Room for a preview of thousands of topics, each with a problem. */
+const MAX_CUTOVER_BODY_BYTES = 5 * 1024 * 1024;
 
 export const MIRROR_ROUTES: readonly Route[] = [
   jsonRoute({
@@ -109,11 +113,17 @@ export const MIRROR_ROUTES: readonly Route[] = [
     path: '/mirrors/{mirror}/cutover',
     summary: 'Start a promotion or failover, which makes topics writable',
     description:
-      'Fails with 409 if there is a blocker. Describe the mirror until the topics are writable, or the ' +
-      'promotion has been rolled back.',
-    body: CutoverRequest,
+      'Fails with 409 if there is a blocker, and with PREVIEW_CHANGED if the topics differ from the preview ' +
+      'or there is a new risk. Describe the mirror until the topics are writable, or the promotion has been ' +
+      'rolled back.',
+    body: CutoverStart,
+    maxBodyBytes: MAX_CUTOVER_BODY_BYTES,
     response: Cutover,
-    handle: ({ caller, params, body }) => requestCutover(caller, params.mirror, body, false),
+    async handle({ caller, params: { mirror }, body: { previewed, ...request } }) {
+      if (previewed !== undefined)
+        requireSameCutover(previewed, await requestCutover(caller, mirror, request, true));
+      return await requestCutover(caller, mirror, request, false);
+    },
   }),
 ];
 
@@ -121,6 +131,15 @@ async function describeMirror({ admin }: Caller, name: string): Promise<MirrorDe
   const [mirror] = await describeMirrors(admin, name);
   if (mirror === undefined) throw kafkaError(ErrorCode.RESOURCE_NOT_FOUND, `Mirror ${name} does not exist`);
   return mirror;
+}
+
+/** Messages are not compared, because they include figures such as the lag. */
+function requireSameCutover(previewed: NonNullable<CutoverStart['previewed']>, current: Cutover): void {
+  const risksOf = ({ problems }: typeof previewed): string[] =>
+    problems.map(({ code, topic }) => (topic === null ? code : `${code} in ${topic}`));
+  requireNoneAdded('topic', previewed.topics, current.topics);
+  requireUnchanged('The number of topics', previewed.topics.length, current.topics.length);
+  requireNoneAdded('problem', risksOf(previewed), risksOf(current));
 }
 
 async function requestCutover(

@@ -62,7 +62,7 @@ export type Transaction = z.infer<typeof Transaction>;
 export const HangingQuery = z.object({
   topic: z.array(Topic).max(1_000).optional().describe('Defaults to all topics'),
   olderThanMs: DurationMs.default(DEFAULT_HANGING_AGE_MS).describe(
-    "The minimum time since the last write; should match the brokers' transaction.max.timeout.ms",
+    "The minimum age of the last record's timestamp, unless that is in the future",
   ),
 });
 
@@ -70,7 +70,9 @@ export const HangingTransaction = TopicPartition.extend({
   producerId: Int64,
   producerEpoch: z.number(),
   startOffset: Int64.describe('read_committed consumers cannot read past this offset'),
-  lastWriteTimeMs: z.number(),
+  lastWriteTimeMs: z
+    .number()
+    .describe("The timestamp of the producer's last record, which the producer may choose"),
 });
 export type HangingTransaction = z.infer<typeof HangingTransaction>;
 
@@ -90,7 +92,12 @@ export const AbortHangingRequest = z.strictObject({
 });
 export type AbortHangingRequest = z.infer<typeof AbortHangingRequest>;
 
-export const AbortRequest = z.strictObject({ transactionalId: TransactionalId });
+export const AbortRequest = z.strictObject({
+  transactionalId: TransactionalId,
+  producerId: NonNegativeInt64.optional().describe('As described'),
+  producerEpoch: z.int().min(0).optional().describe('As described'),
+  startTimeMs: z.int().min(0).optional().describe('As described'),
+});
 export type AbortRequest = z.infer<typeof AbortRequest>;
 
 export const OpenTransaction = HangingTransaction.extend({

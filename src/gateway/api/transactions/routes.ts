@@ -1,13 +1,15 @@
 import { ErrorCode } from '../../../base/errors.ts';
-import { filterUntracked, findHangingTransactions } from '../../../client/admin/hanging-transactions.ts';
+import { abortHangingTransaction, abortTransaction } from '../../../client/admin/abort-transaction.ts';
+import { findHangingTransactions } from '../../../client/admin/hanging-transactions.ts';
 import { type PartitionProducer, TransactionAdmin } from '../../../client/admin/transaction-admin.ts';
 import { responseError } from '../../../client/client-error.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
-import { ApiError, kafkaError } from '../../http/api-error.ts';
+import { kafkaError, throwAsConflict } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
 import { TopicParams } from '../topics/model.ts';
+import { parseInt64 } from '../topics/partial-results.ts';
 import {
   AbortHangingRequest,
   AbortRequest,
@@ -36,7 +38,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
       const { search = '', state = [], producerId = [], olderThanMs, limit } = query;
       const listed = await caller.shared(createTransactionAdmin).list({
         states: state,
-        producerIds: producerId.map(parseProducerId),
+        producerIds: producerId.map((id) => parseInt64('producerId', id)),
         ...(olderThanMs === undefined ? {} : { olderThanMs }),
       });
       const part = search.toLowerCase();
@@ -63,17 +65,17 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     path: '/transactions/abort',
     tag,
     summary: 'Abort an ongoing transaction by fencing its producer',
-    description: 'Requires Write on the transactional ID. The application must create a new producer.',
+    description:
+      'Requires Write on the transactional ID. The application must create a new producer. With the fields ' +
+      'of a description, fails with 409 and PREVIEW_CHANGED if that transaction has ended. After ' +
+      'ABORT_UNCONFIRMED, describe the transaction again.',
     body: AbortRequest,
     response: Empty,
-    async handle({ caller, body: { transactionalId } }) {
-      const transactions = caller.shared(createTransactionAdmin);
-      const { state, timeoutMs } = await transactions.describe(transactionalId);
-      if (state !== 'Ongoing') {
-        const message = `${transactionalId} has no ongoing transaction; its state is ${state}`;
-        throw kafkaError(ErrorCode.INVALID_TXN_STATE, message);
-      }
-      await transactions.fence(transactionalId, timeoutMs);
+    async handle({ caller, body: { producerId, ...previewed } }) {
+      await abortTransaction(caller.shared(createTransactionAdmin), {
+        ...previewed,
+        producerId: producerId === undefined ? undefined : parseInt64('producerId', producerId),
+      }).catch(throwAsConflict);
       return {};
     },
   }),
@@ -182,24 +184,12 @@ async function abortHanging(caller: Caller, request: AbortHangingRequest): Promi
   const [info] = await existingTopics(caller, [topic]);
   if (info?.partitions[partition] === undefined)
     throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Topic ${topic} has no partition ${partition}`);
-  const transactions = caller.shared(createTransactionAdmin);
-  const findOpen = async (): Promise<PartitionProducer> => {
-    const open = (await transactions.producers([{ topic, partition }])).find(
-      (producer) =>
-        String(producer.producerId) === producerId && String(producer.transactionStart) === startOffset,
-    );
-    if (open !== undefined) return open;
-    const message = `Producer ${producerId} has no open transaction at offset ${startOffset} of ${topic}:${partition}`;
-    throw new ApiError(404, 'TRANSACTION_NOT_FOUND', message);
-  };
-  // Aborting one partition of a transaction that its coordinator later commits would break atomicity.
-  const untracked = await filterUntracked(caller.admin, transactions, [await findOpen()]);
-  if (untracked.length === 0) {
-    const message = 'The transaction is not hanging: its coordinator will commit or abort it';
-    throw kafkaError(ErrorCode.INVALID_TXN_STATE, message);
-  }
-  // Look again, because the transaction may instead have completed and the producer may be in its next one.
-  await transactions.abort(await findOpen());
+  await abortHangingTransaction(caller.admin, caller.shared(createTransactionAdmin), {
+    topic,
+    partition,
+    producerId: parseInt64('producerId', producerId),
+    startOffset: parseInt64('startOffset', startOffset),
+  }).catch(throwAsConflict);
   return {};
 }
 
@@ -209,11 +199,6 @@ async function existingTopics(caller: Caller, names: readonly string[]): Promise
   for (const { name, errorCode } of topics)
     if (errorCode !== ErrorCode.NONE) throw responseError(`topic ${name}`, errorCode);
   return topics;
-}
-
-function parseProducerId(text: string): number {
-  if (Number.isSafeInteger(Number(text))) return Number(text);
-  throw new ApiError(400, 'INVALID_REQUEST', `producerId must not exceed ${Number.MAX_SAFE_INTEGER}`);
 }
 
 function withInt64ProducerId<T extends { readonly producerId: number }>(

@@ -21,8 +21,14 @@ async function resetAndDelete({ page, goto, checkPage, api, cli }: ConsoleFixtur
   await page.reload();
   await page.getByRole('figure').getByText('9', { exact: true }).waitFor();
   await click(page, 'Reset offsets');
-  await page.getByLabel('Reset to').selectOption('latest');
+  await page.getByLabel('Reset to').selectOption('timestamp');
+  await page.getByLabel('Zone').selectOption('UTC');
+  await page.getByLabel('Time', { exact: true }).fill('2100-01-01T00:00');
   await page.getByText('skip up to 9').waitFor();
+  await cli(['groups', 'reset-offsets', groupId, '-t', 'invoices:0', '--to-offset', '2', '--execute']);
+  await click(page, 'Apply reset');
+  await page.getByText('has changed from 0 to 2').waitFor();
+  await page.getByText('skip up to 7').waitFor();
   await checkPage('group-reset');
   // The reset must commit the previewed end offset, not the new one.
   await cli(['produce', 'invoices', '-p', '0'], { input: 'b\n' });

@@ -94,9 +94,11 @@ async function otherCauses({ t, page, goto, checkPage, api, cluster }: ConsoleFi
   assert.deepEqual(await members.admin.committedOffsets('auditor'), [], 'a canceled skip is not applied');
   await members.commit('auditor', 'transfers', [0, 1]);
   await click(page, 'Skip this record');
-  await page.getByText('has moved from none to 1').waitFor();
+  await page.getByText('has changed from none to 1').waitFor();
   await click(page, 'Preview again');
   await record.getByText('second').waitFor();
+  await page.getByLabel('Offset in the consumer’s error').fill('0');
+  await page.getByText('already passed offset 0').waitFor();
   await click(page, 'Cancel');
   await page.getByRole('link', { name: 'Open transaction at 0' }).last().click();
   await page.getByRole('link', { name: 'settlement' }).click();

@@ -21,7 +21,7 @@ function connect({ t, cluster: { bootstrap, commandConfig } }: ConsoleFixture): 
 
 async function abortOngoing(fixture: ConsoleFixture): Promise<void> {
   const { page, goto, checkPage, cli } = fixture;
-  await cli(['topics', 'create', 'txn-orders']);
+  await cli(['topics', 'create', 'txn-orders', 'txn-audit']);
   const producer = await connect(fixture).ongoing('billing/../100%', 'txn-orders');
   await goto('transactions?state=Ongoing');
   await page.getByLabel('Transactional ID', { exact: true }).fill('billing/');
@@ -33,6 +33,14 @@ async function abortOngoing(fixture: ConsoleFixture): Promise<void> {
   await page.getByRole('link', { name: 'txn-orders' }).waitFor();
   await checkPage('transaction');
   await page.getByRole('button', { name: 'Abort transaction' }).click();
+  await page.getByText('This aborts the transaction that').waitFor();
+  await producer.commit();
+  await producer.begin();
+  for (const topic of ['txn-orders', 'txn-audit']) await producer.send({ topic, value: Buffer.from('next') });
+  await page.getByRole('button', { name: 'Abort and fence producer' }).click();
+  await page.getByText('has ended since the preview').waitFor();
+  await page.getByText('in 2 partitions so far').waitFor();
+  await checkPage('transaction-abort');
   await page.getByRole('button', { name: 'Abort and fence producer' }).click();
   await page.getByText('No open transaction', { exact: true }).waitFor();
   await assert.rejects(producer.commit(), { reason: 'PRODUCER_FENCED' });
