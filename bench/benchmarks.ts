@@ -214,6 +214,13 @@ export const BENCHES: readonly Bench[] = [
     run: outageRows,
   },
   {
+    name: 'tls-storm',
+    title: 'Three thousand TLS clients that reconnect at once',
+    comparesCommits: true,
+    measuresWallClock: true,
+    run: tlsStormRows,
+  },
+  {
     name: 'footprint',
     title: 'Heap per idle replica and sealed segment',
     comparesCommits: true,

@@ -9,6 +9,7 @@
 #include "session.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -385,7 +386,18 @@ static void end_output(struct tls_session *session) {
   session->output_ended = true;
 }
 
+// Whether a client has sent its ClientHello and given up. Its EOF is behind that message, so reading would
+// notice it only after the expensive signature. Other input is read, so that its error can be reported.
+static bool is_abandoned(const struct tls_session *session) {
+  enum { RECORD_TYPE_HANDSHAKE = 22 };
+  struct pollfd socket = {.fd = session->fd, .events = POLLRDHUP};
+  uint8_t type;
+  return !session->sent_any && !session->received_any && poll(&socket, 1, 0) > 0 &&
+         recv(session->fd, &type, 1, MSG_PEEK | MSG_DONTWAIT) == 1 && type == RECORD_TYPE_HANDSHAKE;
+}
+
 enum handshake_status tls_handshake(struct tls_session *session, struct tls_verifier *verifier) {
+  if (is_abandoned(session)) return HANDSHAKE_PEER_CLOSED;
   bool failed_earlier = session->failed;
   begin_input(session, 0);
   if (failed_earlier) {

@@ -1,7 +1,9 @@
 // What happens to a handshake while a thread runs one of its steps.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import net from 'node:net';
 import process from 'node:process';
+import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
@@ -144,6 +146,45 @@ test("a listener's backlog of handshakes does not delay another listener", { ski
   connect(t, controller.port);
   await waitUntil(() => controller.opened.length === 1, 'the handshake');
   assert.equal(stalledSlots.size, 8);
+});
+
+test('a client that has hung up before its turn gets no response', { skip }, async (t) => {
+  const { network } = start(t);
+  const handshakes: Handshake[] = [];
+  const handler = Object.assign(new Recorder(), {
+    onHandshake: (one: Handshake) => void handshakes.push(one),
+  });
+  const server = tlsServer({ keyStore: keyStoreOf(keys) });
+  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler, tls: server });
+  const socket = net.connect({ port, host: HOST, allowHalfOpen: true });
+  socket.on('error', () => undefined).resume();
+  const transport = new Duplex({ read: () => undefined, write: (hello: Buffer) => void socket.end(hello) });
+  tls.connect({ socket: transport });
+  await waitUntil(() => socket.writableFinished && handshakes.length === 1, 'the ClientHello');
+  handshakes[0]?.start();
+  await waitUntil(() => socket.closed, 'the socket to close');
+  assert.equal(socket.bytesRead, 0);
+});
+
+test('started handshakes finish before the backlog of new ones starts', { skip }, async (t) => {
+  const BACKLOG = 200;
+  const { network, hooks } = start(t);
+  const handshakes: Handshake[] = [];
+  const handler = Object.assign(new Recorder(), {
+    onHandshake: (one: Handshake) => void handshakes.push(one),
+  });
+  const server = tlsServer({ keyStore: keyStoreOf(keys) });
+  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler, tls: server });
+  const clients = Array.from({ length: BACKLOG }, () => connect(t, port).socket);
+  await waitUntil(() => handshakes.length === BACKLOG && clients.every((c) => !c.connecting), 'the clients');
+  const started = new Set<number>();
+  hooks.advance = (call, slot) => {
+    if (handler.opened.length === 0) started.add(slot);
+    return call();
+  };
+  for (const handshake of handshakes) handshake.start();
+  await waitUntil(() => handler.opened.length === BACKLOG, 'the handshakes');
+  assert.ok(started.size < BACKLOG / 2, `${started.size} handshakes started before the first one finished`);
 });
 
 test('process.exit during handshakes neither crashes nor hangs', { skip }, async () => {

@@ -13,6 +13,8 @@ import { HandshakeStatus } from './tls-binding.ts';
  * step that signs with a 2048-bit RSA key takes about a millisecond.
  */
 const MAX_STEPS_IN_FLIGHT = 8;
+/** More than a handshake normally needs. A peer that trickles its input then waits like a new one. */
+const MAX_PRIORITY_STEPS = 8;
 
 /** Node's names for the `X509_V_ERR_*` codes that `describeHandshakeError` explains. */
 const CERTIFICATE_ERRORS: ReadonlyMap<number, string> = new Map([
@@ -43,11 +45,15 @@ export interface HandshakeObserver {
   onPeerClosed(isSilent: boolean): void;
 }
 
-/** Runs the handshakes of one listener, or those of all outgoing connections, in the order they are ready. */
+/**
+ * Runs the handshakes of one listener, or those of all outgoing connections, in the order they are ready. Those
+ * that have responded to their peer go first: their signature is wasted if the peer times out.
+ */
 export class HandshakeRunner {
   readonly binding: TlsBinding;
   readonly handle: NativeHandle;
   readonly #contexts = new WeakMap<LoadedEndpoint, NativeHandle>();
+  readonly #finishing = new Set<NativeHandshake>();
   readonly #ready = new Set<NativeHandshake>();
   readonly #inFlight = new Set<NativeHandshake>();
   #isScheduled = false;
@@ -72,31 +78,34 @@ export class HandshakeRunner {
   /** Continues the handshake's step if one is in flight, and otherwise queues a new one. */
   schedule(handshake: NativeHandshake): void {
     if (this.#inFlight.has(handshake)) handshake.advance();
-    else this.#ready.add(handshake);
+    else (handshake.hasPriority ? this.#finishing : this.#ready).add(handshake);
     this.#scheduleRun();
   }
 
   /** Call when a step has ended or is no longer needed. */
   release(handshake: NativeHandshake): void {
+    this.#finishing.delete(handshake);
     this.#ready.delete(handshake);
     this.#inFlight.delete(handshake);
     this.#scheduleRun();
   }
 
   #scheduleRun(): void {
-    if (this.#isScheduled || this.#ready.size === 0 || this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
+    const isIdle = this.#finishing.size + this.#ready.size === 0;
+    if (this.#isScheduled || isIdle || this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
     this.#isScheduled = true;
     setImmediate(() => this.#run());
   }
 
   #run(): void {
     this.#isScheduled = false;
-    for (const handshake of this.#ready) {
-      if (this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
-      this.#ready.delete(handshake);
-      this.#inFlight.add(handshake);
-      handshake.advance();
-    }
+    for (const queue of [this.#finishing, this.#ready])
+      for (const handshake of queue) {
+        if (this.#inFlight.size >= MAX_STEPS_IN_FLIGHT) return;
+        queue.delete(handshake);
+        this.#inFlight.add(handshake);
+        handshake.advance();
+      }
   }
 }
 
@@ -115,6 +124,8 @@ export class NativeHandshake {
   readonly #options: NativeHandshakeOptions;
   #isStarted = false;
   #awaitsHello = false;
+  /** The finished steps, except those that found no complete ClientHello. */
+  #stepCount = 0;
   /** Why the peer's certificate was rejected, which says more than OpenSSL's resulting error. */
   #rejection: string | null = null;
 
@@ -125,6 +136,10 @@ export class NativeHandshake {
   /** Whether the peer is known not to have sent a complete ClientHello. */
   get awaitsHello(): boolean {
     return this.#awaitsHello;
+  }
+
+  get hasPriority(): boolean {
+    return this.#stepCount > 0 && this.#stepCount <= MAX_PRIORITY_STEPS;
   }
 
   /** Call when the handshake is new, and for each `Event.HANDSHAKE`. */
@@ -149,6 +164,7 @@ export class NativeHandshake {
     const status = binding.tlsHandshake(handle, connection.slot, connection.generation, this.#verify);
     if (status === HandshakeStatus.RUNNING) return;
     runner.release(this);
+    if (status !== HandshakeStatus.NO_HELLO) this.#stepCount++;
     if (status === HandshakeStatus.DONE) observer.onSuccess();
     else if (status === HandshakeStatus.UNFINISHED) this.wake();
     else if (status === HandshakeStatus.NO_HELLO) this.#awaitsHello = true;
