@@ -206,6 +206,9 @@ function nodeSettings(
     'log.dir': DATA_DIRECTORY,
     ...(rack === undefined ? {} : { 'broker.rack': rack }),
     ...quorum,
+    // As in Apache Kafka, whatever the number of machines.
+    'default.replication.factor': '1',
+    'min.insync.replicas': '1',
     ...settings,
   };
 }

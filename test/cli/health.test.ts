@@ -31,6 +31,10 @@ test('cluster health reports a stopped node, its partitions and a lost quorum', 
   await retryUntilPasses(async () =>
     assert.match(await cli.text(['cluster', 'health']), /The cluster is healthy/),
   );
+  assert.match(
+    await cli.text(['cluster', 'health']),
+    /^warning: 3 partitions with fewer replicas than min\.insync\.replicas: single:/m,
+  );
 
   await cluster.node(3).process.stop();
   const partitionCodes = ['offline_partitions', 'under_min_isr_partitions', 'under_replicated_partitions'];

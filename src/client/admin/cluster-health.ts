@@ -1,4 +1,5 @@
 /** The health checks behind `odradek cluster health` and the console's overview. */
+import { ErrorCode } from '../../base/errors.ts';
 import { partitionKey, topicsOf } from '../../base/partition-key.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
@@ -239,7 +240,7 @@ async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[
   const findings: Finding[] = [];
   const reported = new Set<object>();
   for (const { filter, code, summary, action } of PARTITION_CHECKS) {
-    // Brokers cap min.insync.replicas at the number of replicas, so a full ISR is never a problem.
+    // Brokers cap min.insync.replicas at the number of replicas, so a full ISR never blocks writes.
     const matches = (await filterPartitions(source.admin, topics, configs, filter)).filter(
       ({ info }) =>
         !reported.has(info) && ('unavailable' in filter || info.isr.length < info.replicas.length),
@@ -254,7 +255,39 @@ async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[
     const brokers = [...new Set(missing)].sort((a, b) => a - b);
     findings.push({ severity: 'error', code, message, action, topics: topicsOf(matches).sort(), brokers });
   }
-  return [...findings, ...(await checkAwaitedReplicas(source.admin, topics))];
+  return [
+    ...findings,
+    ...checkReplicationFactors(topics, configs),
+    ...(await checkAwaitedReplicas(source.admin, topics)),
+  ];
+}
+
+/** Such a topic accepts acks=all writes with fewer copies than its minimum ISR promises. */
+function checkReplicationFactors(topics: readonly TopicInfo[], configs: readonly ResourceConfigs[]): Finding[] {
+  const minIsrs = new Map(configs.map(({ name, configs: [minIsr] }) => [name, Number(minIsr?.value)]));
+  const matches = topics.flatMap(({ name: topic, partitions }) =>
+    partitions
+      .filter(({ replicas }) => replicas.length < (minIsrs.get(topic) ?? 0))
+      .map(({ partition }) => ({ topic, partition })),
+  );
+  const findings: Finding[] = [];
+  if (matches.length > 0)
+    findings.push({
+      severity: 'warning',
+      code: 'replication_factor_below_min_isr',
+      message: `${pluralize(matches.length, 'partition')} with fewer replicas than min.insync.replicas: ${formatSomePartitions(matches)}.`,
+      action: 'Add replicas with "odradek topics reassign", or lower min.insync.replicas for these topics.',
+      topics: topicsOf(matches).sort(),
+    });
+  const failure = configs.find(({ error }) => error?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)?.error;
+  if (failure)
+    findings.push({
+      severity: 'warning',
+      code: 'check_failed',
+      message: `Cannot check min.insync.replicas of every topic (${failure.message}).`,
+      action: 'This check needs DescribeConfigs on the topics.',
+    });
+  return findings;
 }
 
 /** Finds placements by a controller that ignores machines. A move between two workers is not a problem. */
@@ -296,11 +329,8 @@ async function checkSharedMachines(
   ];
 }
 
-/** `min.insync.replicas` matters only for topics with a replica outside the ISR, which are usually none. */
 async function describeMinIsr(admin: Admin, topics: readonly TopicInfo[]): Promise<ResourceConfigs[]> {
-  const resources = topics
-    .filter(({ partitions }) => partitions.some(({ replicas, isr }) => isr.length < replicas.length))
-    .map(({ name }) => ({ type: ResourceType.TOPIC, name }));
+  const resources = topics.map(({ name }) => ({ type: ResourceType.TOPIC, name }));
   const configs: ResourceConfigs[] = [];
   for (let start = 0; start < resources.length; start += MAX_TOPICS_PER_REQUEST) {
     const batch = resources.slice(start, start + MAX_TOPICS_PER_REQUEST);

@@ -276,7 +276,9 @@ export const logConfigs = {
     rule: atLeast(1),
     importance: 'HIGH',
     updateMode: 'cluster-wide',
-    doc: 'Minimum number of in-sync replicas required to accept and acknowledge a write with acks=all.',
+    doc:
+      'Minimum number of in-sync replicas required to accept and acknowledge a write with acks=all. If unset ' +
+      'on the controllers, it is 2 for new topics in a cluster of three or more machines.',
   }),
   'num.partitions': int({
     default: 1,

@@ -45,7 +45,7 @@ export const replicationConfigs = {
   'default.replication.factor': int({
     default: 1,
     importance: 'MEDIUM',
-    doc: 'Default replication factor for new topics.',
+    doc: 'Default replication factor for new topics. If unset, it is 3 in a cluster of three or more machines.',
   }),
   'delete.records.purgatory.purge.interval.requests': int({
     default: 1,

@@ -28,6 +28,7 @@ import type { ControllerResult } from '../controller-request.ts';
 import { conflictingOwner } from '../../metadata/cluster/machines.ts';
 import { parseWorkerIdentity } from '../../metadata/cluster/worker-identity.ts';
 import { mirrorSupportProblem } from '../../metadata/mirrors/mirror-support.ts';
+import { raiseDefaultMinIsr } from '../topics/replication-defaults.ts';
 
 type RegistrationRequest = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
@@ -77,6 +78,7 @@ export function registerBroker(
     : replaceIncarnation(context, registrationAt(nextOffset), wasClean);
   const cleanupRecords: MetadataRecord[] = [
     ...(existing === undefined ? releaseRetainedLeadership(context, worker.machineId) : []),
+    ...raiseDefaultMinIsr(context, worker.machineId),
     ...(cleanup?.records ?? []),
   ];
   if (cleanup?.isComplete === false) {

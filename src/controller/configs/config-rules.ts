@@ -89,8 +89,19 @@ export class ConfigRules {
     return this.#brokerConfig.get('num.partitions');
   }
 
-  get defaultReplicationFactor(): number {
-    return this.#brokerConfig.get('default.replication.factor');
+  /** Whether this controller is also a broker. */
+  get isBroker(): boolean {
+    return this.#brokerConfig.isBroker;
+  }
+
+  /** Null if `default.replication.factor` is not set. */
+  get staticReplicationFactor(): number | null {
+    const name = 'default.replication.factor';
+    return this.#brokerConfig.isSet(name) ? this.#brokerConfig.get(name) : null;
+  }
+
+  get hasStaticMinInsyncReplicas(): boolean {
+    return this.#brokerConfig.isSet(MIN_INSYNC_REPLICAS);
   }
 
   get staticMinInsyncReplicas(): number {

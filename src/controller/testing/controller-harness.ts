@@ -25,6 +25,9 @@ export interface Exchange<R> {
   readonly response: R;
 }
 
+/** Apache Kafka's defaults, which do not depend on the number of machines. */
+const KAFKA_REPLICATION = { 'default.replication.factor': '1', 'min.insync.replicas': '1' };
+
 /** Runs a controller against an in-memory log that commits records immediately. */
 export class ControllerHarness {
   readonly controller: Controller;
@@ -39,11 +42,13 @@ export class ControllerHarness {
     options: {
       readonly kraftVersion?: KraftVersionSource;
       readonly bootstrap?: readonly MetadataRecord[];
+      /** Replaces `KAFKA_REPLICATION`. */
+      readonly replication?: Readonly<Record<string, string>>;
     } = {},
   ) {
     this.controller = new Controller({
       clusterId: HARNESS_CLUSTER_ID,
-      configRules: harnessRules(configs),
+      configRules: harnessRules({ ...(options.replication ?? KAFKA_REPLICATION), ...configs }),
       random: new Random(seed),
       colocatedBrokerId: null,
       ...(options.kraftVersion === undefined ? {} : { kraftVersion: options.kraftVersion }),

@@ -23,6 +23,7 @@ import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
 import { validateManualAssignment, newPartitionRecords, placePartitions } from './partition-records.ts';
+import { defaultReplicationFactor, withDefaultMinIsr } from './replication-defaults.ts';
 import { canCollide, normalizeTopicName, validateTopicName } from '../../metadata/topics/topic-names.ts';
 import { targetReplicas } from '../partitions/reassignment.ts';
 import { isRemoteMetadataInUse } from '../configs/tiering-rules.ts';
@@ -207,17 +208,20 @@ function* createTopic(
   topic: CreatableTopic,
   finalPartitionCount: number | undefined,
 ): Steps<NewTopic | ApiError> {
-  const configRecords = setTopicConfigs(context, topic.name, topic.configs);
+  const replicationFactor =
+    topic.assignments[0]?.brokerIds.length ??
+    (topic.replicationFactor === -1 ? defaultReplicationFactor(context) : topic.replicationFactor);
+  const configs = withDefaultMinIsr(context, topic.configs, replicationFactor);
+  const configRecords = setTopicConfigs(context, topic.name, configs);
   if ('errorCode' in configRecords) return configRecords;
   const placements =
     topic.assignments.length > 0
       ? manualPlacements(context, topic)
-      : yield* automaticPlacements(context, topic);
+      : yield* automaticPlacements(context, topic, replicationFactor);
   if ('errorCode' in placements) return placements;
   let entries = PersistentMap.empty<string, string>();
-  for (const { name, value } of topic.configs) if (value !== null) entries = entries.set(name, value);
+  for (const { name, value } of configs) if (value !== null) entries = entries.set(name, value);
   const partitionCount = finalPartitionCount ?? placements.length;
-  const replicationFactor = placements[0]?.length ?? 0;
   const violation = checkCreationPolicy(context, topic.name, { partitionCount, replicationFactor }, entries);
   if (violation !== null) return violation;
   const topicId = newTopicId(context);
@@ -275,10 +279,11 @@ function manualPlacements(
   return ordered;
 }
 
-/** Places replicas automatically. A partition count or replication factor of -1 selects the default. */
+/** Places replicas automatically. A partition count of -1 selects the default. */
 function* automaticPlacements(
   context: ControllerContext,
   topic: CreatableTopic,
+  replicationFactor: number,
 ): Steps<number[][] | ApiError> {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
     const message = 'Replication factor must be larger than 0, or -1 to use the default value.';
@@ -288,12 +293,8 @@ function* automaticPlacements(
     const message = 'Number of partitions was set to an invalid non-positive value.';
     return apiError(ErrorCode.INVALID_PARTITIONS, message);
   }
-  const { defaultPartitionCount, defaultReplicationFactor } = context.configRules;
-  return yield* placePartitions(
-    context,
-    topic.numPartitions === -1 ? defaultPartitionCount : topic.numPartitions,
-    topic.replicationFactor === -1 ? defaultReplicationFactor : topic.replicationFactor,
-  );
+  const count = topic.numPartitions === -1 ? context.configRules.defaultPartitionCount : topic.numPartitions;
+  return yield* placePartitions(context, count, replicationFactor);
 }
 
 /**

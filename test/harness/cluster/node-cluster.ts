@@ -57,6 +57,9 @@ const LOOPBACK = '127.0.0.1';
  * Defaults for test clusters: little memory, internal topics that fit a single broker, no rebalance delay.
  */
 const DEFAULT_SETTINGS = {
+  // As in Apache Kafka, whatever the number of machines.
+  'default.replication.factor': '1',
+  'min.insync.replicas': '1',
   'log.cleaner.dedupe.buffer.size': '4194304',
   'offsets.topic.num.partitions': '3',
   'offsets.topic.replication.factor': '1',

@@ -227,6 +227,9 @@ function settingsOf(id: number, topology: Topology): Record<string, string> {
     'odradek.auto.format': 'false',
     'odradek.admin.port': '9644',
     'log.dirs': LOG_DIR,
+    // As in Apache Kafka, whatever the number of machines.
+    'default.replication.factor': '1',
+    'min.insync.replicas': '1',
     ...topology.settings,
     ...topology.nodeSettings?.(id),
   };

@@ -75,12 +75,17 @@ for (const workers of [1, 2])
       timeoutMs: TIMEOUT_MS,
     });
     const [adminPort, port = 0] = await reservePorts(1 + workers);
+    const config = `--config=${join(ROOT_DIRECTORY, 'deploy/server.properties')}`;
+    const format = ['format', config, `--set=log.dirs=${join(work.path, 'data')}`];
+    await run(process.execPath, [PROGRAM, ...format, '--cluster-id=q1Sh-9_ISia_zwGINzRvyQ'], {
+      timeoutMs: TIMEOUT_MS,
+    });
     const broker = new BrokerProcess({
       name: 'the service',
       command: process.execPath,
       args: [
         PROGRAM,
-        `--config=${join(ROOT_DIRECTORY, 'deploy/server.properties')}`,
+        config,
         `--data-dir=${join(work.path, 'data')}`,
         `--admin-port=${adminPort}`,
         `--set=listeners=PLAINTEXT://127.0.0.1:${port}`,
