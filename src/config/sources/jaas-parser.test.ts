@@ -53,9 +53,3 @@ test('as in Java, # does not start a comment', () => {
   assert.throws(() => parseJaasEntry('M required\n # a=b\n c=d;'), /line 2: # does not start a comment/);
   assert.equal(parseJaasEntry('M required a="b #c"; // #').options.get('a'), 'b #c');
 });
-
-test('nested block comments are accepted only at the end', () => {
-  const nested = '/* Old required /* why */ a=b; */';
-  assert.equal(parseJaasEntry(`M required; ${nested} // end\n`).module, 'M');
-  assert.throws(() => parseJaasEntry(`M required; ${nested} N required;`), JaasError);
-});

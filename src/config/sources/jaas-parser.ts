@@ -21,7 +21,6 @@ const CONTROL_FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 const SEPARATOR = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
 /** One word, quoted string or punctuation character. */
 const TOKEN = /([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.)/y;
-const ENDS_WITH_BLOCK_COMMENT = /\*\/(?:\s|\/\/.*(?!.))*$/;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\u0007',
@@ -44,10 +43,7 @@ interface Token {
  * @throws JaasError
  */
 export function parseJaasEntry(text: string): JaasEntry {
-  return parse(text, consumeOnlyEntry);
-}
-
-function consumeOnlyEntry(tokens: Token[]): JaasEntry {
+  const tokens = tokenize(text);
   const entry = consumeEntry(tokens);
   if (tokens.length > 0) throw new JaasError('expected exactly one login module');
   return entry;
@@ -58,10 +54,7 @@ function consumeOnlyEntry(tokens: Token[]): JaasEntry {
  * @throws JaasError
  */
 export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
-  return parse(text, consumeSections);
-}
-
-function consumeSections(tokens: Token[]): Map<string, JaasEntry[]> {
+  const tokens = tokenize(text);
   const sections = new Map<string, JaasEntry[]>();
   while (tokens.length > 0) {
     const name = tokens.shift()?.text ?? null;
@@ -108,27 +101,12 @@ function consumeEntry(tokens: Token[]): JaasEntry {
   return { module, options };
 }
 
-/** Unlike Java, released versions accept nested block comments at the end of the text. */
-function parse<Result>(text: string, consume: (tokens: Token[]) => Result): Result {
-  try {
-    return consume(tokenize(text, 'end'));
-  } catch (error) {
-    if (!ENDS_WITH_BLOCK_COMMENT.test(text)) throw error;
-    try {
-      return consume(tokenize(text, 'block-comment'));
-    } catch {
-      throw error;
-    }
-  }
-}
-
-function tokenize(text: string, until: 'end' | 'block-comment'): Token[] {
+function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
   for (let position = 0; ; position = TOKEN.lastIndex) {
     SEPARATOR.lastIndex = position;
     const start = position + (SEPARATOR.exec(text)?.[0].length ?? 0);
     if (start === text.length) return tokens;
-    if (until === 'block-comment' && text.slice(position, start).includes('/*')) return tokens;
     if (text[start] === '#' && (start > position || start === 0)) {
       const line = text.slice(0, start).split(/\r\n?|\n/).length;
       throw new JaasError(`line ${line}: # does not start a comment in JAAS; use // instead`);

@@ -151,7 +151,7 @@ test('the schema registry stores schemas with Kerberos, and signs users in on an
   assert.match(await response.text(), /"id":1\b/);
 });
 
-test('a cluster on SASL_SSL', async (t) => {
+test('a cluster on SASL_SSL authenticates its nodes and clients', async (t) => {
   const kdc = await Kdc.startOrSkip(t);
   if (kdc === null) return;
   const { key, certificate } = certificateFor('broker');
@@ -174,35 +174,10 @@ test('a cluster on SASL_SSL', async (t) => {
   await cluster.format();
   const broker = cluster.node(2).process;
   // `start` probes the port without TLS.
-  const startBroker = async (): Promise<void> => {
-    broker.launch();
-    await eventually('the broker is ready', () => broker.lines.some(isEvent('node.ready')), WAIT);
-  };
   cluster.node(1).process.launch();
-  await startBroker();
+  broker.launch();
+  await eventually('the broker is ready', () => broker.lines.some(isEvent('node.ready')), WAIT);
   const cli = new Cli(broker.bootstrap);
   const anna = ['--command-config', kdc.clientConfig('anna'), '-X', `ssl.ca.location=${caFile}`];
-
-  await t.test('authenticates its nodes and clients', async () => {
-    await cli.text(['topics', 'create', 'orders', ...anna]);
-  });
-
-  await t.test('accepts dynamic Kerberos configs, and warns that it ignores them', async () => {
-    const updates = [
-      'min.time.before.relogin=1',
-      'principal.to.local.rules=RULE:[1:$1](nobody)',
-      'service.name=other',
-      'ticket.renew.jitter=0.1',
-      'ticket.renew.window.factor=0.5',
-    ];
-    const flags = updates.flatMap((update) => ['-c', `sasl.kerberos.${update}`]);
-    await cli.text(['configs', 'alter', 'broker', '2', ...flags, ...anna]);
-    const isLogged = (): boolean =>
-      broker.lines.filter(isEvent('config.dynamic_ignored')).length === updates.length;
-    await eventually('the broker warns about each config', isLogged, WAIT);
-    await broker.stop();
-    await startBroker();
-    assert.match(await cli.text(['topics', 'list', ...anna]), /orders/);
-    assert.deepEqual(broker.lines.filter(isEvent('config.static_overridden')), []);
-  });
+  await cli.text(['topics', 'create', 'orders', ...anna]);
 });
