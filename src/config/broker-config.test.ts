@@ -91,14 +91,14 @@ test('missing required configs are reported', () => {
 
 test('an unknown name produces a warning that suggests the closest known name', () => {
   const { warnings } = createConfig({
-    'log.retention.hour': '1',
-    'retention.ms': '1',
+    'num.partition': '1',
+    'segment.ms': '1',
     'zzz.unheard.of': '1',
     'leader.replication.throttled.rate': '1',
   });
   assert.deepEqual(warnings, [
-    'Unknown setting log.retention.hour (given) is ignored; did you mean log.retention.hours?',
-    'Unknown setting retention.ms (given) is ignored; did you mean log.retention.ms?',
+    'Unknown setting num.partition (given) is ignored; did you mean num.partitions?',
+    'Unknown setting segment.ms (given) is ignored; did you mean log.roll.ms?',
     'Unknown setting zzz.unheard.of (given) is ignored',
     'leader.replication.throttled.rate (given) is ignored: it can only be set dynamically',
   ]);
@@ -245,7 +245,7 @@ test('the host of an HTTP listener may not be empty or contain a NUL', () => {
   }
 });
 
-test('unsupported or incomplete configurations fail startup, and a policy class produces a warning', () => {
+test('unsupported or incomplete configurations fail startup, and an ignored policy class produces a warning', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],
     [{ 'process.roles': 'broker' }, /needs the addresses of the controllers/],
@@ -254,7 +254,8 @@ test('unsupported or incomplete configurations fail startup, and a policy class 
   ];
   for (const [overrides, expected] of cases)
     assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
-  assert.deepEqual(createConfig({ 'create.topic.policy.class.name': 'X' }).warnings, [
+  const policy = 'create.topic.policy.class.name';
+  assert.deepEqual(createConfig({ [policy]: 'X', 'odradek.ignored.plugins': policy }).warnings, [
     'create.topic.policy.class.name (given) has no effect: Odradek does not load Java classes; use "odradek policies" instead',
   ]);
 });

@@ -6,8 +6,10 @@ import { type ConfigDefinition, defaultOf } from './definition.ts';
 import { isFormatOnly } from './sources/environment.ts';
 import type { JaasFile } from './sources/jaas-file.ts';
 import { deriveListeners, type NodeListeners } from './listener-config.ts';
-import { unknownListenerWarnings } from './validation/common-mistakes.ts';
-import { missingPlugins } from './validation/plugins.ts';
+import { checkListenerPrefixes } from './validation/common-mistakes.ts';
+import { pluginProblems } from './validation/plugins.ts';
+import { truststoreProblems } from './validation/client-certificates.ts';
+import { redactText } from './redaction.ts';
 import { type ProviderSources, rereadVariables, resolveDynamicVariables } from './sources/providers.ts';
 import { type ParsedSettings, parseSettings, suggestsSetting } from './validation/parse-settings.ts';
 import { checkConstraints } from './validation/constraints.ts';
@@ -50,11 +52,6 @@ const MINUTE_MS = 60_000;
 export class BrokerConfig implements ConfigReader {
   /** Warnings to log at startup, such as for settings that have no effect. */
   readonly warnings: readonly string[];
-  /**
-   * One message per configured Java plugin that Kafka would enforce but Odradek cannot load. Any entry makes
-   * `--check` fail.
-   */
-  readonly pluginProblems: readonly string[];
   readonly listeners: NodeListeners;
   /** Absolute paths of the data directories. Never empty and free of duplicates. */
   readonly logDirs: readonly string[];
@@ -125,13 +122,13 @@ export class BrokerConfig implements ConfigReader {
     const remote = checkRemoteStorage(this, hostInfo.providers?.environment);
     problems.push(...remote.problems);
     this.#values = new Map([...values, ...remote.values]);
-    const plugins = missingPlugins(this, settings, this.get('odradek.ignored.plugins'));
-    problems.push(...plugins.filter(({ isFatal }) => isFatal).map(({ message }) => message));
-    this.pluginProblems = plugins.map(({ message }) => redact(message));
+    const prefixes = checkListenerPrefixes(this, settings);
+    problems.push(...prefixes.problems, ...pluginProblems(settings, this.get('odradek.ignored.plugins')));
+    // Dropping a stored dynamic value would turn client authentication off, so only its updates are checked.
+    if (![...settings.values()].some(({ isDynamic }) => isDynamic))
+      problems.push(...truststoreProblems(this));
     if (problems.length > 0) throw configError(problems.map(redact));
-    this.warnings = [...parsed.warnings, ...remote.warnings, ...unknownListenerWarnings(this, settings)].map(
-      redact,
-    );
+    this.warnings = [...parsed.warnings, ...remote.warnings, ...prefixes.warnings].map(redact);
   }
 
   /**
@@ -366,7 +363,7 @@ export class BrokerConfig implements ConfigReader {
         const { value, text } = this.#values.get(name) ?? NO_VALUE;
         // A password may contain a literal secret next to a variable, so hide its unresolved form too.
         const unresolved = value instanceof Password ? undefined : setting.unresolvedText;
-        return { name, text: unresolved ?? text ?? '', origin: setting.origin };
+        return { name, text: redactText(unresolved ?? text ?? ''), origin: setting.origin };
       });
   }
 

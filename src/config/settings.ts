@@ -1,6 +1,7 @@
 /** Raw, unvalidated settings. Each records its origin, and layers of settings can be merged. */
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
+import { HIDDEN, redactText, redactUrls } from './redaction.ts';
 
 export interface Setting {
   readonly text: string;
@@ -50,14 +51,12 @@ export function formatProblem(name: string, setting: Setting, problem: string): 
   return `${name} = "${displayValue(setting)}" (${setting.origin}) is not valid; ${problem}`;
 }
 
-const HIDDEN = '[hidden]';
-
 /** Shorter values are assumed to be numbers or flags rather than secrets. */
 const MIN_SECRET_LENGTH = 4;
 
 /**
- * Masks the values that config providers resolved, ignoring case. Values shorter than `MIN_SECRET_LENGTH` are
- * not masked.
+ * Masks the credentials in URLs and, ignoring case, the values that config providers resolved. Values shorter
+ * than `MIN_SECRET_LENGTH` are not masked.
  */
 export function redactSecrets(settings: Settings, message: string): string {
   // Longest first, so that a secret that contains another one is masked completely.
@@ -67,16 +66,16 @@ export function redactSecrets(settings: Settings, message: string): string {
     .sort((a, b) => b.length - a.length);
   return secrets.reduce(
     (text, secret) => text.replaceAll(new RegExp(RegExp.escape(secret), 'gi'), HIDDEN),
-    message,
+    redactUrls(message),
   );
 }
 
 /**
  * Returns the value escaped and truncated for a message, with config provider variables left unresolved.
- * Passwords are not masked.
+ * The caller must not pass a password setting.
  */
 export function displayValue(setting: Setting): string {
-  return printable(setting.unresolvedText ?? setting.text, MAX_SHOWN_LENGTH);
+  return printable(redactText(setting.unresolvedText ?? setting.text), MAX_SHOWN_LENGTH);
 }
 
 /**

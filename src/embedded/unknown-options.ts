@@ -1,13 +1,14 @@
 /** Detects unknown options passed by JavaScript callers. */
 import { nearestName } from '../base/nearest-name.ts';
-import { emitWarning } from '../io/process/process.ts';
+import { configError } from '../config/settings.ts';
 
 /** Lists a type's option names at run time. The compiler checks that the list is complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
- * Emits a process warning for each unknown option.
+ * An ignored option such as `dataDir` would put the data in a temporary directory.
  * @param caller name of the API, such as `Broker.start`
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function warnUnknownOptions(caller: string, options: object, known: object): void {
   const names = Object.keys(known);
@@ -18,6 +19,6 @@ export function warnUnknownOptions(caller: string, options: object, known: objec
       names.find((candidate) => candidate.toLowerCase().startsWith(name.toLowerCase())) ??
       nearestName(name, names);
     const hint = nearest === null ? `valid options are ${names.join(', ')}` : `did you mean ${nearest}?`;
-    emitWarning(`${caller} ignores the unknown option ${name}; ${hint}`, 'ODRADEK_UNKNOWN_OPTION');
+    throw configError([`${caller} has no option ${name}; ${hint}`]);
   }
 }

@@ -40,6 +40,8 @@ export interface RegistryConfig extends BindAddress {
   /** The identity with which the registry reads and writes its topic. */
   readonly store: ClusterListener;
   readonly readOnly: boolean;
+  /** Rejects every change except new schemas, which applications need in order to produce. */
+  readonly registerOnly?: boolean;
 }
 
 /** A schema registry that runs elsewhere. */

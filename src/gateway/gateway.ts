@@ -89,10 +89,10 @@ export async function startGateway(
     };
     let registryFor = config.externalRegistry && externalRegistryClients(config.externalRegistry, lifetime);
     if (config.registry !== null) {
-      const { store, topic, readOnly } = config.registry;
+      const { store, topic, readOnly, registerOnly = false } = config.registry;
       const security = clientSecurity(ports, store.properties, report, providerSources());
       const clientOptions = { ...clientOptionsFor(store, security), clientId: 'odradek-schema-registry' };
-      const registryOptions = { ports, clientOptions, topic, readOnly, workers, logger };
+      const registryOptions = { ports, clientOptions, topic, readOnly, registerOnly, workers, logger };
       const registry = startRegistry(registryOptions);
       resources.push(registry);
       registryFor = (identity) => localRegistryClient(registry, identity);

@@ -30,7 +30,7 @@ export interface PredictionPorts extends SecurityPorts {
 
 /** Messages for the operator. */
 export interface StartupPrediction {
-  /** Problems that would prevent startup or leave a setting unenforced. */
+  /** Problems that would prevent startup. */
   readonly problems: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -38,7 +38,7 @@ export interface StartupPrediction {
 /** Reports all problems, whereas a real startup stops at the first. */
 export function predictStartup(config: BrokerConfig, ports: PredictionPorts): StartupPrediction {
   const { disk, loadTls } = ports;
-  const problems = new Set(config.pluginProblems);
+  const problems = new Set<string>();
   const warnings: string[] = [];
   const collectProblems = (step: () => unknown): void => {
     try {

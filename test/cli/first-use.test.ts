@@ -19,7 +19,7 @@ async function start(
   t: TestContext,
   options: string,
   event = 'node.ready',
-): Promise<{ connectTo: string; commandConfig: string }> {
+): Promise<{ connectTo: string; commandConfig: string; console: string }> {
   const directory = temporaryDirectory('first-use');
   const broker = new BrokerProcess({
     name: 'odradek start',
@@ -81,6 +81,11 @@ test('a secured cluster has its topics when it is ready', async (t) => {
     (await odradek(`topics --list --command-config ${commandConfig}`)).stdout,
     /\na +3 +2\nb +2 +1\n$/,
   );
+});
+
+test('with --secure the console serves HTTPS, and --host does not move it', async (t) => {
+  const options = '--port 0 --secure --host 127.0.0.2 --console-port 0';
+  assert.match((await start(t, options, 'gateway.ready')).console, /^https:\/\/127\.0\.0\.1:/);
 });
 
 test('a wrong advertised address is reported before the timeout by the commands that need it', async (t) => {

@@ -1,26 +1,18 @@
 import assert from 'node:assert/strict';
-import process from 'node:process';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
 
-test('an unknown option causes a warning that suggests a similar option or lists the valid ones', async (t) => {
-  const warnings: string[] = [];
-  const collect = (warning: Error) => warnings.push(warning.message);
-  process.on('warning', collect);
-  t.after(() => process.off('warning', collect));
-  const options = {
-    port: 0,
-    secure: true,
-    dataDir: 'data',
-    topics: { orders: { partitons: 2, configs: {} } },
-  };
-  await using broker = await Broker.start(options);
+test('an unknown option is rejected with a similar option or a list of the valid ones', async () => {
+  for (const [options, message] of [
+    [
+      { port: 0, secure: true },
+      /^Broker\.start has no option secure; valid options are port, dataDirectory, /,
+    ],
+    [{ port: 0, dataDir: 'data' }, /^Broker\.start has no option dataDir; did you mean dataDirectory\?$/],
+    [{ topics: { orders: { partitons: 2, configs: {} } } }, /^Topic orders has no option partitons; did you/],
+  ] as const)
+    await assert.rejects(Broker.start(options as object), { code: 'CONFIG_INVALID', message });
+  await using broker = await Broker.start({ topics: ['orders'] });
   const from = { from: 0, partiton: 0 };
-  await broker.records('orders', from);
-  assert.deepEqual(warnings, [
-    'Broker.start ignores the unknown option secure; valid options are port, dataDirectory, remoteStorage, settings, topics, schemaRegistry, console, logger, keepAlive, requestTimeoutMs',
-    'Broker.start ignores the unknown option dataDir; did you mean dataDirectory?',
-    'Topic orders ignores the unknown option partitons; did you mean partitions?',
-    'records ignores the unknown option partiton; did you mean partition?',
-  ]);
+  await assert.rejects(async () => await broker.records('orders', from), /did you mean partition\?/);
 });

@@ -2,6 +2,7 @@
 // request that used the node's identity would succeed.
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
+import { UNSECURED_HANDLER } from '../../src/config/validation/unsigned-tokens.ts';
 import { nullLogger } from '../../src/base/logger.ts';
 import { AccessControl } from '../../src/gateway/auth/access-control.ts';
 import { Authenticator } from '../../src/gateway/auth/authenticator.ts';
@@ -39,6 +40,7 @@ before(async () => {
         'org.apache.kafka.common.security.scram.ScramLoginModule required;',
       'listener.name.sasl.oauthbearer.sasl.jaas.config':
         'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+      'listener.name.sasl.oauthbearer.sasl.server.callback.handler.class': UNSECURED_HANDLER,
       'connection.failed.authentication.delay.ms': 0,
       'ssl.client.auth': 'required',
       'ssl.principal.mapping.rules': 'RULE:^CN=([^,]+)$/$1/',

@@ -28,6 +28,19 @@ test('without the options, no process starts and the URLs explain what is missin
   assert.deepEqual(subprocessesOf(process.pid, 'gateway'), []);
 });
 
+test("with a read-only console, the registry's port accepts only registrations", async () => {
+  await using broker = await Broker.start({
+    schemaRegistry: true,
+    settings: { 'odradek.console.read.only': true },
+  });
+  const registry = jsonClient(broker.schemaRegistryUrl);
+  assert.equal((await registry('POST', '/subjects/a/versions', SCHEMA)).status, 200);
+  assert.equal((await registry('DELETE', '/subjects/a')).status, 403);
+  assert.equal((await registry('PUT', '/config', { compatibility: 'NONE' })).status, 403);
+  assert.equal((await registry('PUT', '/mode', { mode: 'IMPORT' })).status, 403);
+  assert.deepEqual((await registry('GET', '/subjects')).body, ['a']);
+});
+
 test('the registry of a cluster keeps working when a node stops', async () => {
   await using cluster = await Broker.startCluster({ schemaRegistry: true });
   const registry = jsonClient(cluster.schemaRegistryUrl);

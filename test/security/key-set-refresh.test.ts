@@ -19,6 +19,8 @@ test('a broker fetches and refreshes the JWKS although no client authenticates',
       'sasl.enabled.mechanisms': 'OAUTHBEARER',
       'sasl.oauthbearer.jwks.endpoint.url': `http://127.0.0.1:${(provider.address() as AddressInfo).port}`,
       'sasl.oauthbearer.jwks.endpoint.refresh.ms': '1000',
+      'sasl.oauthbearer.expected.audience': 'kafka',
+      'sasl.oauthbearer.expected.issuer': 'provider',
     },
   });
   t.after(() => broker.close());

@@ -189,7 +189,6 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
   const secureMode = await loadSecureMode(flags, baseSettings, 'certificates');
   const settings = withHost(secureMode?.settings ?? baseSettings, flags.host);
   const shared = await resolveConfig(settings);
-  if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
   const tcpPorts = await freePorts(freePortCount(shared, nodeCount));
   const nodeSettingsList = localNodeSettings({
     settings,

@@ -9,9 +9,13 @@ function bind(listeners: string, host: string): (string | undefined)[] {
   return ['listeners', 'odradek.console.host', 'odradek.admin.host'].map((name) => settings.get(name)?.text);
 }
 
-test('--host applies to the broker listeners and to HTTP servers without a host', () => {
-  assert.deepEqual(bind('A://x:1,B://x:2,C://y:3', '::1'), ['A://[::1]:1,B://[::1]:2,C://y:3', '::1', 'own']);
-  assert.deepEqual(bind('A://x:1', '0.0.0.0'), ['A://:1', '0.0.0.0', 'own']);
+test('--host applies to the broker listeners but not to the HTTP servers', () => {
+  assert.deepEqual(bind('A://x:1,B://x:2,C://y:3', '::1'), [
+    'A://[::1]:1,B://[::1]:2,C://y:3',
+    undefined,
+    'own',
+  ]);
+  assert.deepEqual(bind('A://x:1', '0.0.0.0'), ['A://:1', undefined, 'own']);
 });
 
 test('--host rejects a port, an empty value and listeners on different addresses', () => {

@@ -5,10 +5,9 @@ import { brokerConfigs } from '../../config/tables/broker.ts';
 import { UsageError } from '../command-options.ts';
 
 const ORIGIN = '--host';
-const HTTP_HOST_SETTINGS = ['odradek.admin.host', 'odradek.console.host', 'odradek.schema.registry.host'];
 
 /**
- * Binds the broker listeners to `host`, and the HTTP servers unless they have a host of their own.
+ * Binds the broker listeners to `host`. The HTTP servers have settings of their own.
  * @throws UsageError
  */
 export function withHost(settings: Settings, host: string | undefined): Settings {
@@ -31,11 +30,7 @@ export function withHost(settings: Settings, host: string | undefined): Settings
     throw new UsageError(
       '--host cannot be used with listeners on different addresses; change listeners instead',
     );
-  return overlay(
-    settingsFrom(Object.fromEntries(HTTP_HOST_SETTINGS.map((name) => [name, host])), ORIGIN),
-    settings,
-    settingsFrom({ listeners: listeners.join() }, ORIGIN),
-  );
+  return overlay(settings, settingsFrom({ listeners: listeners.join() }, ORIGIN));
 }
 
 function splitList(text: string): string[] {

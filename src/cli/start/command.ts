@@ -1,6 +1,4 @@
 import { Command, Option } from 'commander';
-import { printable } from '../../base/printable.ts';
-import { lineSink } from '../../io/process/output.ts';
 import { UsageError } from '../command-options.ts';
 import type { StartFlags } from './flags.ts';
 import { collectTopics } from './topics-option.ts';
@@ -25,15 +23,11 @@ export function startCommand(): Command {
     .description('Start a broker (the default command).')
     .argument('[file]', 'same as --config')
     .helpOption('-h, --help', 'display help for command')
-    .option(
-      '-c, --config <file>',
-      'Kafka server properties file to use instead of the development defaults',
-      keepLastConfigFile,
-    )
+    .option('-c, --config <file>', 'Kafka server properties file to use instead of the development defaults')
     .option(
       '--host <address>',
-      'address to listen on and advertise, also for HTTP; 0.0.0.0 listens on all addresses and advertises ' +
-        'the host name (default: 127.0.0.1)',
+      'address of the Kafka listeners; 0.0.0.0 listens on all addresses and advertises the host name. HTTP ' +
+        'stays on loopback unless a setting such as odradek.console.host moves it (default: 127.0.0.1)',
     )
     .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
     .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
@@ -69,7 +63,7 @@ export function startCommand(): Command {
     )
     .option(
       '--secure',
-      'enable TLS, authentication and ACLs, with certificates generated in the data directory',
+      'enable TLS, HTTPS, authentication and ACLs, with certificates generated in the data directory',
     )
     .option('--cluster-id <id>', 'cluster ID for a new data directory (default: random)')
     .option('--format', 'with --config, format the data directories if they are empty')
@@ -102,11 +96,4 @@ async function runStart(file: string | undefined, options: StartFlags): Promise<
     );
   if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
   else await (await import('../local-cluster/start-nodes.ts')).startNodes(flags, flags.nodes);
-}
-
-/** If `--config` is repeated, uses the last file and prints a warning. */
-function keepLastConfigFile(path: string, previous: string | undefined): string {
-  if (previous !== undefined && previous !== path)
-    lineSink('stderr')(`odradek: only the last --config is used; ignoring ${printable(previous, 500)}`);
-  return path;
 }

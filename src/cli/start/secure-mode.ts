@@ -36,7 +36,10 @@ export class SecureMode {
   constructor(settings: Settings, subdirectory: '' | 'certificates') {
     const [directory = ''] = (settings.get('log.dirs') ?? settings.get('log.dir'))?.text.split(',') ?? [];
     this.#certificates = new CertificateDirectory(join(directory.trim(), subdirectory));
-    this.settings = secureSettings(settings, this.#certificates.settings(SecureProfileUser.NODE));
+    this.settings = secureSettings(settings, {
+      ...this.#certificates.settings(SecureProfileUser.NODE),
+      'odradek.gateway.ssl.keystore.location': this.#certificates.pemPath(SecureProfileUser.NODE),
+    });
   }
 
   /** @throws UsageError if a listener does not require authentication */

@@ -263,7 +263,10 @@ async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[
 }
 
 /** Such a topic accepts acks=all writes with fewer copies than its minimum ISR promises. */
-function checkReplicationFactors(topics: readonly TopicInfo[], configs: readonly ResourceConfigs[]): Finding[] {
+function checkReplicationFactors(
+  topics: readonly TopicInfo[],
+  configs: readonly ResourceConfigs[],
+): Finding[] {
   const minIsrs = new Map(configs.map(({ name, configs: [minIsr] }) => [name, Number(minIsr?.value)]));
   const matches = topics.flatMap(({ name: topic, partitions }) =>
     partitions
@@ -279,7 +282,9 @@ function checkReplicationFactors(topics: readonly TopicInfo[], configs: readonly
       action: 'Add replicas with "odradek topics reassign", or lower min.insync.replicas for these topics.',
       topics: topicsOf(matches).sort(),
     });
-  const failure = configs.find(({ error }) => error?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)?.error;
+  const failure = configs.find(
+    ({ error }) => error?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  )?.error;
   if (failure)
     findings.push({
       severity: 'warning',

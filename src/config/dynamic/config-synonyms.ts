@@ -1,4 +1,5 @@
 /** Resolves the source of a broker config's value and the synonyms under which it can be set. */
+import { redactUrls } from '../redaction.ts';
 import type { BrokerConfig } from '../broker-config.ts';
 import { brokerConfigByName } from '../tables/broker.ts';
 import type { ConfigDefinition } from '../definition.ts';
@@ -121,7 +122,8 @@ export class BrokerSynonyms {
     for (const [source, textOf] of sources) {
       for (const synonym of names) {
         const text = textOf(synonym) ?? null;
-        if (text !== null) synonyms.push({ name: synonym, value: isSensitive ? null : text, source });
+        if (text !== null)
+          synonyms.push({ name: synonym, value: isSensitive ? null : redactUrls(text), source });
       }
     }
     // As in Kafka, the list starts at the first value that is set under the requested name.

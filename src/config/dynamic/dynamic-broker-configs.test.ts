@@ -147,3 +147,21 @@ test('a cordoned directory that was removed from log.dirs does not block other u
     /directories in log.dirs/,
   );
 });
+
+test('a Kerberos config cannot be updated, and a stored one neither applies nor blocks other updates', () => {
+  const stored = { 'sasl.kerberos.service.name': 'other' };
+  assert.match(validate('one-broker', stored) ?? '', /change the static configuration/);
+  assert.equal(validate('one-broker', { ...stored, 'log.retention.ms': '1' }, {}, {}, stored), null);
+  const configs = new DynamicBrokerConfigs(developmentConfig({}, HOST_INFO));
+  const effective = configs.effectiveConfig(NO_CONFIGS, new Map(Object.entries(stored)));
+  assert.equal(effective.isSet('sasl.kerberos.service.name'), false);
+});
+
+test('client authentication cannot be enabled without a truststore, but a stored value stays in effect', () => {
+  const listeners = { listeners: 'SSL://h:1', 'inter.broker.listener.name': 'SSL' };
+  const stored = { 'listener.name.ssl.ssl.client.auth': 'required' };
+  assert.match(validate('one-broker', stored, listeners) ?? '', /no truststore/);
+  const configs = new DynamicBrokerConfigs(developmentConfig(listeners, HOST_INFO));
+  const effective = configs.effectiveConfig(NO_CONFIGS, new Map(Object.entries(stored)));
+  assert.equal(effective.getForListener('SSL', 'ssl.client.auth'), 'required');
+});

@@ -9,6 +9,8 @@ import { type BrokerConfigName, brokerConfigByName } from '../tables/broker.ts';
 import { parseConfigValue, type ConfigDefinition } from '../definition.ts';
 import { type IoThreadConfigName, isIoThreadConfig, KAFKA_THREAD_COUNTS } from '../thread-counts.ts';
 import { RESTART_REQUIRED_CONFIGS } from '../validation/ignored-configs.ts';
+import { truststoreProblems } from '../validation/client-certificates.ts';
+import { redactText } from '../redaction.ts';
 import type { Setting, Settings } from '../settings.ts';
 import { isStoreLocationConfig, storePathProblem } from './keystore-paths.ts';
 import { defaultRetentionProblem } from '../remote/retention-rules.ts';
@@ -172,9 +174,7 @@ export function dynamicConfigProblem(scope: ConfigScope, name: string, text: str
   const definition = brokerConfigByName(baseName ?? name);
   if (baseName === undefined) {
     if (definition?.updateMode === 'read-only') return `Cannot update these configs dynamically: ${name}`;
-    // Released versions accept the Kerberos configs, so the broker only warns that it ignores them.
-    if (RESTART_REQUIRED_CONFIGS.has(name) && !name.startsWith('sasl.kerberos.'))
-      return restartRequiredMessage(name);
+    if (RESTART_REQUIRED_CONFIGS.has(name)) return restartRequiredMessage(name);
     if (scope === 'one-broker' && Object.hasOwn(balancerConfigs, name))
       return `${name} can be set only as a cluster default`;
     if (KEYSTORE_CONFIGS.has(name)) {
@@ -206,7 +206,7 @@ function valueProblem(name: string, definition: ConfigDefinition, text: string):
     parsed.typed?.value === 0 && isIoThreadConfig(LISTENER_CONFIG.exec(name)?.[1] ?? name);
   const problem = isZeroThreads ? 'a dynamic value should be at least 1' : parsed.problem;
   if (problem === null) return null;
-  const printed = definition.type === 'PASSWORD' ? '[hidden]' : printable(text, MAX_SHOWN_LENGTH);
+  const printed = definition.type === 'PASSWORD' ? '[hidden]' : printable(redactText(text), MAX_SHOWN_LENGTH);
   return `Invalid value ${printed} for configuration ${name}; ${problem}`;
 }
 
@@ -251,6 +251,9 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
   const knownDirs = [...next.logDirs, ...current.cordonedLogDirs];
   if (next.cordonedLogDirs.some((path) => !knownDirs.includes(path)))
     return `Invalid value for cordoned.log.dirs; allowed: * or directories in log.dirs (${next.logDirs.join(', ')})`;
+  const knownProblems = truststoreProblems(current);
+  const truststoreProblem = truststoreProblems(next).find((problem) => !knownProblems.includes(problem));
+  if (truststoreProblem !== undefined) return truststoreProblem;
   // A retention conflict that already exists must not block unrelated updates.
   const retention = defaultRetentionProblem(next);
   return retention !== null && defaultRetentionProblem(current) === null ? retention : null;

@@ -2,6 +2,7 @@ import { parseAddress } from '../../base/address.ts';
 import { compileBoundedPattern } from '../../base/bounded-pattern.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import { printable } from '../../base/printable.ts';
+import { looksLikeSetting } from '../redaction.ts';
 import { parseConfigValue } from '../definition.ts';
 import { PluginSettings, SettingsReport } from '../remote/plugin-settings.ts';
 import { configError, settingsFrom } from '../settings.ts';
@@ -117,11 +118,17 @@ function parseSource(values: Values): MirrorSettings['source'] {
   return { kind: 'cluster', location: servers.join() };
 }
 
+const STRAY_TEXT =
+  'The settings contain text that is not a setting; to continue a value on the next line, end the line with a backslash';
+
 function checkProperty(report: SettingsReport, kind: 'cluster' | 'bucket', name: string, text: string): void {
   if (Object.hasOwn(mirrorConfigs, name) || IGNORED_PROPERTY.test(name)) return;
   const problem = propertyProblem(kind, name, text);
   // The value is omitted, since it may be a secret under a misspelled name.
-  if (problem !== null) report.problems.push(`${printable(name, MAX_SHOWN_LENGTH)} ${problem}`);
+  if (problem === null) return;
+  const isShown = looksLikeSetting(name, text) || CLIENT_PROPERTIES.has(name) || STORE_PROPERTIES.has(name);
+  const line = isShown ? `${printable(name, MAX_SHOWN_LENGTH)} ${problem}` : STRAY_TEXT;
+  if (!report.problems.includes(line)) report.problems.push(line);
 }
 
 function propertyProblem(kind: 'cluster' | 'bucket', name: string, text: string): string | null {

@@ -84,13 +84,12 @@ test('a misspelled variable produces a warning that suggests the correct variabl
   const { warnings } = configOf({
     KAFKA_CFG_NUM_PARTITONS: '3',
     KAFKA_ADVERTISED_LISTNERS: 'x',
-    KAFKA_RETENTION_MS: '5',
   });
   assert.deepEqual(warnings, [
     'Unknown variable KAFKA_CFG_NUM_PARTITONS is ignored; did you mean KAFKA_CFG_NUM_PARTITIONS?',
     'Unknown variable KAFKA_ADVERTISED_LISTNERS is ignored; did you mean KAFKA_ADVERTISED_LISTENERS?',
-    'Unknown variable KAFKA_RETENTION_MS is ignored; did you mean KAFKA_LOG_RETENTION_MS?',
   ]);
+  assert.throws(() => configOf({ KAFKA_RETENTION_MS: '5' }), /did you mean KAFKA_LOG_RETENTION_MS\?/);
   const settings = environmentSettings({ KAFKA_PROCESS_ROLE: 'broker,controller', KAFKA_NODE_ID: '1' });
   assert.throws(() => new BrokerConfig(settings, HOST), {
     message:

@@ -6,7 +6,8 @@ import { secureSettings } from './secure-profile.ts';
 import { type ConfigFlags, loadSettings } from './load-settings.ts';
 
 function secureConfig(flags: ConfigFlags, tls: Record<string, string> = {}): BrokerConfig {
-  const settings = secureSettings(loadSettings({ file: null, environment: {}, flags }), tls);
+  const stores = { 'ssl.truststore.location': '/ca.crt', ...tls };
+  const settings = secureSettings(loadSettings({ file: null, environment: {}, flags }), stores);
   return new BrokerConfig(settings, { hostName: 'here', workingDirectory: '/' });
 }
 

@@ -32,7 +32,7 @@ const PROFILE: Readonly<Record<string, string>> = {
 /**
  * Adds the secure defaults to the development settings. Values that the user set are kept, except for a
  * single PLAINTEXT listener on 127.0.0.1, which is always replaced.
- * @param tls the `ssl.*` settings for the node certificate
+ * @param tls the keystore and truststore settings for the node certificate
  */
 export function secureSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
   const secured = new Map<string, Setting>(settings);

@@ -14,6 +14,11 @@ export const MAX_WORKERS = 64;
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
+  'odradek.accept.unused.volume': boolean({
+    default: false,
+    importance: 'LOW',
+    doc: 'Whether a new node in the container image may store data outside the data volume that is mounted for it.',
+  }),
   'odradek.admin.host': string({
     default: '127.0.0.1',
     rule: bindHost,
@@ -106,7 +111,9 @@ export const odradekConfigs = {
   'odradek.console.read.only': boolean({
     default: false,
     importance: 'LOW',
-    doc: 'Whether the console and the HTTP API reject every request that would change the cluster.',
+    doc:
+      'Whether the console and the HTTP API reject every request that would change the cluster. The schema ' +
+      "registry's own port then lets applications register schemas, but rejects all other changes.",
   }),
   'odradek.gateway.allowed.hosts': list({
     default: '',
@@ -139,7 +146,14 @@ export const odradekConfigs = {
     importance: 'LOW',
     doc:
       'Java plugin settings, such as principal.builder.class, that this node may ignore. Any other ' +
-      'configured plugin fails --check, and also fails startup if ACLs depend on it.',
+      'plugin that would enforce security, policies or quotas prevents startup.',
+  }),
+  'odradek.ignored.settings': list({
+    default: '',
+    importance: 'LOW',
+    doc:
+      'Unknown settings that this node may ignore although they resemble a security or durability setting. ' +
+      'Any other such name prevents startup.',
   }),
   'odradek.io': string({
     default: 'addon',

@@ -153,16 +153,12 @@ export const securityConfigs = {
   'sasl.oauthbearer.allow.unverified.audience': boolean({
     default: false,
     importance: 'MEDIUM',
-    doc:
-      'Whether tokens with any audience are accepted if no audience is expected. An explicit false ' +
-      'requires sasl.oauthbearer.expected.audience.',
+    doc: 'Whether sasl.oauthbearer.expected.audience may be unset, so that tokens for any audience are accepted.',
   }),
   'sasl.oauthbearer.allow.unverified.issuer': boolean({
     default: false,
     importance: 'MEDIUM',
-    doc:
-      'An explicit false requires sasl.oauthbearer.expected.issuer. Otherwise tokens of any issuer ' +
-      'are accepted if no issuer is expected.',
+    doc: 'Whether sasl.oauthbearer.expected.issuer may be unset, so that tokens of any issuer are accepted.',
   }),
   'sasl.oauthbearer.assertion.algorithm': string({
     default: 'RS256',
@@ -238,12 +234,12 @@ export const securityConfigs = {
   'sasl.oauthbearer.expected.audience': list({
     default: '',
     importance: 'HIGH',
-    doc: 'Accepted audiences; a token must name at least one of them. If empty, tokens with an audience are rejected by default.',
+    doc: 'Accepted audiences; a token must name at least one of them. Required with a JWKS endpoint.',
   }),
   'sasl.oauthbearer.expected.issuer': string({
     default: null,
     importance: 'HIGH',
-    doc: 'Issuer that a token must name. If unset, any issuer is accepted.',
+    doc: 'Issuer that a token must name. Required with a JWKS endpoint.',
   }),
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long({
     default: 3_600_000,

@@ -94,11 +94,11 @@ test('the error for missing configs points out a ZooKeeper configuration', () =>
 
 test('a misspelled name gets a suggestion, which is repeated in the error if the config is required', () => {
   const { warnings } = configFrom(
-    'NUM_PARTITIONS=3\nKAFKA_LOG_DIRS=/x\nadvertised.listner=PLAINTEXT://h:1\n',
+    'NUM_PARTITIONS=3\nKAFKA_BROKER_RACK=a\nadvertised.listner=PLAINTEXT://h:1\n',
   );
   assert.deepEqual(
     warnings.map((warning) => warning.replace(/.*did you mean /, '')),
-    ['num.partitions?', 'log.dirs?', 'advertised.listeners?'],
+    ['num.partitions?', 'broker.rack?', 'advertised.listeners?'],
   );
   const settings = fileSettings('f', Buffer.from('process.role=broker,controller\nnode.id=1\n'));
   assert.throws(() => new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' }), {
@@ -114,4 +114,74 @@ test('a listener prefix that matches no listener produces a warning', () => {
       configFrom(`listener.name.${listener}.max.connections=5`).warnings.join(),
       /has no effect: the prefix/,
     );
+});
+
+test('a near miss of a security or durability setting prevents startup, unless it is listed as ignored', () => {
+  for (const name of [
+    'authorizer.class',
+    'super.user',
+    'log.dirz',
+    'retention.ms',
+    'log.retention.days',
+    'replication.factor',
+    'min.insync.replica',
+    'listener.name.PLAINTEXT.ssl.client.auth',
+    'listener.name.plaintxt.ssl.client.auth',
+    'listener.plaintext.ssl.client.auth',
+    'listener.name.plaintext.ssl.client.auht',
+    'listener.name.plaintext.OAUTHBEARER.sasl.oauthbearer.expected.issuer',
+    'listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.jwks.endpoint.uri',
+  ]) {
+    assert.throws(
+      () => configFrom(`${name}=none`),
+      { message: new RegExp(`odradek.ignored.settings=${name}$`) },
+      name,
+    );
+    assert.equal(configFrom(`${name}=none\nodradek.ignored.settings=${name}`).warnings.length, 1, name);
+  }
+});
+
+test('settings of clients and other distributions are not taken for near misses', () => {
+  for (const name of [
+    'security.protocol',
+    'sasl.mechanism',
+    'ssl.ca.location',
+    'config.storage.replication.factor',
+    'confluent.license.topic.replication.factor',
+    'listener.name.plaintext.oauthbearer.sasl.oauthbearer.header.urlencode',
+  ])
+    assert.equal(configFrom(`${name}=1`).warnings.length, 1, name);
+});
+
+test('secrets in the wrong place appear in no warning, error or listing', () => {
+  const output = (text: string): string => {
+    try {
+      const { warnings, explicitSettings } = configFrom(text);
+      return JSON.stringify([warnings, explicitSettings]);
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  const pasted =
+    'ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIIEs3cretA\ns3cretB==\n-----END PRIVATE KEY-----';
+  assert.match(output(pasted), /not a setting \(f, line 2; f, line 3; f, line 4\)/);
+  for (const text of [
+    pasted,
+    's3cret=a\ns3cret=b',
+    'my.s3cret',
+    'ssl.key.passwords3cret',
+    'num.partitions=3\\\nssl.key.password=s3cret',
+    'ssl.keystore.location=-----BEGIN PRIVATE KEY-----s3cret',
+    'sasl.oauthbearer.token.endpoint.url=https://app:s3cret/@x@id.example.com/token',
+    'sasl.oauthbearer.jwks.endpoint.url=https://id.example.com/keys?api_key=s3cret',
+  ])
+    assert.doesNotMatch(output(text), /s3cret/, text);
+});
+
+test('a listener that asks for client certificates needs a truststore', () => {
+  for (const mode of ['required', 'requested']) {
+    const text = `listeners=SSL://h:1\ninter.broker.listener.name=SSL\nssl.client.auth=${mode}\n`;
+    assert.throws(() => configFrom(text), /Listener SSL has ssl\.client\.auth but no truststore/);
+    configFrom(`${text}listener.name.ssl.ssl.truststore.location=/ca.crt`);
+  }
 });

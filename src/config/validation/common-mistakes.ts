@@ -2,10 +2,11 @@
  * Detects common configuration mistakes. Rejected values get a hint; values that are accepted but probably
  * unintended get a warning.
  */
-import { brokerConfigs } from '../tables/broker.ts';
+import { brokerConfigByName, brokerConfigs } from '../tables/broker.ts';
 import type { ConfigReader } from '../config-reader.ts';
 import type { ConfigDefinition } from '../definition.ts';
 import { type Setting, type Settings, DEVELOPMENT_ORIGIN, displayValue } from '../settings.ts';
+import { isProtective, protectionProblem } from './protective-settings.ts';
 
 const KIB = 1024;
 
@@ -114,8 +115,8 @@ const SYNONYMS: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
   ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
 ];
 
-/** Returns a warning for each setting that is overridden by a synonym or set twice. */
-export function conflictWarnings(settings: Settings): string[] {
+/** Returns a warning for each of the `known` settings that is overridden by a synonym or set twice. */
+export function conflictWarnings(settings: Settings, known: ReadonlyMap<string, unknown>): string[] {
   const warnings: string[] = [];
   for (const names of SYNONYMS) {
     const [winner, ...rest] = names.filter((name) => isCustomized(name, settings.get(name)));
@@ -126,7 +127,7 @@ export function conflictWarnings(settings: Settings): string[] {
       );
   }
   for (const [name, { earlierOrigin, origin }] of settings)
-    if (earlierOrigin !== undefined)
+    if (earlierOrigin !== undefined && known.has(name))
       warnings.push(`${name} is set twice (${earlierOrigin}; ${origin}); the last value is used`);
   return warnings;
 }
@@ -158,26 +159,49 @@ export function suspiciousValueWarning(
   return `${name} = "${displayValue(setting)}" (${setting.origin}): ${suspiciousPart} part of the value, as in Kafka`;
 }
 
+const LISTENER_PREFIX = 'listener.name.';
+const MECHANISM_PREFIXES = ['', 'gssapi.', 'oauthbearer.', 'plain.', 'scram-sha-256.', 'scram-sha-512.'];
+
+/** Removes the listener prefix and the SASL mechanism from the name of a known setting. */
+export function baseNameOf(name: string): string {
+  if (!name.startsWith(LISTENER_PREFIX)) return name;
+  for (let dot = name.indexOf('.', LISTENER_PREFIX.length); dot >= 0; dot = name.indexOf('.', dot + 1))
+    if (brokerConfigByName(name.slice(dot + 1)) !== undefined) return name.slice(dot + 1);
+  return name;
+}
+
 /**
- * Returns a warning for each `listener.name.*` setting that matches no listener, for example because of a
- * typo.
+ * Finds the settings whose `listener.name.*` prefix matches no listener or mechanism. Those that protect the
+ * listener are problems.
  */
-export function unknownListenerWarnings(config: ConfigReader, settings: Settings): string[] {
-  const known = [...config.get('listeners'), ...config.get('controller.listener.names')].map((text) =>
-    text.replace(/:.*/, '').toLowerCase(),
-  );
+export function checkListenerPrefixes(
+  config: ConfigReader,
+  settings: Settings,
+): Readonly<Record<'problems' | 'warnings', string[]>> {
   // Files are often shared between roles, so a name in the protocol map also counts as a known listener.
-  if (config.isSet('listener.security.protocol.map'))
-    for (const pair of config.get('listener.security.protocol.map').split(','))
-      known.push(pair.replace(/:.*/, '').trim().toLowerCase());
-  return [...settings]
-    .filter(
-      ([name]) =>
-        name.startsWith('listener.name.') &&
-        !known.some((listener) => name.startsWith(`listener.name.${listener}.`)),
-    )
-    .map(
-      ([name, { origin }]) =>
-        `${name} (${origin}) has no effect: the prefix must contain a listener name in lower case`,
-    );
+  const usesMap =
+    config.isSet('listener.security.protocol.map') || !config.get('process.roles').includes('broker');
+  const listeners = [
+    ...config.get('listeners'),
+    ...config.get('controller.listener.names'),
+    config.get('inter.broker.listener.name') ?? config.get('security.inter.broker.protocol'),
+    ...(usesMap ? config.get('listener.security.protocol.map').split(',') : []),
+  ].map((text) => text.replace(/:.*/, '').trim().toLowerCase());
+  const prefixes = listeners.flatMap((listener) =>
+    MECHANISM_PREFIXES.map((mechanism) => `${LISTENER_PREFIX}${listener}.${mechanism}`),
+  );
+  const result = { problems: [] as string[], warnings: [] as string[] };
+  for (const [name, { origin, isFromEnvironment, isDynamic }] of settings) {
+    const base = baseNameOf(name);
+    if (base === name || prefixes.includes(name.slice(0, -base.length))) continue;
+    const rule =
+      isFromEnvironment === true ? 'with __ for an underscore and ___ for a hyphen' : 'in lower case';
+    const message = `${name} (${origin}) has no effect: the prefix must name a listener, and any SASL mechanism, ${rule}.`;
+    // A stored value must not keep the node from starting.
+    const problem =
+      isProtective(base) && isDynamic !== true ? protectionProblem(settings, name, message) : null;
+    if (problem === null) result.warnings.push(message);
+    else result.problems.push(problem);
+  }
+  return result;
 }

@@ -4,12 +4,20 @@ import { brokerConfigByName, brokerConfigNames } from '../tables/broker.ts';
 import { parseConfigValue, type ConfigDefinition } from '../definition.ts';
 import { ignoredConfigWarnings } from './ignored-configs.ts';
 import { variableNameFor } from '../sources/environment.ts';
-import { conflictWarnings, suspiciousValueWarning, removalNotice, valueHint } from './common-mistakes.ts';
+import {
+  baseNameOf,
+  conflictWarnings,
+  suspiciousValueWarning,
+  removalNotice,
+  valueHint,
+} from './common-mistakes.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import { unresolvedVariables } from '../sources/providers.ts';
 import { formatProblem, type Setting, type Settings } from '../settings.ts';
 import { topicConfigs } from '../tables/topic.ts';
 import type { TypedValue } from '../values.ts';
+import { looksLikeSetting } from '../redaction.ts';
+import { isProtective, protectionProblem } from './protective-settings.ts';
 
 export interface ParsedSettings {
   /** Values by name. A per-listener config keeps its `listener.name.{name}.` prefix. */
@@ -29,13 +37,17 @@ const PLUGIN_PREFIXES: readonly { readonly defaultPrefix: string; readonly setti
   { defaultPrefix: 'rsm.config.', setting: 'remote.log.storage.manager.impl.prefix' },
 ];
 
-const LISTENER_PREFIX = 'listener.name.';
-
 /**
  * Stricter than for settings, so that a client variable such as KAFKA_BROKERS is not reported as a
  * misspelling of KAFKA_BROKER_ID.
  */
 const MAX_VARIABLE_DISTANCE_RATIO = 0.15;
+
+/** A name that differs more than this from a protective setting probably belongs to a plugin. */
+const MAX_TYPO_DISTANCE = 6;
+
+/** Settings of Confluent Platform, many of which resemble Kafka's. */
+const VENDOR_PREFIX = 'confluent.';
 
 /** Names are truncated to this length before they are compared with known names. */
 const MAX_COMPARED_LENGTH = 100;
@@ -46,13 +58,16 @@ export function parseSettings(settings: Settings): ParsedSettings {
   const warnings: string[] = [];
   const problems: string[] = [];
   const unrelatedVariables: string[] = [];
+  const strayLines: string[] = [];
   for (const [name, setting] of settings) {
     const definition = definitionOf(name);
     if (definition === undefined) {
       if (isPluginSetting(name, settings)) continue;
+      const problem = misspellingProblem(settings, name, setting);
       const warning = unknownNameWarning(name, setting);
-      if (warning === null) unrelatedVariables.push(setting.origin);
-      else warnings.push(warning);
+      if (problem !== null) problems.push(problem);
+      else if (warning !== null) warnings.push(warning);
+      else (setting.isFromEnvironment === true ? unrelatedVariables : strayLines).push(setting.origin);
       continue;
     }
     if (definition.updateMode === 'dynamic-only' && setting.isDynamic !== true) {
@@ -75,9 +90,14 @@ export function parseSettings(settings: Settings): ParsedSettings {
   }
   if (unrelatedVariables.length > 0)
     warnings.push(`Ignoring variables that are not broker settings: ${unrelatedVariables.join(', ')}`);
+  if (strayLines.length > 0)
+    warnings.push(
+      `Ignoring text that is not a setting (${strayLines.join('; ')}); to continue a value on the next line, ` +
+        'end the line with a backslash',
+    );
   const isDefault = (name: string) =>
     !values.has(name) || values.get(name)?.text === brokerConfigByName(name)?.defaultText;
-  warnings.push(...ignoredConfigWarnings(settings, isDefault), ...conflictWarnings(settings));
+  warnings.push(...ignoredConfigWarnings(settings, isDefault), ...conflictWarnings(settings, values));
   return { values, warnings, problems };
 }
 
@@ -104,12 +124,7 @@ function isPluginSetting(name: string, settings: Settings): boolean {
 
 /** Looks up a definition, skipping any listener prefix and SASL mechanism. */
 function definitionOf(name: string): ConfigDefinition | undefined {
-  if (!name.startsWith(LISTENER_PREFIX)) return brokerConfigByName(name);
-  for (let dot = name.indexOf('.', LISTENER_PREFIX.length); dot >= 0; dot = name.indexOf('.', dot + 1)) {
-    const definition = brokerConfigByName(name.slice(dot + 1));
-    if (definition !== undefined) return definition;
-  }
-  return undefined;
+  return brokerConfigByName(baseNameOf(name));
 }
 
 /** Hides the value of a password so that the setting can appear in a message. */
@@ -120,7 +135,8 @@ function redactPassword(definition: ConfigDefinition, setting: Setting): Setting
 }
 
 /**
- * Returns the warning for an unknown name, or null for a variable that is probably meant for another program.
+ * Returns the warning for an unknown name, or null for a variable that is probably meant for another program
+ * and for text that may be part of a secret.
  */
 function unknownNameWarning(name: string, setting: Setting): string | null {
   const { isFromEnvironment = false, origin } = setting;
@@ -132,7 +148,49 @@ function unknownNameWarning(name: string, setting: Setting): string | null {
     return suggestion === null
       ? null
       : `Unknown variable ${origin} is ignored; did you mean ${variableNameFor(suggestion, origin)}?`;
-  return `Unknown setting ${name} (${origin}) is ignored${didYouMean(suggestion)}`;
+  if (looksLikeSetting(name, setting.text))
+    return `Unknown setting ${name} (${origin}) is ignored${didYouMean(suggestion)}`;
+  return suggestion === null ? null : `Unknown setting (${origin}) is ignored${didYouMean(suggestion)}`;
+}
+
+/** Returns an error if an unknown name is a near miss of a protective setting. */
+function misspellingProblem(settings: Settings, name: string, setting: Setting): string | null {
+  const { isFromEnvironment = false, origin } = setting;
+  if (removalNotice(name) !== null || name.startsWith(VENDOR_PREFIX)) return null;
+  const intended = withoutPrefixes(asSettingName(truncateName(name)))
+    .map((base) => {
+      const maxRatio = isFromEnvironment ? MAX_VARIABLE_DISTANCE_RATIO : 1 / 3;
+      const nearest = suggest(base, Math.min(maxRatio, MAX_TYPO_DISTANCE / base.length));
+      return nearest ?? (isFromEnvironment ? null : settingWithSuffix(base));
+    })
+    .find((nearest) => nearest !== null);
+  if (intended === undefined || !isProtective(intended)) return null;
+  if (isFromEnvironment && !name.startsWith('listener.name.'))
+    return protectionProblem(
+      settings,
+      name,
+      `Unknown variable ${origin}; did you mean ${variableNameFor(intended, origin)}?`,
+    );
+  const shown = isFromEnvironment || looksLikeSetting(name, setting.text) ? name : null;
+  const label = shown === null ? `(${origin})` : `${shown} (${origin})`;
+  return protectionProblem(settings, shown, `Unknown setting ${label}; did you mean ${intended}?`);
+}
+
+/** Returns the name and, if it may have a listener prefix, each of its suffixes of three words or more. */
+function withoutPrefixes(name: string): string[] {
+  const words = name.split('.');
+  const suffixes = name.startsWith('listener')
+    ? words.slice(3).map((_, i) => words.slice(i + 1).join('.'))
+    : [];
+  return [name, ...suffixes];
+}
+
+/** Finds the setting of which a name such as `replication.factor` lacks only the first word. */
+function settingWithSuffix(name: string): string | null {
+  return (
+    [...brokerConfigNames()].find((known) => name.includes('.') && known.replace(/^\w+\./, '') === name) ??
+    null
+  );
 }
 
 function didYouMean(suggestion: string | null): string {
@@ -166,5 +224,5 @@ function suggest(name: string, maxDistanceRatio?: number): string | null {
     const topicConfig = topicConfigs[name as keyof typeof topicConfigs];
     return topicConfig.serverDefaults[0] ?? null;
   }
-  return nearestName(name, brokerConfigNames(), maxDistanceRatio);
+  return nearestName(name, [...brokerConfigNames(), ...AUTHORIZER_SETTINGS], maxDistanceRatio);
 }

@@ -3,7 +3,6 @@
  * explicitly choose to ignore each one.
  */
 import { brokerConfigByName } from '../tables/broker.ts';
-import type { ConfigReader } from '../config-reader.ts';
 import { formatProblem, type Settings } from '../settings.ts';
 
 const IGNORED_PLUGINS_CONFIG = 'odradek.ignored.plugins';
@@ -29,33 +28,22 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   [CALLBACK_HANDLER, 'only the JAAS configuration and SCRAM credentials would be checked'],
 ]);
 
-/** A plugin that is configured but cannot be loaded. */
-export interface MissingPlugin {
-  readonly message: string;
-  /** True if the authorizer depends on the plugin, in which case the node must not start. */
-  readonly isFatal: boolean;
-}
-
-/** Returns the plugins configured broker-wide or per listener, except those in `ignored`. */
-export function missingPlugins(
-  config: ConfigReader,
-  settings: Settings,
-  ignored: readonly string[],
-): MissingPlugin[] {
-  const missing: MissingPlugin[] = [];
+/** Returns an error for each plugin configured broker-wide or per listener, except those in `ignored`. */
+export function pluginProblems(settings: Settings, ignored: readonly string[]): string[] {
+  const problems: string[] = [];
   for (const [plugin, consequence] of CONSEQUENCES) {
     if (ignored.includes(plugin)) continue;
     for (const [name, setting] of settings) {
       if (name !== plugin && !(name.startsWith('listener.name.') && name.endsWith(`.${plugin}`))) continue;
-      if (isBuiltIn(plugin, setting.text.trim())) continue;
+      // A value that Kafka has stored in the metadata must not block other dynamic updates.
+      if (setting.isDynamic === true || isBuiltIn(plugin, setting.text.trim())) continue;
       const problem =
         `Odradek does not load Java classes, so ${consequence}. Remove the setting, or ignore it with ` +
         `${IGNORED_PLUGINS_CONFIG}=${plugin}`;
-      const isFatal = plugin === PRINCIPAL_BUILDER && config.get('authorizer.class.name') !== '';
-      missing.push({ message: formatProblem(name, setting, problem), isFatal });
+      problems.push(formatProblem(name, setting, problem));
     }
   }
-  return missing;
+  return problems;
 }
 
 function isBuiltIn(plugin: string, className: string): boolean {

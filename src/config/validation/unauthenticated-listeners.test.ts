@@ -5,7 +5,10 @@ import { developmentConfig } from '../sources/development-profile.ts';
 import { isAddress, isLoopback, unauthenticatedListeners } from './unauthenticated-listeners.ts';
 
 function findUnauthenticated(settings: Record<string, string>): [string, string][] {
-  const config = developmentConfig(settings, { hostName: 'here', workingDirectory: '/' });
+  const config = developmentConfig(
+    { 'ssl.truststore.location': '/ca.crt', ...settings },
+    { hostName: 'here', workingDirectory: '/' },
+  );
   return unauthenticatedListeners(config).map(({ endpoint, remedy }) => [endpoint, remedy]);
 }
 

@@ -14,7 +14,11 @@ function cluster(machines: number, configs: Record<string, string> = {}): Contro
   return harness;
 }
 
-function send(harness: ControllerHarness, name: string, options: Partial<Parameters<typeof createTopics>[0][0]> = {}) {
+function send(
+  harness: ControllerHarness,
+  name: string,
+  options: Partial<Parameters<typeof createTopics>[0][0]> = {},
+) {
   const request = createTopics([{ name, numPartitions: 1, replicationFactor: -1, ...options }]);
   return harness.send(ApiKey.CREATE_TOPICS, request).response.topics[0];
 }

@@ -22,7 +22,7 @@ export function defaultReplicationFactor(context: ControllerContext): number {
   return configured ?? (expectedMachineCount(context) >= REPLICATION_FACTOR ? REPLICATION_FACTOR : 1);
 }
 
-/** Returns the record that raises the cluster's default when a cluster without topics gets its third machine. */
+/** Raises the cluster's default when a cluster without topics gets its third machine. */
 export function raiseDefaultMinIsr(context: ControllerContext, machineId: number): MetadataRecord[] {
   const { cluster, topics } = context.state.image;
   const isThirdMachine =
@@ -53,7 +53,8 @@ export function withDefaultMinIsr(
 function lacksMinIsr({ configRules, state }: ControllerContext): boolean {
   if (configRules.hasStaticMinInsyncReplicas) return false;
   const { configs, cluster } = state.image;
-  const stored = (resource: string) => configs.of(ConfigResourceType.BROKER, resource).get(MIN_INSYNC_REPLICAS);
+  const stored = (resource: string) =>
+    configs.of(ConfigResourceType.BROKER, resource).get(MIN_INSYNC_REPLICAS);
   if (stored('') !== undefined) return stored('') === '1';
   // Without ELR, nothing is stored and each broker's own value applies. A dedicated controller knows none.
   return configRules.isBroker && [...cluster.brokers.keys()].every((id) => stored(String(id)) === undefined);

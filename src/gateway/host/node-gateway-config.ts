@@ -39,6 +39,7 @@ export function nodeGatewayConfig(config: BrokerConfig, nodes: readonly HostNode
           topic: config.get('odradek.schema.registry.topic'),
           store: clusterListener(config, nodes, interBrokerName ?? ''),
           readOnly: false,
+          registerOnly: config.get('odradek.console.read.only'),
         }
       : null,
     externalRegistry: null,

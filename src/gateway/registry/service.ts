@@ -11,6 +11,8 @@ export interface RegistryOptions {
   readonly topic: string;
   /** Rejects every change, for a read-only console. */
   readonly readOnly: boolean;
+  /** Rejects every change except the registration of a schema. */
+  readonly registerOnly?: boolean;
   /** Parse and compare schemas. The caller closes them. */
   readonly workers: Pick<Workers, 'run'>;
   readonly logger: Logger;

@@ -35,7 +35,10 @@ const usersOf = (settings: MechanismSettings): string[] => [
 ];
 
 test("sasl.jaas.config overrides the listener's section, which overrides KafkaServer", () => {
-  const inline = { 'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_cleo="c";` };
+  const inline = {
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EXTERNAL:SASL_SSL',
+    'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_cleo="c";`,
+  };
   assert.deepEqual(usersOf(settingsOf('INTERNAL', Buffer.from(FILE))), ['user_anna']);
   assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from(FILE))), ['user_ben']);
   assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from('never read'), inline)), ['user_cleo']);

@@ -9,6 +9,8 @@ import { configError } from '../../config/settings.ts';
  * listener-prefixed one, which overrides the node-wide setting.
  */
 export class MechanismSettings {
+  /** Such as `listener.name.client.plain.`. */
+  readonly prefix: string;
   /** The fully prefixed name of `sasl.jaas.config`. */
   readonly jaasConfigName: string;
   readonly #config: BrokerConfig;
@@ -21,7 +23,8 @@ export class MechanismSettings {
     this.#listenerName = listenerName;
     this.#mechanism = mechanism;
     this.#scopes = [`${listenerName}.${mechanism}`, listenerName];
-    this.jaasConfigName = `${prefixOf(this.#scopes[0] as string)}sasl.jaas.config`;
+    this.prefix = prefixOf(`${listenerName}.${mechanism}`);
+    this.jaasConfigName = `${this.prefix}sasl.jaas.config`;
   }
 
   /** Returns a config's effective value. */

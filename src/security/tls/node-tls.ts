@@ -5,6 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import type { SecurityProtocol } from '../../config/endpoints.ts';
 import { isAllowedStorePath, isStoreLocationConfig } from '../../config/dynamic/keystore-paths.ts';
+import { clientAuthOf } from '../../config/validation/client-certificates.ts';
 import { Password } from '../../config/values.ts';
 import type {
   TlsClient,
@@ -179,10 +180,7 @@ function serverSettings(
   listenerName: string,
   protocol: SecurityProtocol,
 ): TlsServerSettings {
-  // SASL clients need no certificate unless `ssl.client.auth` is set for this specific listener.
-  const isExempt =
-    protocol === 'SASL_SSL' && !effectiveConfig.isSetForListener(listenerName, 'ssl.client.auth');
-  const clientAuth = isExempt ? 'none' : effectiveConfig.getForListener(listenerName, 'ssl.client.auth');
+  const clientAuth = clientAuthOf(effectiveConfig, listenerName, protocol);
   return {
     ...tlsSettings(createReader(effectiveConfig, staticConfig, listenerName)),
     clientAuth: clientAuth as TlsServerSettings['clientAuth'],

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
+import { UNSECURED_HANDLER } from '../../../src/config/validation/unsigned-tokens.ts';
 import { createDelegationToken } from '../../harness/security/delegation-token.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -81,6 +82,8 @@ async function startBroker(t: TestContext): Promise<AuthBroker> {
     'listener.name.sasl_ssl.plain.sasl.jaas.config': plainJaasConfig,
     'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': oauthJaasConfig,
     'listener.name.sasl_ssl.oauthbearer.sasl.jaas.config': oauthJaasConfig,
+    'listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class': UNSECURED_HANDLER,
+    'listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class': UNSECURED_HANDLER,
     'delegation.token.secret.key': 'token-key',
   };
   const { process: broker } = await prepareOdradek(pathOf('data'), settings, saslPlaintext);

@@ -7,6 +7,7 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
+import { UNSECURED_HANDLER } from '../../../src/config/validation/unsigned-tokens.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { API_VERSIONS, defineCall, METADATA } from '../../../src/client/apis.ts';
 import type { Call } from '../../../src/client/call.ts';
@@ -38,6 +39,7 @@ const SETTINGS = {
   'listener.name.sasl_plaintext.plain.sasl.jaas.config': `${PLAIN} user_anna="anna-secret";`,
   'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': `${SCRAM};`,
   'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${OAUTH} unsecuredLoginStringClaim_sub="node" unsecuredValidatorRequiredScope="read";`,
+  'listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class': UNSECURED_HANDLER,
 };
 const USER = 'SCRAM-SHA-512=[name=ben,password=ben-secret]';
 

@@ -7,6 +7,7 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Kafka, logLevel } from 'kafkajs';
+import { UNSECURED_HANDLER } from '../../../src/config/validation/unsigned-tokens.ts';
 import { ErrorCode } from '../../../src/base/errors.ts';
 import { defineCall, METADATA } from '../../../src/client/apis.ts';
 import type { Call } from '../../../src/client/call.ts';
@@ -119,19 +120,20 @@ function clientProperties({ directory }: SaslBroker, name: string, lines: readon
 
 const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
 
-test('clients authenticate with unsigned tokens when no JWKS endpoint is configured', async (t) => {
+test('clients authenticate with unsigned tokens if the listener opts in', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const broker = await startSaslBroker(
     t,
-    `listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="node";`,
+    `listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="node";
+listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class=${UNSECURED_HANDLER}`,
   );
   const anna = clientProperties(broker, 'anna', [
     `sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="anna";`,
   ]);
 
   await t.test('the broker logs a warning about unsigned tokens', () => {
-    assert.match(broker.process.lines.join('\n'), /Listener SASL_PLAINTEXT accepts unsigned OAuth tokens/);
+    assert.match(broker.process.lines.join('\n'), /accepts unsigned OAuth tokens/);
   });
 
   await t.test('kcat produces and consumes', async () => {
@@ -262,6 +264,7 @@ ${prefix}.sasl.server.callback.handler.class=${HANDLER_PREFIX}ValidatorCallbackH
 ${prefix}.sasl.login.callback.handler.class=${HANDLER_PREFIX}LoginCallbackHandler
 ${prefix}.sasl.oauthbearer.jwks.endpoint.url=${provider.url}/keys
 ${prefix}.sasl.oauthbearer.token.endpoint.url=${provider.url}/token
+${prefix}.sasl.oauthbearer.allow.unverified.issuer=true
 ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   );
 
@@ -375,6 +378,7 @@ listener.name.clients.oauthbearer.sasl.jaas.config=${MODULE};
 listener.name.controller.oauthbearer.sasl.jaas.config=${MODULE};
 sasl.oauthbearer.jwks.endpoint.url=${url}/keys
 sasl.oauthbearer.expected.audience=kafka
+sasl.oauthbearer.allow.unverified.issuer=true
 sasl.oauthbearer.token.endpoint.url=${url}/token
 sasl.oauthbearer.client.credentials.client.id=node
 sasl.oauthbearer.client.credentials.client.secret=node-secret

@@ -10,8 +10,8 @@ const PLAIN = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
 const KEYSTORE = '/bitnami/kafka/config/certs/kafka.keystore.jks';
 const STORES = { [KEYSTORE]: '', '/bitnami/kafka/config/certs/kafka.truststore.jks': '' };
 
-test('the default account exists only where a Bitnami-style node could not start without it', () => {
-  assert.match(imageSettings(SASL).settings.get(PLAIN)?.warning ?? '', /"user" .* default password/);
+test("a node that would need Bitnami's default account asks for a password", () => {
+  assert.throws(() => imageSettings(SASL), /KAFKA_CLIENT_PASSWORDS must be set/);
   for (const env of [
     { KAFKA_CFG_LISTENERS: 'CONTROLLER://:9093', KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT' },
     { KAFKA_LISTENERS: SASL.KAFKA_CFG_LISTENERS },
@@ -47,13 +47,16 @@ test('passwords can come from a file and contain quotes, and must match the user
   assert.throws(() => imageSettings(env), /Cannot read \/secret \(KAFKA_CLIENT_PASSWORDS_FILE\)/);
 });
 
-test('the default inter-broker password is reported', () => {
-  const { settings } = imageSettings({
-    ...USERS,
-    KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT',
-    KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL: 'PLAIN',
-  });
-  assert.match(settings.get(PLAIN)?.warning ?? '', /"user" .* default password/);
+test('there is no default inter-broker password', () => {
+  for (const mechanism of ['PLAIN', 'SCRAM-SHA-512']) {
+    const env = {
+      ...USERS,
+      KAFKA_CFG_INTER_BROKER_LISTENER_NAME: 'SASL_PLAINTEXT',
+      KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL: mechanism,
+    };
+    assert.throws(() => imageSettings(env), /KAFKA_INTER_BROKER_PASSWORD must be set/);
+    imageSettings({ ...env, KAFKA_INTER_BROKER_PASSWORD: 'own' });
+  }
 });
 
 test('mounted keystores require client certificates by default, and need a truststore', () => {

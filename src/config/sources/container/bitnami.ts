@@ -9,15 +9,14 @@ import { readVariable } from './bitnami-variables.ts';
 import { isBitnamiStyle } from './image.ts';
 
 const ORIGIN = "Bitnami's variables";
-const DEFAULT_PASSWORD = 'bitnami';
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'];
 const CREDENTIAL_VARIABLE = /^KAFKA_(CLIENT|INTER_BROKER|CONTROLLER)_(USER|PASSWORD)S?(_FILE)?$/;
 
 interface Account {
   readonly name: string;
-  readonly password: string;
-  /** Whether no variable gives the password. */
-  readonly isDefault: boolean;
+  /** Bitnami's image has a well-known default, which this one never uses. */
+  readonly password: string | undefined;
+  readonly passwordVariable: string;
 }
 
 /** One mechanism on one listener. */
@@ -41,32 +40,36 @@ export function bitnamiSettings(sources: ProviderSources, userSettings: Settings
   const entries = saslEntries(sources, userSettings);
   if (entries.length > 0)
     settings.set('sasl.enabled.mechanisms', { text: MECHANISMS.join(), origin: ORIGIN });
+  const problems = new Set<string>();
   for (const { listener, mechanism, own, accepted } of entries) {
     const prefix = `listener.name.${listener.toLowerCase()}`;
     if (controllerListeners(userSettings).includes(listener))
       settings.set(`${prefix}.sasl.enabled.mechanisms`, { text: mechanism, origin: ORIGIN });
-    if (jaasFileOf(sources) !== null) continue;
-    const weak = accepted.find(({ password }) => password === DEFAULT_PASSWORD);
-    settings.set(`${prefix}.${mechanism.toLowerCase()}.sasl.jaas.config`, {
+    const name = `${prefix}.${mechanism.toLowerCase()}.sasl.jaas.config`;
+    if (jaasFileOf(sources) !== null || userSettings.has(name)) continue;
+    // The SCRAM users of a node with its own JAAS configuration may be managed without variables.
+    const needed = mechanism === 'PLAIN' || !hasOwnJaas(sources, userSettings) ? accepted : [own];
+    for (const account of needed)
+      if (account !== undefined && account.password === undefined)
+        problems.add(
+          `${account.passwordVariable} must be set: user "${account.name}" has no default password`,
+        );
+    settings.set(name, {
       text: jaasEntry(mechanism, own, mechanism === 'PLAIN' ? accepted : []),
       origin: ORIGIN,
-      ...(weak && {
-        warning: `${mechanism} user "${weak.name}" on ${listener} has Bitnami's default password`,
-      }),
     });
   }
+  if (problems.size > 0) throw configError([...problems]);
   return settings;
 }
 
 /** Returns the credentials to format storage with, in the syntax of `--add-scram`. */
 export function bitnamiScramUsers(sources: ProviderSources, settings: Settings): string[] {
-  // A node with its own JAAS configuration must not also accept a well-known password.
-  const omitsDefaults = hasOwnJaas(sources, settings);
   const credentials = saslEntries(sources, settings)
     .filter(({ mechanism }) => mechanism !== 'PLAIN')
     .flatMap(({ mechanism, accepted }) =>
       accepted
-        .filter(({ isDefault }) => !(isDefault && omitsDefaults))
+        .filter(({ password }) => password !== undefined)
         .map(({ name, password }) => `${mechanism}=[name="${name}",password="${password}"]`),
     );
   return [...new Set(credentials)];
@@ -95,7 +98,7 @@ function saslEntries(sources: ProviderSources, settings: Settings): SaslEntry[] 
     ? listOf(settings, 'sasl.enabled.mechanisms')
     : MECHANISMS;
   const protocols = protocolsOf(settings);
-  // PLAIN cannot start without users, so no working configuration gains the default account.
+  // PLAIN cannot start without users, so Bitnami's default user needs a password.
   const needsDefaultAccount =
     isBitnamiStyle(sources, settings) &&
     listOf(settings, 'listeners').some((text) => protocols.get(listenerName(text))?.startsWith('SASL_')) &&
@@ -139,10 +142,14 @@ function clientAccounts(sources: ProviderSources, needsDefaultAccount: boolean):
   const list = (name: string) => readVariable(sources, name)?.match(/[^,;\s]+/g) ?? undefined;
   const lists = [list('KAFKA_CLIENT_USERS'), list('KAFKA_CLIENT_PASSWORDS')];
   if (!needsDefaultAccount && lists.every((each) => each === undefined)) return [];
-  const [names = ['user'], passwords = [DEFAULT_PASSWORD]] = lists;
-  if (names.length !== passwords.length)
+  const [names = ['user'], passwords] = lists;
+  if (passwords !== undefined && names.length !== passwords.length)
     throw configError(['KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS must have the same number of entries']);
-  return names.map((name, i) => ({ name, password: passwords[i] ?? '', isDefault: lists[1] === undefined }));
+  return names.map((name, i) => ({
+    name,
+    password: passwords?.[i],
+    passwordVariable: 'KAFKA_CLIENT_PASSWORDS',
+  }));
 }
 
 function nodeAccount(
@@ -152,17 +159,18 @@ function nodeAccount(
   clients: readonly Account[],
 ): Account {
   const name = readVariable(sources, `KAFKA_${role}_USER`) ?? defaultName;
-  const password = readVariable(sources, `KAFKA_${role}_PASSWORD`);
-  if (password !== undefined) return { name, password, isDefault: false };
-  return (
-    clients.find((client) => client.name === name) ?? { name, password: DEFAULT_PASSWORD, isDefault: true }
-  );
+  const passwordVariable = `KAFKA_${role}_PASSWORD`;
+  const password =
+    readVariable(sources, passwordVariable) ?? clients.find((client) => client.name === name)?.password;
+  return { name, password, passwordVariable };
 }
 
 function jaasEntry(mechanism: string, own: Account | undefined, users: readonly Account[]): string {
   const module = mechanism === 'PLAIN' ? 'plain.PlainLoginModule' : 'scram.ScramLoginModule';
-  const options = users.map(({ name, password }) => ` ${quoteJaas(`user_${name}`)}=${quoteJaas(password)}`);
-  if (own !== undefined)
+  const options = users.flatMap(({ name, password }) =>
+    password === undefined ? [] : ` ${quoteJaas(`user_${name}`)}=${quoteJaas(password)}`,
+  );
+  if (own?.password !== undefined)
     options.unshift(` username=${quoteJaas(own.name)} password=${quoteJaas(own.password)}`);
   return `org.apache.kafka.common.security.${module} required${options.join('')};`;
 }

@@ -64,8 +64,6 @@ const CASES: readonly (readonly [Setup, directory: string, warning?: RegExp])[] 
   [{ named: [CONFLUENT, BITNAMI], inaccessible: [BITNAMI], unwritable: [BITNAMI] }, BITNAMI],
   [{ named: [CONFLUENT], env: { KAFKA_LOG_DIR: '/var/log/kafka' } }, CONFLUENT],
   [{ named: [CONFLUENT, '/logs'], formatted: [CONFLUENT], env: { KAFKA_LOG_DIR: '/logs' } }, CONFLUENT],
-  [{ named: [CONFLUENT], env: { KAFKA_LOG_DIRS: '/tmp/logs' } }, '/tmp/logs', /\/tmp\/logs will be lost/],
-  [{ named: [CONFLUENT], env: { KAFKA_METADATA_LOG_DIR: '/tmp/m' } }, CONFLUENT, /\/tmp\/m will be lost/],
 ];
 
 test('the data directory follows existing data, then the volumes, and bypassing either is reported', () => {
@@ -73,6 +71,18 @@ test('the data directory follows existing data, then the volumes, and bypassing 
     const setting = load(setup).get('log.dirs');
     assert.equal(setting?.text, directory, JSON.stringify(setup));
     assert.match(setting.warning ?? '', warning, JSON.stringify(setup));
+  }
+});
+
+test('a new node does not bypass its data volume unless that is accepted', () => {
+  for (const variable of ['KAFKA_LOG_DIRS', 'KAFKA_METADATA_LOG_DIR']) {
+    const env = { [variable]: '/tmp/logs' };
+    assert.throws(() => load({ named: [CONFLUENT], env }), /\/tmp\/logs would be lost/);
+    const accepted = load({
+      named: [CONFLUENT],
+      env: { ...env, KAFKA_ODRADEK_ACCEPT_UNUSED_VOLUME: 'true' },
+    });
+    assert.match(accepted.get('log.dirs')?.warning ?? '', /\/tmp\/logs will be lost/);
   }
 });
 

@@ -16,11 +16,13 @@ const KAFKA_DIRECTORIES = [
   '/tmp/kafka-logs',
   '/tmp/kraft-combined-logs',
 ];
+const ACCEPT_UNUSED_VOLUME = 'odradek.accept.unused.volume';
 const NON_DATA_MOUNT = /^\/(dev|etc|proc|run|sys|usr)(\/|$)|\/(certs|config|secrets)(\/|$)|initdb\.d$/;
 
 /**
  * Returns `log.dirs` or `log.dir`, to take precedence over `userSettings`.
- * @throws BrokerError `CONFIG_INVALID` if it is unclear which directory has the node's data
+ * @throws BrokerError `CONFIG_INVALID` if it is unclear which directory has the node's data, or if a new node
+ * would bypass its volume
  */
 export function dataDirectorySettings(sources: ProviderSources, userSettings: Settings): Settings {
   const mounts = readMounts(sources);
@@ -30,6 +32,7 @@ export function dataDirectorySettings(sources: ProviderSources, userSettings: Se
     { text: defaultDirectory(sources, mounts, formatted), origin: IMAGE_ORIGIN },
   ];
   const used = directoriesOf(new Map([...userSettings, [name, setting]]));
+  if (!used.some((path) => isFormatted(sources, path))) rejectUnusedVolume(mounts, userSettings, used);
   const warnings = [
     ...(setting.warning === undefined ? [] : [setting.warning]),
     ...formatted
@@ -106,6 +109,21 @@ function defaultDirectory(
   const persistent = candidates.filter((path) => isPersistent(mountOf(mounts, path)));
   const writable = persistent.find((path) => canWrite(sources, path));
   return formatted[0] ?? writable ?? persistent[0] ?? candidates[0] ?? OWN_DIRECTORY;
+}
+
+/** A volume at a usual data directory shows that the user expects the records to outlive the container. */
+function rejectUnusedVolume(mounts: readonly Mount[], userSettings: Settings, used: readonly string[]): void {
+  const ephemeral = used.find((path) => ['root', 'anonymous'].includes(mountOf(mounts, path).kind));
+  const volume = [OWN_DIRECTORY, ...KAFKA_DIRECTORIES].find((path) => {
+    const mount = mountOf(mounts, path);
+    return isPersistent(mount) && mount.path !== '/tmp';
+  });
+  const isAccepted = userSettings.get(ACCEPT_UNUSED_VOLUME)?.text.trim().toLowerCase() === 'true';
+  if (ephemeral !== undefined && volume !== undefined && !isAccepted)
+    throw configError([
+      `Data in ${ephemeral} would be lost when the container is removed, although ${volume} is on a volume. ` +
+        `Store it there, or set ${ACCEPT_UNUSED_VOLUME}=true`,
+    ]);
 }
 
 /**

@@ -19,12 +19,17 @@ const ROUTES: readonly RestRoute[] = [
   ...CONTEXTUAL_ROUTES.map((route) => ({ ...route, path: `/contexts/:base${route.path}` })),
 ];
 
-export function createApp(parts: RegistryParts, { readOnly, logger }: RegistryOptions): Hono<RegistryEnv> {
+export function createApp(
+  parts: RegistryParts,
+  { readOnly, registerOnly, logger }: RegistryOptions,
+): Hono<RegistryEnv> {
   const app = new Hono<RegistryEnv>({ strict: false });
   for (const route of ROUTES) {
     app.on(route.method, route.path, async (context) => {
-      if (readOnly && route.method !== 'GET' && route.isReadOnly !== true)
-        throw registryError('FORBIDDEN', 'This schema registry is read-only');
+      const isChange = route.method !== 'GET' && route.isReadOnly !== true;
+      if (readOnly && isChange) throw registryError('FORBIDDEN', 'This schema registry is read-only');
+      if (registerOnly === true && isChange && !(route.method === 'POST' && route.path.endsWith('/versions')))
+        throw registryError('FORBIDDEN', 'With odradek.console.read.only, schemas can only be registered');
       const result = await route.handle(new Call(parts, context));
       if (result === null) return new Response(null, { status: 204 });
       return respond(context, 200, result instanceof RawBody ? result.text : JSON.stringify(result));

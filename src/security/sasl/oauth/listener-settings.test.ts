@@ -33,20 +33,31 @@ function open(config: BrokerConfig): void {
 const countWarnings = (config: BrokerConfig) =>
   config.warnings.filter((line) => line.includes('any client can authenticate as any user')).length;
 
-test('a listener warns that it accepts unsigned tokens unless a key set is configured', (t) => {
+test('a listener needs an opt-in for unsigned tokens, and for any issuer or audience', (t) => {
   const directory = temporaryDirectory('listener-tokens');
   t.after(directory.remove);
   const path = join(directory.path, 'keys.json');
   writeFileSync(path, '{"keys":[]}');
-  const unsecured = configOf(JAAS);
+  assert.throws(() => open(configOf(JAAS)), {
+    message: new RegExp(`set ${PREFIX}${HANDLER}=${UNSECURED} to`),
+  });
+  const unsecured = configOf({ ...JAAS, [PREFIX + HANDLER]: UNSECURED });
   open(unsecured);
   assert.equal(countWarnings(unsecured), 1);
   for (const prefix of [PREFIX, 'listener.name.sasl_plaintext.', '']) {
-    const secured = configOf({ [`${prefix}${JWKS_ENDPOINT}`]: pathToFileURL(path).href });
+    const keys = { [prefix + JWKS_ENDPOINT]: pathToFileURL(path).href };
+    assert.throws(
+      () => open(configOf(keys)),
+      /expected\.audience must be set.*\n.*expected\.issuer must be set/,
+    );
+    const secured = configOf({
+      ...keys,
+      [`${prefix}sasl.oauthbearer.expected.issuer`]: 'provider',
+      [`${prefix}sasl.oauthbearer.allow.unverified.audience`]: 'true',
+    });
     open(secured);
     assert.equal(countWarnings(secured), 0, prefix);
   }
-  assert.equal(countWarnings(configOf({ ...JAAS, 'sasl.enabled.mechanisms': 'PLAIN' })), 0);
 });
 
 test('an invalid OAUTHBEARER listener configuration fails startup with a one-line error', () => {
@@ -64,17 +75,9 @@ test('an invalid OAUTHBEARER listener configuration fails startup with a one-lin
       { [JWKS_ENDPOINT]: 'file:///no/such/keys.json' },
       /^sasl\.oauthbearer\.jwks\.endpoint\.url cannot be read: ENOENT/,
     ],
-    [
-      { [JWKS_ENDPOINT]: 'file:///', [`${PREFIX}sasl.oauthbearer.allow.unverified.issuer`]: 'false' },
-      /^sasl\.oauthbearer\.expected\.issuer must be set because listener\..*\.issuer is false$/,
-    ],
-    [
-      { [JWKS_ENDPOINT]: 'file:///', 'sasl.oauthbearer.allow.unverified.audience': 'false' },
-      /^sasl\.oauthbearer\.expected\.audience must be set because/,
-    ],
     [{ [JWKS_ENDPOINT]: 'file:///' }, /is not a regular file$/],
     [
-      { ...JAAS, [HANDLER]: 'com.example.Mine' },
+      { ...JAAS, [HANDLER]: 'com.example.Mine', 'odradek.ignored.plugins': HANDLER },
       /^sasl\.server\.callback\.handler\.class names an unsupported class/,
     ],
     [{ [JWKS_ENDPOINT]: 'https://h/keys', [HANDLER]: UNSECURED }, /is set; remove one of them$/],

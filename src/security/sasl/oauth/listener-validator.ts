@@ -1,4 +1,5 @@
 import { configError } from '../../../config/settings.ts';
+import { UNSECURED_HANDLER } from '../../../config/validation/unsigned-tokens.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { MechanismSettings } from '../mechanism-settings.ts';
 import { KeySet, type KeySetHost } from './key-set.ts';
@@ -12,14 +13,13 @@ const HANDLER_CLASS_CONFIG = 'sasl.server.callback.handler.class';
 const VALIDATOR_CLASS_CONFIG = 'sasl.oauthbearer.jwt.validator.class';
 const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
 const SIGNED_HANDLER = `${JAVA_PACKAGE}OAuthBearerValidatorCallbackHandler`;
-const UNSECURED_HANDLER = `${JAVA_PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
 const SUPPORTED_VALIDATORS = [`${JAVA_PACKAGE}DefaultJwtValidator`, `${JAVA_PACKAGE}BrokerJwtValidator`];
 /** How often a key set file is reloaded. */
 const FILE_REFRESH_MS = 1000;
 
 /**
  * Creates a listener's token validator. If a JWKS endpoint is configured, the validator verifies signatures
- * against the provider's keys. Otherwise it accepts unsigned tokens, which requires a JAAS login module.
+ * against the provider's keys. Unsigned tokens are accepted only if Kafka's unsecured handler is named.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function createListenerValidator(
@@ -41,12 +41,13 @@ export function createListenerValidator(
         `${JWKS_ENDPOINT} must be set because ${settings.nameOf(HANDLER_CLASS_CONFIG)} ` +
           `verifies tokens with its keys`,
       ]);
-    if (loginModule === null)
+    if (handler !== UNSECURED_HANDLER)
       throw configError([
         `${JWKS_ENDPOINT} must be set to verify OAUTHBEARER tokens. For development, set ` +
-          `${settings.jaasConfigName} to an OAuthBearerLoginModule to accept unsigned tokens`,
+          `${settings.prefix}${HANDLER_CLASS_CONFIG}=${UNSECURED_HANDLER} to accept unsigned tokens`,
       ]);
-    return settings.withJaasErrorContext(() => createUnsecuredValidator(ports.clock, loginModule.options));
+    const options = loginModule?.options ?? new Map<string, string>();
+    return settings.withJaasErrorContext(() => createUnsecuredValidator(ports.clock, options));
   }
   if (handler === UNSECURED_HANDLER)
     throw configError([
@@ -58,15 +59,14 @@ export function createListenerValidator(
       `${settings.nameOf(VALIDATOR_CLASS_CONFIG)} names an unsupported class; ` +
         `allowed: ${SUPPORTED_VALIDATORS.join(', ')}`,
     ]);
-  checkExpectedClaims(settings);
   const isFile = request.url.startsWith('file:');
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;
   if (problem !== null) throw configError([`${settings.nameOf(JWKS_ENDPOINT)} cannot be read: ${problem}`]);
+  checkExpectedClaims(settings);
   const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
   return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, host }), {
     expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
-    allowUnverifiedAudience: settings.get('sasl.oauthbearer.allow.unverified.audience'),
-    expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),
+    expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer') || null,
     clockSkewSeconds: settings.get('sasl.oauthbearer.clock.skew.seconds'),
     scopeClaimName: settings.get('sasl.oauthbearer.scope.claim.name'),
     subClaimName: settings.get('sasl.oauthbearer.sub.claim.name'),
@@ -74,8 +74,7 @@ export function createListenerValidator(
 }
 
 /**
- * Kafka 4.4 requires an expected audience and issuer unless the matching switch is true. Here the switch must
- * be explicitly false, so that configurations written without it keep working.
+ * A provider signs tokens for other tenants and services with the same keys, so the signature is not enough.
  * @throws BrokerError `CONFIG_INVALID`
  */
 function checkExpectedClaims(settings: MechanismSettings): void {
@@ -84,8 +83,8 @@ function checkExpectedClaims(settings: MechanismSettings): void {
     ['sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.allow.unverified.issuer'],
   ] as const;
   const problems = claims
-    .filter(([, allow]) => settings.isSet(allow) && !settings.get(allow))
+    .filter(([, allow]) => !settings.get(allow))
     .filter(([expected]) => (settings.get(expected)?.length ?? 0) === 0)
-    .map(([expected, allow]) => `${expected} must be set because ${settings.nameOf(allow)} is false`);
+    .map(([expected, allow]) => `${expected} must be set to verify tokens; to accept any, set ${allow}=true`);
   if (problems.length > 0) throw configError(problems);
 }

@@ -182,16 +182,12 @@ test('rejects invalid tokens', async (t) => {
   assert.equal(count(), 1);
 });
 
-test('rejects a token with an audience if none is expected, unless unverified audiences are allowed', async (t) => {
+test('accepts any audience only if none is expected', async (t) => {
   const keys = await keySetOf({ first });
   const { url } = await serve(t, (response) => response.end(keys));
-  const validator = createValidator(url, { expectedAudience: [] });
-  assert.match(await subjectOrError(validator, await sign(claims())), /expected\.audience/);
-  assert.equal(await subjectOrError(validator, await sign(claims({ aud: undefined }))), 'anna');
-  const lenient = createValidator(url, { expectedAudience: [], allowUnverifiedAudience: true });
-  assert.equal(await subjectOrError(lenient, await sign(claims())), 'anna');
-  const strict = createValidator(url, { allowUnverifiedAudience: true });
-  assert.match(await subjectOrError(strict, await sign(claims({ aud: 'mail' }))), /"aud" claim/);
+  const token = await sign(claims({ aud: 'mail' }));
+  assert.equal(await subjectOrError(createValidator(url, { expectedAudience: [] }), token), 'anna');
+  assert.match(await subjectOrError(createValidator(url), token), /"aud" claim/);
 });
 
 test('fetches a rotated key once the refetch interval has passed, with one request for many unknown key IDs', async (t) => {

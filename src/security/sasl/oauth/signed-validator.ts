@@ -12,10 +12,8 @@ import { ownField, parseJwt } from './jwt.ts';
 
 /** Validation rules from the corresponding `sasl.oauthbearer.*` settings. */
 export interface TokenRules {
-  /** The token must name one of these audiences. If the list is empty, the token must have no audience. */
+  /** The token must name one of these audiences. An empty list accepts any. */
   readonly expectedAudience: readonly string[];
-  /** Lifts the rule for an empty `expectedAudience`, so that any audience is accepted. */
-  readonly allowUnverifiedAudience?: boolean;
   /** Null accepts any issuer. */
   readonly expectedIssuer: string | null;
   readonly clockSkewSeconds: number;
@@ -97,9 +95,6 @@ function validateClaims(claims: JWTPayload, rules: TokenRules): ValidToken | Tok
   const { exp = 0, iat = 0 } = claims;
   if (exp < 0 || iat < 0 || exp < iat)
     return invalidToken('the token has a negative timestamp or expires before it was issued');
-  const allowsAudience = rules.expectedAudience.length > 0 || rules.allowUnverifiedAudience === true;
-  if (!allowsAudience && ownField(claims, 'aud') !== undefined)
-    return invalidToken('the token has an audience, but sasl.oauthbearer.expected.audience is not set');
   const subject = ownField(claims, rules.subClaimName);
   if (typeof subject !== 'string' || subject.trim() === '')
     return invalidToken(`the token's ${rules.subClaimName} claim is missing or empty`);
