@@ -53,12 +53,22 @@ export function resolveInitialVoters(
     return voters;
   }
   if (standalone) return [standaloneVoter(config, random)];
-  if (config.isController && !hasStaticQuorum && flags.noInitialControllers !== true)
+  if (
+    config.isController &&
+    !hasStaticQuorum &&
+    !isSelfContained(config) &&
+    flags.noInitialControllers !== true
+  )
     throw new UsageError(
       'no initial voters specified and controller.quorum.voters is not set; use --standalone, ' +
         '--initial-controllers or --no-initial-controllers',
     );
   return null;
+}
+
+/** A controller without a controller listener can only be the sole voter of a static quorum. */
+function isSelfContained({ isController, listeners }: QuorumConfig): boolean {
+  return isController && listeners.advertisedController.length === 0;
 }
 
 function standaloneVoter(config: QuorumConfig, random: Random): InitialVoter {
@@ -81,7 +91,7 @@ function standaloneVoter(config: QuorumConfig, random: Random): InitialVoter {
  */
 export function resolveFeatureLevels(
   flags: Pick<FormatFlags, 'feature' | 'releaseVersion'>,
-  config: Pick<QuorumConfig, 'quorumVoters'>,
+  config: QuorumConfig,
 ): FeatureLevels {
   const levels = new Map(
     Object.entries(parseKeyValuePairs('--feature', flags.feature ?? [])).map(([name, text]) => [
@@ -94,7 +104,7 @@ export function resolveFeatureLevels(
       `--feature ${METADATA_VERSION_FEATURE} and --release-version both set the metadata version; ` +
         'specify only one',
     );
-  const hasDynamicQuorum = config.quorumVoters.length === 0;
+  const hasDynamicQuorum = config.quorumVoters.length === 0 && !isSelfContained(config);
   const release =
     flags.releaseVersion === undefined ? {} : { metadataVersion: parseReleaseVersion(flags.releaseVersion) };
   return validateFeatureLevels({ levels, hasDynamicQuorum, ...release });
