@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import {
   expandUnits,
   parseBytes,
-  parseDurationMs,
   parseAddresses,
   parseKeyValuePairs,
   UsageError,
@@ -18,20 +17,12 @@ test('parses comma-separated and repeated bootstrap servers, defaulting to port 
   for (const bad of ['a:x', 'a:0', 'a:70000', '::1', 'a:1:2']) assert.throws(() => parse(bad), UsageError);
 });
 
-test('durations require a unit', () => {
-  assert.deepEqual(
-    ['500ms', '30s', '1.5m', '2h', '7d'].map((text) => parseDurationMs('--x', text)),
-    [500, 30_000, 90_000, 7_200_000, 604_800_000],
-  );
-  for (const bad of ['5', '', 's', '-1s', '1w']) assert.throws(() => parseDurationMs('--x', bad), UsageError);
-});
-
 test('integers must be in range and key-value pairs must contain "="', () => {
   assert.equal(parseInteger('--n', '12', 1, 20), 12);
   for (const bad of ['0', '21', '1.5', 'x', ''])
     assert.throws(() => parseInteger('--n', bad, 1, 20), UsageError);
   assert.deepEqual(parseKeyValuePairs('--config', ['a=b=c', 'd=']), { a: 'b=c', d: '' });
-  assert.throws(() => parseKeyValuePairs('--config', ['a']), /invalid --config "a": expected name=value/);
+  assert.throws(() => parseKeyValuePairs('--config', ['a']), /invalid --config: expected name=value/);
 });
 
 test('sizes take decimal and binary units', () => {

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { parseAddress } from '../base/address.ts';
 import { BrokerError } from '../base/broker-error.ts';
+import { describeRefusal } from '../base/refusal.ts';
+import { parseDurationMs } from '../base/time.ts';
 import { formatAddress } from '../config/endpoints.ts';
 
 /** Options shared by all commands that connect to a cluster. */
@@ -74,6 +76,24 @@ export function withConfirmationOption(command: Command): Command {
   return command.option('-y, --yes', 'skip the confirmation prompt');
 }
 
+export interface ForceFlags {
+  readonly force?: boolean;
+}
+
+/** Unlike `--yes`, which only answers a prompt, this option overrides a refusal. */
+export function withForceOption(command: Command): Command {
+  return command.option('--force', 'apply a change that is refused as unsafe');
+}
+
+/**
+ * @param reasons sentences that predict harm
+ * @throws BrokerError `UNSAFE_CHANGE` if there is a reason, unless `--force` is set
+ */
+export function refuseUnlessForced(reasons: readonly string[], { force }: ForceFlags): void {
+  if (reasons.length > 0 && force !== true)
+    throw new BrokerError('UNSAFE_CHANGE', describeRefusal(reasons, '--force'));
+}
+
 /** Option parser that collects the values of a repeatable option. */
 export function collectValues(value: string, previous: readonly string[] | undefined): readonly string[] {
   return [...(previous ?? []), value];
@@ -122,25 +142,7 @@ export function parseAddresses(
     });
 }
 
-const DURATION = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/;
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
-/**
- * Parses a duration such as `500ms`, `30s`, `2m`, `1h` or `7d` into milliseconds.
- * @throws UsageError
- */
-export function parseDurationMs(option: string, text: string): number {
-  const match = DURATION.exec(text);
-  const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
-  if (Number.isSafeInteger(value)) return value;
-  throw new UsageError(`invalid ${option} "${text}": expected a duration such as 500ms, 30s, 2m, 1h or 7d`);
-}
+export { parseDurationMs };
 
 /**
  * Converts a size such as `10MB` (powers of 1000) or `1.5GiB` (powers of 1024) to bytes.
@@ -171,7 +173,7 @@ export function parseBytes(option: string, text: string, min: number): number {
  * Returns any other value unchanged.
  */
 export function expandUnits(name: string, value: string): string {
-  if (name.endsWith('.ms') && DURATION.test(value)) return String(parseDurationMs(name, value));
+  if (name.endsWith('.ms') && /^[\d.]+(ms|s|m|h|d)$/.test(value)) return String(parseDurationMs(name, value));
   const isSize = /\.bytes$|_byte_rate$|\.throttled\.rate$|\.bytes\.per\.second$/.test(name);
   return isSize ? String(sizeToBytes(value) ?? value) : value;
 }
@@ -204,7 +206,8 @@ export function parseKeyValuePairs(option: string, values: readonly string[]): R
   const settings: Record<string, string> = {};
   for (const text of values) {
     const separator = text.indexOf('=');
-    if (separator < 1) throw new UsageError(`invalid ${option} "${text}": expected name=value`);
+    // The text may be a password.
+    if (separator < 1) throw new UsageError(`invalid ${option}: expected name=value`);
     settings[text.slice(0, separator).trim()] = text.slice(separator + 1).trim();
   }
   return settings;

@@ -6,7 +6,7 @@ import { Command, CommanderError } from 'commander';
 import { VERSION } from '../base/version.ts';
 import { nearestName } from '../base/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
-import { commandArguments } from '../io/process/process.ts';
+import { commandArguments, setProcessTitle } from '../io/process/process.ts';
 import { disableFastApiCalls } from '../io/process/v8-flags.ts';
 import { EXIT_USAGE, exitCodeFor } from './exit-codes.ts';
 import { findKafkaTool } from './kafka-tools/names.ts';
@@ -54,6 +54,9 @@ async function main(): Promise<void> {
   disableFastApiCalls();
   const args = normalizeArguments(commandArguments());
   const [commandName = ''] = args;
+  // Replaces the command line that `ps` shows, where a name=value pair or a URL may hold a password.
+  if (args.some((arg) => /[=@]/.test(arg)))
+    setProcessTitle(`odradek ${commandName.replace(/^-.*/s, 'start')}`);
   const kafkaTool = findKafkaTool(commandName);
   if (kafkaTool !== undefined) {
     await (await import('./kafka-tools/run-tool.ts')).runKafkaTool(kafkaTool, args.slice(1));

@@ -112,7 +112,7 @@ testInEnvs(
         config: 'min.insync.replicas',
         staticValue: '2',
         effectiveValue: '1',
-        remedy: 'odradek configs alter broker default -c min.insync.replicas=VALUE',
+        remedy: 'odradek configs alter broker default -c min.insync.replicas=2',
       },
     ]);
   },

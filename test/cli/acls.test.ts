@@ -31,36 +31,70 @@ test('odradek acls', async (t) => {
     assert.equal((await cli.failure([...add, '--user', 'a', '--allow', '--deny'])).code, 2);
   });
 
-  await t.test('warns about an ACL that can never match, and a dry run changes nothing', async () => {
-    const { stdout, stderr } = await cli.call([
-      ...add,
-      'app-*',
-      '-u',
-      'user:c',
-      '--host',
-      'localhost',
-      '--dry-run',
-    ]);
-    assert.match(stderr, /host localhost never matches/);
-    assert.match(stderr, /principal user:c never matches/);
-    assert.match(stderr, /"\*" in app-\* is not a wildcard/);
-    assert.match(stdout, /Would add 2 ACLs/);
-    assert.match(await cli.text(['acls', 'remove', 'topic', '--dry-run']), /Would remove 4 ACLs/);
-    assert.equal((await listAcls()).length, 4);
-  });
-
   await t.test(
-    'remove warns when it removes a DENY ACL, and with --allow it removes only ALLOW ACLs',
+    'names that can never match are refused unless forced, and a dry run changes nothing',
     async () => {
-      assert.equal((await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--allow', '--yes'])).stderr, '');
-      const { stderr } = await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--yes']);
-      assert.match(
-        stderr,
-        /^Warning: removing DENY read on topic orders for User:a from \* may grant access/,
-      );
-      assert.deepEqual(await listAcls(), ['deny User:b *']);
+      const unmatchable = ['acls', 'add', 'topic', 'orders,secret', '-o', 'read', '-u', 'c', '--deny'];
+      const lines = [
+        unmatchable,
+        ['quotas', 'set', 'user=User:alice', 'producer_byte_rate=1'],
+        ['users', 'add', 'alice '],
+        ['kafka-acls', '--add', '--deny-principal', 'User:c', '--topic', 'orders,secret'],
+      ];
+      for (const line of lines) {
+        const { code, stderr } = await cli.failure(line);
+        assert.match(`${code} ${stderr}`, /^1 .*Nothing was changed; use --force/);
+      }
+      assert.match(await cli.text([...unmatchable, '--force', '--dry-run']), /Would add 1 ACL/);
+      assert.match(await cli.text(['acls', 'remove', 'topic', '--dry-run']), /Would remove 2 ACLs/);
+      assert.equal((await listAcls()).length, 4);
     },
   );
+
+  await t.test('remove keeps a DENY unless --deny is set', async () => {
+    const remove = ['acls', 'remove', 'topic', '-u', 'a', '--yes'];
+    assert.match((await cli.call(remove)).stderr, /^Keeping 1 DENY ACL/);
+    assert.deepEqual(await listAcls(), ['deny User:a *', 'deny User:b *']);
+    await cli.text([...remove, '--deny']);
+    assert.deepEqual(await listAcls(), ['deny User:b *']);
+  });
+
+  await t.test('list includes the ACLs that apply through a wildcard, prefix or block', async () => {
+    await cli.text([
+      'acls',
+      'add',
+      'topic',
+      'ord',
+      '--prefixed',
+      '-o',
+      'all',
+      '-u',
+      '*',
+      '--host',
+      '10.0.0.0/8',
+    ]);
+    const filter = ['topic', 'orders', '-u', 'b', '-o', 'read', '--host', '10.1.2.3'];
+    assert.deepEqual(await listAcls(...filter), ['allow User:* 10.0.0.0/8', 'deny User:b *']);
+    assert.deepEqual(await listAcls('-u', 'b', '--exact'), ['deny User:b *']);
+  });
+
+  await t.test("a new password replaces those of all of the user's mechanisms", async () => {
+    await cli.text(['users', 'add', 'anna', '--mechanism', 'SCRAM-SHA-256']);
+    assert.partialDeepStrictEqual(await cli.json(['users', 'add', 'anna']), {
+      mechanisms: ['SCRAM-SHA-256'],
+    });
+  });
+
+  await t.test("a group ID's control characters are escaped, and stay exact in JSON", async () => {
+    const groupId = 'g\x1b[2J\x9b\nforged';
+    await cli.text(['topics', 'create', 'events']);
+    await cli.text(['groups', 'reset-offsets', groupId, '--topic', 'events', '--to-earliest', '--execute']);
+    const text = await cli.text(['groups', 'describe', groupId]);
+    assert.ok(text.includes(String.raw`g\u001b[2J\u009b\nforged`), text);
+    const json = await cli.text(['groups', 'describe', groupId, '--json']);
+    assert.match(json, /^[\n -~]+$/);
+    assert.partialDeepStrictEqual(JSON.parse(json), [{ groupId }]);
+  });
 
   await t.test('a single-valued option rejects two different values, except for --timeout', async () => {
     const { code, stderr } = await cli.failure(['topics', 'create', 'x', '-p', '1', '-p', '2']);

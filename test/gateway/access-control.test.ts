@@ -74,6 +74,28 @@ test('ACLs are filtered, and deleting one leaves those that differ in a single f
   });
 });
 
+test("a user's ACLs include those of User:*", async () => {
+  const everyone: Acl = { ...READ, principal: 'User:*', resourceName: 'public' };
+  await api.ok(Empty, 'POST /acls', { acls: [everyone] });
+  assert.deepEqual((await api.ok(AclList, 'GET /acls?principal=User:nobody&effective=true')).acls, [
+    everyone,
+  ]);
+  await api.ok(Empty, `DELETE /acls?${query(everyone)}`);
+});
+
+test('names that can never match are refused unless forced, but can be removed', async () => {
+  const refused = /^409 UNSAFE_CHANGE/;
+  await api.fails(refused, 'POST /acls', { acls: [{ ...READ, resourceName: 'orders,secret' }] });
+  await api.fails(refused, 'POST /users', { name: 'alice ', password: 'secret' });
+  const quota = (rate: number | null) => ({
+    entity: { user: 'User:alice' },
+    quotas: { producer_byte_rate: rate },
+  });
+  await api.fails(refused, 'PATCH /quotas', quota(1));
+  await api.ok(Empty, 'PATCH /quotas?force=true', quota(1));
+  await api.ok(Empty, 'PATCH /quotas', quota(null));
+});
+
 test('a cluster without an authorizer reports SECURITY_DISABLED', async (t) => {
   const open = await Broker.start();
   const other = await startTestGateway({ bootstrap: open.bootstrapServers });

@@ -21,6 +21,7 @@ const cluster = await Broker.startCluster({
 });
 const gateway = await startTestGateway({ bootstrap: cluster.bootstrapServers });
 const api = new ApiCalls(gateway);
+const cli = new Cli(cluster.bootstrapServers);
 after(async () => {
   await gateway.close();
   await cluster.close();
@@ -81,27 +82,59 @@ test("a change that endangers the registry's topic is reported under its default
   assert.equal(await risks('_schemas', { action: 'alter-configs', set: DURABLE }), '');
 });
 
-test('the CLI prints the same warnings to standard error, and still succeeds', async () => {
+test('the HTTP API refuses a harmful change unless it is forced', async () => {
+  await api.ok(Empty, 'POST /topics', { name: 'table', partitionCount: 1, configs: DURABLE });
+  await api.ok(Empty, 'POST /topics/table/partitions', { partitionCount: 2 });
+  await cluster.produce('table', { key: 'k', value: 'v' });
+  await api.ok(Empty, 'PATCH /topics/table/configs', { set: { [MIN_ISR]: '2' } });
+  const requests: [string, unknown?][] = [
+    ['DELETE /topics/contracts'],
+    ['DELETE /topics/__consumer_offsets'],
+    ['PATCH /topics/_schemas/configs', { set: { 'cleanup.policy': 'delete' } }],
+    ['POST /topics/_schemas/partitions', { partitionCount: 6 }],
+    ['POST /topics/_schemas/delete-records', { partitions: [{ partition: 0, beforeOffset: '-1' }] }],
+    ['POST /topics', { name: 'new', replicationFactor: 1, configs: { [MIN_ISR]: '2' } }],
+    ['POST /topics/table/reassignment', { partitions: [{ partition: 0, replicas: [1] }] }],
+    ['POST /topics/table/partitions', { partitionCount: 3 }],
+  ];
+  for (const [request, body] of requests) await api.fails(/^409 UNSAFE_CHANGE.*force=true/, request, body);
+  await api.ok(Empty, 'POST /topics/table/partitions?force=true', { partitionCount: 3 });
+  await api.ok(Empty, 'DELETE /topics/table');
+});
+
+test('the CLI refuses the same changes even with --yes, and warns about the other risks', async () => {
   await cluster.produce('_schemas', { key: 'k', value: 'v' });
-  const cases: [string, RegExp][] = [
-    ['topics create new --replication-factor 1 --dry-run', /=2 would exceed the replication factor of new\./],
+  const cases: [string, number, RegExp][] = [
+    ['topics create new -r 1 --dry-run', 0, /=2 would exceed the replication factor of new\./],
+    [`topics create new -r 1 -c ${MIN_ISR}=2`, 1, /=2 would exceed .*--force/],
     [
       `configs alter broker default -c ${MIN_ISR}=3 --dry-run`,
+      0,
       /=3 would equal .* of _schemas, contracts, orders, so/,
     ],
-    ['topics reassign orders --replication-factor 2 --dry-run', /=2 would equal/],
-    ['topics alter _schemas --append-config cleanup.policy=delete --dry-run', /exactly compact/],
-    ['topics trim _schemas --all --dry-run', /Deleting its records deletes schemas/],
-    ['topics delete contracts --yes', /deletes every schema/],
+    ['topics reassign orders --replication-factor 2 --dry-run', 0, /=2 would equal/],
+    ['topics alter _schemas --append-config cleanup.policy=delete', 1, /exactly compact.*--force/],
+    ['configs alter topic __consumer_offsets -c cleanup.policy=delete', 1, /lose the offsets.*--force/],
+    ['topics trim _schemas --all --yes', 1, /Deleting its records deletes schemas.*--force/],
+    ['topics delete contracts --yes', 1, /deletes every schema.*--force/],
   ];
-  for (const [line, warning] of cases) {
-    const { code, stdout, stderr } = await new Cli(cluster.bootstrapServers).call([
-      ...line.split(' '),
-      '--json',
-    ]);
-    assert.match(stderr, warning);
-    assert.deepEqual([code, Array.isArray(JSON.parse(stdout))], [0, true]);
+  for (const [line, expected, message] of cases) {
+    const { code, stderr } = await cli.call(line.split(' '));
+    assert.match(stderr, message);
+    assert.equal(code, expected, line);
   }
+});
+
+test("a pattern skips the registry's topic, also in Kafka's script", async () => {
+  const { stdout, stderr } = await cli.call('topics alter --regex .* --partitions 6 --dry-run'.split(' '));
+  assert.equal(stdout, 'Would alter topic logs.\nWould alter topic orders.\n');
+  assert.match(stderr, /^Skipped _schemas, .*\nSkipped contracts, /);
+  await cli.text('kafka-topics --delete --topic _.*,contr.*'.split(' '));
+  assert.match(await cli.text(['topics', 'list']), /^_schemas /m);
+  assert.equal(
+    await cli.text('topics delete contracts --yes --force'.split(' ')),
+    'Deleted topic contracts.\n',
+  );
 });
 
 test('permissions are reported without Describe on the cluster, and checking them changes nothing', async (t) => {

@@ -155,20 +155,18 @@ test('records are deleted up to an offset, with a result for each partition', as
   const before = (...offsets: string[]): unknown => ({
     partitions: offsets.map((beforeOffset, partition) => ({ partition, beforeOffset })),
   });
-  // The protocol would read -1 as "everything".
-  await api.fails(/^400 .*beforeOffset/, request, before('-1'));
+  await api.fails(/^400 .*beforeOffset/, request, before('-2'));
   await api.fails(/^400 .*beforeOffset/, request, before('9007199254740993'));
   await api.fails(/^400 OFFSET_OUT_OF_RANGE/, request, before('4'));
   await api.fails(/^404 .*Partition 2/, request, before('1', '0', '0'));
-  const { results } = await api.ok(PartitionResults, request, before('2', '7'));
-  assert.deepEqual(
-    results.map(({ error }) => error?.code),
-    [undefined, 'OFFSET_OUT_OF_RANGE'],
-  );
-  assert.deepEqual(
-    (await describe('trimmed')).partitions.map(({ startOffset }) => startOffset),
-    ['2', '0'],
-  );
+  const startOffsets = async () =>
+    (await describe('trimmed')).partitions.map(({ startOffset }) => startOffset);
+  await api.fails(/^400 OFFSET_OUT_OF_RANGE.*trimmed-1/, request, before('2', '7'));
+  assert.deepEqual(await startOffsets(), ['0', '0']);
+  await api.ok(PartitionResults, request, before('2', '0'));
+  assert.deepEqual(await startOffsets(), ['2', '0']);
+  await api.ok(PartitionResults, request, before('-1'));
+  assert.deepEqual(await startOffsets(), ['3', '0']);
 });
 
 test('a proposed reassignment can be started, and an election restores the preferred leader', async () => {

@@ -162,7 +162,7 @@ test('a failover keeps a copy that stopped because the source has deleted its re
   await produce(mirror.source, ['c1']);
   await mirror.source.wait(mirror.source.admin.deleteRecords([{ ...T0, offset: 3 }]));
   await mirror.resume();
-  await expectStop(mirror, 'records-expired', /failover NAME --topic TOPIC" to keep this copy/);
+  await expectStop(mirror, 'records-expired', /failover m --topic t" to keep this copy/);
   await mirror.cutOver('failover');
   assert.deepEqual(await consume(mirror.destination), ['0:a1', '1:b1']);
 });

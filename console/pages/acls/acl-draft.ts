@@ -126,19 +126,3 @@ export function granteeOf(acls: readonly Acl[]): ClientConfigQuery | null {
 export function toPrincipal(name: string): string {
   return name.includes(':') ? name.trim() : `User:${name.trim()}`;
 }
-
-/** Describes what the cluster would accept although it is unlikely to match the intended requests. */
-export function warningsOf({ principal, host, resourceName, patternType }: Acl): string[] {
-  const warnings: string[] = [];
-  if (!principal.startsWith('User:'))
-    warnings.push('Clients normally authenticate as User:NAME, which is case-sensitive.');
-  else if (principal !== 'User:*' && principal.includes('*'))
-    warnings.push(`The * in ${principal} is not a wildcard. Only User:* matches every user.`);
-  if (!/^(\*|(\d+(\.\d+){3}|[\da-f]*:[\da-f:.]+)(\/\d+)?)$/i.test(host))
-    warnings.push(`The host ${host} never matches. Use one IP address, not a list or a host name.`);
-  if (resourceName.includes('*') && (resourceName !== '*' || patternType === 'PREFIXED'))
-    warnings.push(
-      `The * in ${resourceName} is not a wildcard. Use the exact name *, or a prefix without it.`,
-    );
-  return warnings;
-}

@@ -102,7 +102,7 @@ function aclsPath(params: URLSearchParams): string {
     principal: principal ? toPrincipal(principal) : null,
     resourceType: RESOURCE_TYPES.find((type) => type === params.get('type')),
     resourceName,
-    patternType: resourceName && 'MATCH',
+    effective: principal || resourceName ? 'true' : null,
     permission: PERMISSIONS.find((permission) => permission === params.get('permission')),
   });
 }
@@ -128,8 +128,8 @@ function Filters(): VNode {
       />
       <TextField
         type="search"
-        label="Exact principal"
-        placeholder="User:alice"
+        label="For user"
+        placeholder="alice"
         value={principal}
         onChange={setPrincipal}
       />
@@ -179,7 +179,13 @@ function DeleteDialog({ acl, onDeleted, onClose }: DeleteDialogProps): VNode {
     onDeleted();
   };
   return (
-    <ConfirmDialog title="Delete ACL" confirmLabel="Delete ACL" onConfirm={remove} onClose={onClose}>
+    <ConfirmDialog
+      title="Delete ACL"
+      confirmLabel="Delete ACL"
+      {...(acl.permission === 'DENY' && { typeToConfirm: 'deny' })}
+      onConfirm={remove}
+      onClose={onClose}
+    >
       <p>
         <strong>{describeAcl(acl)}</strong>
       </p>
@@ -187,7 +193,8 @@ function DeleteDialog({ acl, onDeleted, onClose }: DeleteDialogProps): VNode {
         {acl.permission === 'DENY'
           ? 'Deleting a Deny ACL can grant access.'
           : 'Clients that depend on this ACL lose access immediately.'}
-        {user !== null && [`User:${user}`, 'User:*'].includes(acl.principal) && ' It also applies to you.'}
+        {acl.principal === 'User:*' && ' It applies to every user.'}
+        {user !== null && acl.principal === `User:${user}` && ' It applies to you.'}
       </p>
     </ConfirmDialog>
   );

@@ -3,9 +3,9 @@ import { useState } from 'preact/hooks';
 import type { AclOperation, ClientConfigQuery } from '../../../src/gateway/api/acls/model.ts';
 import { api } from '../../ui/data/api.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
+import { useForce } from '../../ui/force.tsx';
 import { Checkbox, Segmented, Select, TextField } from '../../ui/form.tsx';
 import { formatCount } from '../../ui/format.ts';
-import { Notice } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { aclKey, describeAcl, labelOf } from './acl-columns.tsx';
 import {
@@ -16,7 +16,6 @@ import {
   OPERATIONS,
   RESOURCE_TYPES,
   type ResourcePattern,
-  warningsOf,
 } from './acl-draft.ts';
 import './acls.css';
 
@@ -45,9 +44,10 @@ export function CreateAclsDialog({ principal, onCreated, onGranted, onClose }: C
   const [draft, setDraft] = useState(emptyDraft(principal));
   const update = (changes: Partial<AclDraft>): void => setDraft((last) => ({ ...last, ...changes }));
   const acls = aclsOf(draft);
+  const force = useForce(JSON.stringify(acls));
   const create = async (): Promise<void> => {
     // A failed request may still have created some of the ACLs.
-    await api.post('acls', { acls }).finally(onCreated);
+    await force.send((query) => api.post(`acls${query}`, { acls })).finally(onCreated);
     toast(`Created ${formatCount(acls.length, 'ACL')}`);
     onGranted(granteeOf(acls));
   };
@@ -87,11 +87,6 @@ export function CreateAclsDialog({ principal, onCreated, onGranted, onClose }: C
       ) : (
         <PresetFields draft={draft} update={update} />
       )}
-      {[...new Set(acls.flatMap(warningsOf))].map((warning) => (
-        <Notice key={warning} tone="warning">
-          {warning}
-        </Notice>
-      ))}
       {acls.length > 0 && (
         <div>
           <strong>Preview</strong>
@@ -102,6 +97,7 @@ export function CreateAclsDialog({ principal, onCreated, onGranted, onClose }: C
           </ul>
         </div>
       )}
+      {force.checkbox}
     </FormDialog>
   );
 }

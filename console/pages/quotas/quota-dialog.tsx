@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { EntityQuotas, QuotaEntity } from '../../../src/gateway/api/quotas/model.ts';
 import { api } from '../../ui/data/api.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
+import { useForce } from '../../ui/force.tsx';
 import { Checkbox, Select, TextField } from '../../ui/form.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { CLIENT_QUOTAS, describeEntity, ENTITY_TYPES, IP_QUOTAS, parseQuota } from './quota-kinds.ts';
@@ -34,11 +35,10 @@ export function QuotaDialog({ current, onSaved, onClose }: QuotaDialogProps): VN
   }));
   // Only changes are sent, so that an empty field cannot remove a quota that the dialog did not show.
   const changes = fields.filter(({ name, value }) => value !== (current?.quotas[name] ?? null));
+  const force = useForce(JSON.stringify(entity));
   const save = async (): Promise<void> => {
-    await api.patch('quotas', {
-      entity,
-      quotas: Object.fromEntries(changes.map(({ name, value }) => [name, value])),
-    });
+    const quotas = Object.fromEntries(changes.map(({ name, value }) => [name, value]));
+    await force.send((query) => api.patch(`quotas${query}`, { entity, quotas }));
     toast(`Updated the quotas of ${describeEntity(entity)}`);
     onSaved();
   };
@@ -71,6 +71,7 @@ export function QuotaDialog({ current, onSaved, onClose }: QuotaDialogProps): VN
           />
         ))}
       </div>
+      {force.checkbox}
     </FormDialog>
   );
 }

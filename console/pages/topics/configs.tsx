@@ -66,8 +66,8 @@ export function TopicConfigsTab({ topic }: { readonly topic: string }): VNode {
   const query = useQuery<TopicConfigs>(path);
   const [onlyOverrides, setOnlyOverrides] = useQueryFlag('overrides');
   const [edit, setEdit] = useState<Edit | null>(null);
-  const apply = async (changes: ConfigChanges): Promise<void> => {
-    await api.patch(path, changes);
+  const apply = async (changes: ConfigChanges, search: string): Promise<void> => {
+    await api.patch(path + search, changes);
     query.refresh();
   };
   const actions: Column<TopicConfig> = {
@@ -122,7 +122,7 @@ export function TopicConfigsTab({ topic }: { readonly topic: string }): VNode {
 interface ConfigDialogProps {
   readonly topic: string;
   readonly edit: Edit;
-  readonly apply: (changes: ConfigChanges) => Promise<void>;
+  readonly apply: (changes: ConfigChanges, search: string) => Promise<void>;
   readonly onClose: () => void;
 }
 
@@ -133,8 +133,7 @@ function ConfigDialog({ topic, edit: { config, action }, apply, onClose }: Confi
   const changes = isSet ? { set: { [name]: value } } : { unset: [name] };
   const risks = useRisks(topic, { action: 'alter-configs', ...changes });
   const submit = async (): Promise<void> => {
-    await risks.requireSeen();
-    await apply(changes);
+    await risks.send((query) => apply(changes, query));
     toast(isSet ? `Updated ${name}` : `Reset ${name} to its default`);
   };
   return (

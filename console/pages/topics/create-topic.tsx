@@ -42,8 +42,7 @@ export function CreateTopicDialog({ onClose }: { readonly onClose: () => void })
       ...replication,
       configs: set,
     };
-    await risks.requireSeen();
-    await api.post('topics', topic);
+    await risks.send((query) => api.post(`topics${query}`, topic));
     toast(`Created topic ${name}`);
     navigate(topicPath(name));
   };

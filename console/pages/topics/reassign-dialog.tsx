@@ -48,10 +48,9 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
   const canSubmit = moves.length > 0 && moves.every(({ from }) => isValid(from));
   const risks = useRisks(topic.name, canSubmit ? { action: 'reassign', partitions } : null);
   const start = async (): Promise<void> => {
-    await risks.requireSeen();
-    const { results } = await api.post<PartitionResults>(`${topicPath(topic.name)}/reassignment`, {
-      partitions,
-    });
+    const { results } = await risks.send((query) =>
+      api.post<PartitionResults>(`${topicPath(topic.name)}/reassignment${query}`, { partitions }),
+    );
     onChange();
     checkResults(results);
     toast(`Started the reassignment of ${formatCount(results.length, 'partition')}`);

@@ -23,8 +23,7 @@ export interface TopicDialogProps {
 export function DeleteTopicDialog({ topic, onClose }: Omit<TopicDialogProps, 'onChange'>): VNode {
   const risks = useRisks(topic.name, { action: 'delete-topic' });
   const remove = async (): Promise<void> => {
-    await risks.requireSeen();
-    await api.delete(topicPath(topic.name));
+    await risks.send((query) => api.delete(topicPath(topic.name) + query));
     toast(`Deleted topic ${topic.name}`);
     navigate('topics');
   };
@@ -41,7 +40,6 @@ export function DeleteTopicDialog({ topic, onClose }: Omit<TopicDialogProps, 'on
         {topic.sizeBytes !== null && ` (${describeSizes(topic).join(', ')})`} and every group’s offsets for
         it.
       </p>
-      {topic.isInternal && <Notice tone="danger">The brokers store their own state in this topic.</Notice>}
       {risks.notices}
     </ConfirmDialog>
   );
@@ -51,8 +49,9 @@ export function AddPartitionsDialog({ topic, onChange, onClose }: TopicDialogPro
   const [count, setCount] = useState(String(topic.partitionCount + 1));
   const risks = useRisks(topic.name, { action: 'add-partitions' });
   const add = async (): Promise<void> => {
-    await risks.requireSeen();
-    await api.post(`${topicPath(topic.name)}/partitions`, { partitionCount: Number(count) });
+    await risks.send((query) =>
+      api.post(`${topicPath(topic.name)}/partitions${query}`, { partitionCount: Number(count) }),
+    );
     toast(`${topic.name} now has ${formatCount(Number(count), 'partition')}`);
     onChange();
   };
@@ -92,11 +91,12 @@ export function DeleteRecordsDialog({ topic, onChange, onClose }: TopicDialogPro
   );
   const risks = useRisks(topic.name, { action: 'delete-records' });
   const remove = async (): Promise<void> => {
-    await risks.requireSeen();
     const body = {
       partitions: deletions.map(({ partition, beforeOffset }) => ({ partition, beforeOffset })),
     };
-    const { results } = await api.post<PartitionResults>(`${topicPath(topic.name)}/delete-records`, body);
+    const { results } = await risks.send((query) =>
+      api.post<PartitionResults>(`${topicPath(topic.name)}/delete-records${query}`, body),
+    );
     onChange();
     checkResults(results);
     toast(`Deleted records from ${formatCount(results.length, 'partition')}`);

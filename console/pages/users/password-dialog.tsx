@@ -5,6 +5,7 @@ import { useSession } from '../../shell/session.ts';
 import { Button, CopyButton } from '../../ui/button.tsx';
 import { api } from '../../ui/data/api.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
+import { useForce } from '../../ui/force.tsx';
 import { Checkbox, Select, TextField } from '../../ui/form.tsx';
 import { Notice } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
@@ -35,6 +36,7 @@ export function PasswordDialog({ user, onSaved, onClose }: PasswordDialogProps):
   const [iterations, setIterations] = useState(
     String(Math.max(MIN_ITERATIONS, ...(user?.credentials ?? []).map((each) => each.iterations))),
   );
+  const force = useForce(name);
   const save = async (): Promise<void> => {
     const request: ChangePasswordRequest = {
       name: user?.name ?? name.trim(),
@@ -42,7 +44,9 @@ export function PasswordDialog({ user, onSaved, onClose }: PasswordDialogProps):
       mechanisms: MECHANISM_CHOICES[choice],
       iterations: Number(iterations),
     };
-    await (user === null ? api.post('users', request) : api.put('users/password', request));
+    await (user === null
+      ? force.send((query) => api.post(`users${query}`, request))
+      : api.put('users/password', request));
     toast(user === null ? `Created user ${request.name}` : `Changed the password of ${request.name}`);
     onSaved();
   };
@@ -74,6 +78,7 @@ export function PasswordDialog({ user, onSaved, onClose }: PasswordDialogProps):
           {user.name === signedInAs && ' Sign in again afterwards, because this session uses it.'}
         </Notice>
       )}
+      {force.checkbox}
     </FormDialog>
   );
 }

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { shellQuote } from '../../base/shell-quote.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { brokerConfigDefinition, synonymsOf } from '../../config/dynamic/config-synonyms.ts';
 import { parseConfigValue } from '../../config/definition.ts';
@@ -75,7 +76,9 @@ export class OverriddenConfigWarner implements MetadataPublisher {
     const effective = parseConfigValue(definition, stored).typed?.text;
     const configured = parseConfigValue(definition, this.#config.settingText(setting) ?? '').typed?.text;
     if (effective === undefined || effective === configured) return;
-    this.#warn(setting, configured, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
+    // A synonym such as log.retention.hours is in another unit, so its value is restored by deleting the override.
+    const change = setting === name ? `-c ${shellQuote(`${name}=${configured}`)}` : `--delete-config ${name}`;
+    this.#warn(setting, configured, effective, `odradek configs alter broker ${resource} ${change}`);
   }
 
   /**

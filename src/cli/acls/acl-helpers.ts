@@ -140,9 +140,13 @@ export function formatAclTable(acls: readonly AclBinding[]): string[] {
 }
 
 /** Returns the distinct ACLs that match any of the filters. */
-export async function findAcls(admin: Admin, filters: readonly AclBindingFilter[]): Promise<AclBinding[]> {
+export async function findAcls(
+  admin: Admin,
+  filters: readonly AclBindingFilter[],
+  describe = describeAcls,
+): Promise<AclBinding[]> {
   const matches = new Map<string, AclBinding>();
   for (const filter of filters)
-    for (const acl of await describeAcls(admin, filter)) matches.set(JSON.stringify(toAclOutput(acl)), acl);
+    for (const acl of await describe(admin, filter)) matches.set(JSON.stringify(toAclOutput(acl)), acl);
   return [...matches.values()];
 }

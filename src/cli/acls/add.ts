@@ -1,5 +1,6 @@
 import { type AclBinding, AclPattern, createAcls } from '../../client/admin/acls.ts';
-import { UsageError } from '../command-options.ts';
+import { aclProblems } from '../../security/unmatchable.ts';
+import { type ForceFlags, refuseUnlessForced, UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
 import { pluralize } from '../../base/units.ts';
 import {
@@ -10,10 +11,13 @@ import {
   parseAclResources,
   formatAclTable,
 } from './acl-helpers.ts';
-import { aclWarnings } from './warnings.ts';
 
 /** Implements `odradek acls add`. */
-export async function addAcls(kind: string, names: readonly string[], flags: AclFlags): Promise<void> {
+export async function addAcls(
+  kind: string,
+  names: readonly string[],
+  flags: AclFlags & ForceFlags,
+): Promise<void> {
   const resources = parseAclResources(kind, names);
   if (resources.names.length === 0)
     throw new UsageError(`missing ${kind} name; specify one or more names, or "*" to match all`);
@@ -35,8 +39,8 @@ export async function addAcls(kind: string, names: readonly string[], flags: Acl
       }),
     ),
   );
+  refuseUnlessForced(acls.flatMap(aclProblems), flags);
   await withSession(flags, async (session) => {
-    for (const warning of new Set(acls.flatMap(aclWarnings))) session.note(`Warning: ${warning}`);
     const errors = flags.dryRun === true ? acls.map(() => null) : await createAcls(session.admin, acls);
     for (const error of errors) if (error !== null) session.fail(error);
     const added = acls.filter((_, i) => errors[i] === null);

@@ -1,6 +1,11 @@
 /** Defines `odradek acls` and its subcommands. */
 import { Command, Option } from 'commander';
-import { collectValues, withConfirmationOption, withConnectionOptions } from '../command-options.ts';
+import {
+  collectValues,
+  withConfirmationOption,
+  withConnectionOptions,
+  withForceOption,
+} from '../command-options.ts';
 import { addAcls } from './add.ts';
 import { listAcls } from './list.ts';
 import { removeAcls } from './remove.ts';
@@ -11,8 +16,8 @@ Resource types:
   topic, group, cluster, transaction (TransactionalId),
   token (DelegationToken), user
   The cluster resource takes no name. An ACL on the name "*" applies to every
-  resource of its type. The list and remove commands compare names literally:
-  "orders" does not select ACLs on "*" or on a shorter prefix.
+  resource of its type. The list command includes the wildcards and prefixes
+  that cover a name. The remove command compares names literally.
 
 Operations:
   read, write, create, delete, alter, describe, describe-configs, alter-configs,
@@ -38,10 +43,11 @@ export function aclsCommand(): Command {
     .description('List, add and remove access control lists (ACLs).')
     .addHelpText('after', HELP);
   withFilterOptions(withConnectionOptions(acls.command('list [resource-type] [name...]')))
-    .description('List ACLs, optionally filtered by resource type and name.')
+    .description('List all ACLs, or those that apply to a resource, user, operation or host.')
+    .option('--exact', 'compare literally, without the wildcards and prefixes that also apply')
     .addHelpText('after', HELP)
     .action(listAcls);
-  withConnectionOptions(acls.command('add <resource-type> [name...]'))
+  withForceOption(withConnectionOptions(acls.command('add <resource-type> [name...]')))
     .description('Add ACLs that allow or deny operations on resources. DENY overrides ALLOW.')
     .requiredOption(
       '-u, --user <name>',
@@ -67,7 +73,10 @@ export function aclsCommand(): Command {
   withFilterOptions(
     withConfirmationOption(withConnectionOptions(acls.command('remove <resource-type> [name...]'))),
   )
-    .description('Remove matching ACLs. Without a name, ACLs on all resources of that type are removed.')
+    .description(
+      'Remove matching ALLOW ACLs, or DENY ACLs with --deny. Without a name, ACLs on all resources of that ' +
+        'type are removed.',
+    )
     .option('--dry-run', 'show the matching ACLs without removing them')
     .addHelpText('after', HELP)
     .action(removeAcls);

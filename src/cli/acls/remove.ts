@@ -4,7 +4,7 @@ import { confirm, withSession } from '../session.ts';
 import { pluralize } from '../../base/units.ts';
 import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './acl-helpers.ts';
 
-/** Implements `odradek acls remove`. */
+/** Implements `odradek acls remove`. Removing a DENY grants access, so only `--deny` selects one. */
 export async function removeAcls(
   kind: string,
   names: readonly string[],
@@ -13,16 +13,19 @@ export async function removeAcls(
   const filters = buildAclFilters(kind, names, flags);
   await withSession(flags, async (session) => {
     const { admin, json } = session;
-    const acls = await findAcls(admin, filters);
+    const matching = await findAcls(admin, filters);
+    const acls = matching.filter(({ permission }) => permission === (flags.deny === true ? 'deny' : 'allow'));
+    const keptCount = matching.length - acls.length;
+    if (keptCount > 0)
+      session.note(`Keeping ${pluralize(keptCount, 'DENY ACL')}, which only --deny removes.`);
     if (acls.length === 0) {
       if (json) session.out('[]');
-      else session.note('No matching ACLs found.');
+      else if (keptCount === 0) session.note('No matching ACLs found.');
       return;
     }
     // Show the matching ACLs before the confirmation prompt.
     if (flags.yes !== true && flags.dryRun !== true)
       for (const line of formatAclTable(acls)) session.note(line);
-    for (const acl of acls) if (acl.permission === 'deny') session.note(denyWarning(acl));
     if (flags.dryRun === true) {
       if (json) session.out(JSON.stringify(acls.map(toAclOutput), null, 2));
       else
@@ -37,10 +40,4 @@ export async function removeAcls(
     if (json) session.out(JSON.stringify(removed.map(toAclOutput), null, 2));
     else session.out(`Removed ${pluralize(removed.length, 'ACL')}.`);
   });
-}
-
-function denyWarning(acl: AclBinding): string {
-  const { principal, operation, kind, name, prefixed, host } = toAclOutput(acl);
-  const rule = `DENY ${operation} on ${kind} ${prefixed ? 'prefix ' : ''}${name} for ${principal} from ${host}`;
-  return `Warning: removing ${rule} may grant access; use --allow to remove only ALLOW ACLs.`;
 }

@@ -1,5 +1,6 @@
 /** Defines `odradek certificates`, which generates TLS certificates for development clusters. */
 import { Command } from 'commander';
+import { shellQuote } from '../../base/shell-quote.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { hostName } from '../../io/process/process.ts';
 import { collectValues, parseInteger } from '../command-options.ts';
@@ -66,6 +67,8 @@ function generateCertificates(names: readonly string[], flags: CertificatesFlags
   });
   out('');
   out('To start a TLS cluster and connect to it:');
-  out(`  odradek start --nodes 3 ${settings.map(([name, text]) => `-s ${name}=${text}`).join(' ')}`);
-  out(`  odradek cluster --command-config ${directory.propertiesPath(admin)}`);
+  out(
+    `  odradek start --nodes 3 ${settings.map(([name, text]) => `-s ${shellQuote(`${name}=${text}`)}`).join(' ')}`,
+  );
+  out(`  odradek cluster --command-config ${shellQuote(directory.propertiesPath(admin))}`);
 }

@@ -17,7 +17,7 @@ import {
 import { DRAIN_CONFIG } from '../../placement/balancer-status.ts';
 import type { PartitionPlacement } from '../../placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
-import { formatSomePartitions } from '../../client/format-partitions.ts';
+import { formatPartitions, formatSomePartitions } from '../../client/format-partitions.ts';
 import { pluralize } from '../../base/units.ts';
 import { type Assignment, fetchAssignments, selectedReassignments } from '../../client/admin/assignments.ts';
 import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
@@ -204,7 +204,7 @@ function checkLeaders(current: readonly Assignment[], plan: readonly PartitionPl
   if (offline.length > 0)
     throw new PreconditionError(
       `cannot copy ${formatSomePartitions(offline)} without a leader; start a broker that was in sync, or give up ` +
-        'the missing records with "odradek topics elect-leaders --unclean TOPIC" or by deleting the topic',
+        `the missing records with "odradek topics elect-leaders --unclean ${formatPartitions(offline.slice(0, 1))}" or by deleting the topic`,
     );
 }
 

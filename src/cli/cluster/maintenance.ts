@@ -1,4 +1,5 @@
 /** Defines and implements `odradek cluster maintenance`. */
+import { parseDurationMs } from '../../base/time.ts';
 import type { Command } from 'commander';
 import {
   describeMaintenance,
@@ -8,12 +9,7 @@ import {
   type WaitOptions,
 } from '../../client/admin/maintenance/node-maintenance.ts';
 import type { MaintenanceClient } from '../../client/admin/maintenance/node-snapshot.ts';
-import {
-  type ConnectionFlags,
-  parseDurationMs,
-  parseInteger,
-  withControllerOptions,
-} from '../command-options.ts';
+import { type ConnectionFlags, parseInteger, withControllerOptions } from '../command-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 import { type Session, withSession } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';

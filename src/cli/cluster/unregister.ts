@@ -1,4 +1,3 @@
-import { ErrorCode } from '../../base/errors.ts';
 import { isOperationalError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import {
@@ -7,7 +6,6 @@ import {
   unregisterBroker,
   unregisterController,
 } from '../../client/admin/quorum-admin.ts';
-import { ClientError } from '../../client/client-error.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { withSession, type Session } from '../session.ts';
@@ -109,21 +107,12 @@ async function findAtRiskViaBroker(session: Session, ids: readonly number[]): Pr
 async function findAtRiskViaController(session: Session, ids: readonly number[]): Promise<AtRiskPartition[]> {
   const { readControllerMetadata } = await import('./controller-metadata.ts');
   const image = await readControllerMetadata(session).catch((error: unknown) => {
-    if (error instanceof ClientError && error.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-      return null;
     if (!(error instanceof Error && isOperationalError(error))) throw error;
     throw new PreconditionError(
       `cannot check whether broker ${ids.join(', ')} has the only replica of a partition ` +
         `(${error.message}); use --bootstrap-server, or skip the check with --force`,
     );
   });
-  // Unregistering requires only Alter, so the check must not demand more.
-  if (image === null) {
-    session.note(
-      `odradek: without ClusterAction, cannot check whether broker ${ids.join(', ')} has the only replica of a partition`,
-    );
-    return [];
-  }
   const { cluster, topics } = image;
   const isLeaving = (id: number): boolean => cluster.brokers.has(id) && ids.includes(id);
   const isRemaining = (id: number): boolean => cluster.brokers.has(id) && !ids.includes(id);

@@ -1,8 +1,8 @@
 import { alterConfigs, formatResource, ResourceType } from '../../client/admin/configs.ts';
-import { type ConnectionFlags, UsageError } from '../command-options.ts';
+import { type ConnectionFlags, type ForceFlags, UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
-import { warnAboutRisks } from '../topics/risks.ts';
+import { checkRisks } from '../topics/risks.ts';
 import {
   type ConfigChangeFlags,
   parseConfigChanges,
@@ -12,7 +12,7 @@ import {
 import { alterQuotas } from './quotas.ts';
 import { checkBrokersExist, parseConfigResources, parseResourceType } from './resources.ts';
 
-export interface AlterConfigsFlags extends ConnectionFlags, ConfigChangeFlags {}
+export interface AlterConfigsFlags extends ConnectionFlags, ForceFlags, ConfigChangeFlags {}
 
 /** Implements `odradek configs alter`. */
 export async function runAlterConfigs(
@@ -37,8 +37,11 @@ export async function runAlterConfigs(
     const { admin } = session;
     await checkBrokersExist(session, resources);
     for (const resource of resources) await checkDeletedConfigsExist(admin, resource, changes);
-    for (const resource of resources)
-      await warnAboutRisks(session, { kind: 'alter-configs', resource, changes });
+    await checkRisks(
+      session,
+      resources.map((resource) => ({ kind: 'alter-configs', resource, changes })),
+      flags,
+    );
     const results = await alterConfigs(admin, resources, changes, { validateOnly });
     const changedNames = changes.map(({ name }) => name);
     for (const { name, error } of results) {

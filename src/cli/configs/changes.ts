@@ -15,7 +15,13 @@ import { brokerConfigNames } from '../../config/tables/broker.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs } from '../../config/tables/group.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
-import { collectValues, expandUnits, parseKeyValuePairs, UsageError } from '../command-options.ts';
+import {
+  collectValues,
+  expandUnits,
+  parseKeyValuePairs,
+  UsageError,
+  withForceOption,
+} from '../command-options.ts';
 import { withSuggestion } from '../output/suggestion.ts';
 
 export interface ConfigChangeFlags {
@@ -27,7 +33,7 @@ export interface ConfigChangeFlags {
 }
 
 export function withConfigChangeOptions(command: Command): Command {
-  return command
+  return withForceOption(command)
     .option(
       '-c, --config <name=value>',
       'set a config, e.g. retention.ms=3600000 (repeatable)',

@@ -9,7 +9,8 @@ import {
 import { type ConfigChange, ConfigOperation } from '../../client/admin/configs.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../../config/tables/client-quota.ts';
-import { type ConnectionFlags, UsageError } from '../command-options.ts';
+import { quotaProblems } from '../../security/unmatchable.ts';
+import { type ConnectionFlags, type ForceFlags, refuseUnlessForced, UsageError } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 
@@ -44,11 +45,12 @@ export async function describeQuotas(
 /** Alters the quotas of the entity specified by `args`. */
 export async function alterQuotas(
   args: readonly string[],
-  flags: ConnectionFlags & { readonly dryRun?: boolean },
+  flags: ConnectionFlags & ForceFlags & { readonly dryRun?: boolean },
   changes: readonly ConfigChange[],
 ): Promise<void> {
   const entity = parseEntity(args);
   const quotas = Object.fromEntries(changes.map((change) => [change.name, parseQuotaValue(entity, change)]));
+  if (Object.values(quotas).some((value) => value !== null)) refuseUnlessForced(quotaProblems(entity), flags);
   const validateOnly = flags.dryRun ?? false;
   await withSession(flags, async (session) => {
     await alterClientQuotas(session.admin, entity, quotas, { validateOnly }).catch(translateUnsupportedError);

@@ -98,7 +98,7 @@ test('feature levels can be set by release version or individually', () => {
   for (const [flags, message] of [
     [{ releaseVersion: '2.8' }, /^unsupported --release-version "2\.8": expected one of 3\.3, .*, 4\.4$/],
     [{ releaseVersion: '4.0', feature: ['metadata.version=22'] }, /both set the metadata version/],
-    [{ feature: ['group.version'] }, /^invalid --feature "group\.version": expected name=value/],
+    [{ feature: ['group.version'] }, /^invalid --feature: expected name=value/],
     [{ feature: ['group.version=one'] }, /^invalid --feature group\.version "one": expected an integer/],
     [{ feature: ['group.version=3'] }, /^invalid --feature: group\.version 3 is not supported/],
     [{ feature: ['kraft.version=1'] }, /^invalid --feature: kraft\.version 1 stores the voters/],

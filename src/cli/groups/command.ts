@@ -84,8 +84,8 @@ function addResetOffsetsCommand(groups: Command): void {
     .option('--all-topics', 'reset all topics for which the group has committed offsets')
     .option('--to-earliest', 'reset to the earliest offset')
     .option('--to-latest', 'reset to the latest offset')
-    .option('--to-current', 'keep the committed offset, or use the latest offset if there is none')
-    .option('--to-offset <offset>', "reset to this offset, clamped to the partition's valid range")
+    .option('--to-current', 'keep the committed offset')
+    .option('--to-offset <offset>', 'reset to this offset')
     .option('--shift-by <count>', 'shift by this many offsets; a negative value rewinds (--shift-by=-10)')
     .option(
       '--to-datetime <time>',
@@ -93,6 +93,11 @@ function addResetOffsetsCommand(groups: Command): void {
     )
     .option('--by-duration <duration>', 'reset to the offset as of this long ago, e.g. 90m, 7d or PT1H30M')
     .option('--from-file <file>', 'reset to the offsets in a CSV file of topic,partition,offset lines')
+    .option(
+      '--skip-other-groups',
+      "ignore other groups' rows in a file of group,topic,partition,offset lines",
+    )
+    .option('--clamp', 'replace an offset outside the log with the nearest one, instead of failing')
     .option('--type <type>', 'set to share to create a share group that does not exist yet')
     .option('--export', 'print the new offsets as CSV for use with --from-file')
     .option('--execute', 'apply the reset instead of previewing it')

@@ -77,7 +77,11 @@ export async function describeAll(
       if (group.error !== null) session.fail(group.error);
       else {
         const lag = await fetchLag(session, group);
-        descriptions.push({ group, lag, timeLags: timeLag ? await fetchTimeLags(session, lag) : null });
+        descriptions.push({
+          group,
+          lag,
+          timeLags: timeLag ? await fetchTimeLags(session, group, lag) : null,
+        });
       }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;

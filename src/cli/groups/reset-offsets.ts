@@ -1,9 +1,11 @@
+import { BrokerError } from '../../base/broker-error.ts';
 import { partitionKeyOf } from '../../base/partition-key.ts';
+import { toEpochMs } from '../../base/time.ts';
 import {
+  applyOffsetReset,
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
-  storeOffsets,
 } from '../../client/admin/groups/offset-reset.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
@@ -11,12 +13,15 @@ import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
 import { GROUP_TYPES } from './list.ts';
-import { parseOffsetFile, parseResetTarget, type ResetFlags, type ResetTarget } from './reset-target.ts';
+import { type FileOffset, parseOffsetFile } from './offset-file.ts';
+import { parseResetTarget, type ResetFlags, type ResetTarget } from './reset-target.ts';
 import { resolveTopicArguments } from './topic-argument.ts';
 
 export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly topic?: readonly string[];
   readonly allTopics?: boolean;
+  readonly skipOtherGroups?: boolean;
+  readonly clamp?: boolean;
   readonly export?: boolean;
   readonly execute?: boolean;
   readonly type?: string;
@@ -36,7 +41,10 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
   const target = parseResetTarget(flags);
   const file =
     target.kind === 'file'
-      ? parseOffsetFile(target.path, readTextFile(target.path, '--from-file'), groupId)
+      ? parseOffsetFile(target.path, readTextFile(target.path, '--from-file'), {
+          groupId,
+          skipOtherGroups: flags.skipOtherGroups ?? false,
+        })
       : null;
   const hasTopicOptions = flags.topic !== undefined || flags.allTopics === true;
   if (file !== null && hasTopicOptions)
@@ -59,10 +67,11 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     };
     const committed = await readOffsets();
     const topicArguments = file?.map(({ topic, partition }) => `${topic}:${partition}`) ?? flags.topic ?? [];
-    const partitions =
-      flags.allTopics === true ? committed : await resolveTopicArguments(session, topicArguments);
+    const partitions = flags.allTopics === true ? null : await resolveTopicArguments(session, topicArguments);
     const offsetTarget = toOffsetTarget(target, file ?? [], session.ports.clock.wallMs());
-    const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed);
+    const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed, flags).catch(
+      suggestClamp,
+    );
     for (const entry of plan.filter(({ requested, offset }) => requested !== offset))
       session.note(
         `odradek: offset ${entry.requested} is out of range for ${partitionKeyOf(entry)} ` +
@@ -74,20 +83,26 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       current,
       offset,
     }));
-    if (flags.execute === true && planned.length > 0) {
-      const results = await storeOffsets(groups, { groupId, type: isShare ? 'share' : 'classic' }, planned);
+    if (flags.execute === true) {
+      const group = { groupId, type: isShare ? 'share' : 'classic' } as const;
+      const results = await applyOffsetReset(
+        { admin: session.admin, clock: session.ports.clock, groups, group },
+        plan,
+      );
       for (const { error } of results) if (error !== null) session.fail(error);
     }
-    printPlan(session, planned, flags);
+    // The plan would read as a report of offsets that were not stored.
+    if (!session.hasFailed()) printPlan(session, planned, flags);
   });
 }
 
-function toOffsetTarget(
-  target: ResetTarget,
-  file: readonly (TopicPartition & { readonly offset: number })[],
-  nowMs: number,
-): OffsetTarget {
-  if (target.kind === 'relative') return { kind: 'time', timeMs: nowMs - target.ms };
+function suggestClamp(error: unknown): never {
+  if (!(error instanceof BrokerError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error;
+  throw new BrokerError(error.code, `${error.message}; use --clamp to select the nearest offset in the log`);
+}
+
+function toOffsetTarget(target: ResetTarget, file: readonly FileOffset[], nowMs: number): OffsetTarget {
+  if (target.kind === 'relative') return { kind: 'time', timeMs: toEpochMs(target, nowMs) };
   if (target.kind !== 'file') return target;
   return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKeyOf(entry), entry.offset])) };
 }

@@ -1,36 +1,53 @@
 /** The `--time-lag` option of `odradek groups describe`. */
 import { partitionKeyOf } from '../../base/partition-key.ts';
 import { BestEffortAdmin } from '../../client/admin/best-effort-admin.ts';
+import type { GroupDescription } from '../../client/admin/group-description.ts';
 import type { GroupLag } from '../../client/admin/groups/group-lag.ts';
 import { findNextRecords, type NextRecord, timeLagMs } from '../../client/admin/groups/next-record.ts';
+import { findPendingCommits } from '../../client/admin/groups/pending-commits.ts';
 import type { Session } from '../session.ts';
+import type { GroupSession } from './group-session.ts';
 
 export interface TimeLag {
   /** The age of the next record. Null if it is unknown. */
   readonly timeLagMs: number | null;
   readonly nextOffset: number | null;
   readonly isTransactionOpen: boolean;
+  /** Whether consumers wait for an open transaction that commits this offset, rather than for a record. */
+  readonly isCommitPending: boolean;
 }
 
 export const TIME_LAG_COLUMNS = ['TIME LAG', 'NEXT RECORD'];
 /** Each search has its own limit in bytes. */
 const PARTITIONS_PER_SEARCH = 8;
-const UNKNOWN: TimeLag = { timeLagMs: null, nextOffset: null, isTransactionOpen: false };
+const UNKNOWN: TimeLag = {
+  timeLagMs: null,
+  nextOffset: null,
+  isTransactionOpen: false,
+  isCommitPending: false,
+};
 
 /** Returns the time lag of each of `lag.partitions`, and warns about the partitions that it cannot read. */
-export async function fetchTimeLags(session: Session, lag: GroupLag): Promise<TimeLag[]> {
+export async function fetchTimeLags(
+  session: GroupSession,
+  group: GroupDescription,
+  lag: GroupLag,
+): Promise<TimeLag[]> {
   const found = await search(session, lag);
+  const pending = await fetchPendingCommits(session, group, lag);
   const warnings = new Set<string>();
   const timeLags = lag.partitions.map((entry): TimeLag => {
     const key = partitionKeyOf(entry);
     const next = found.get(key);
-    if (next === undefined) return entry.lag === null ? UNKNOWN : { ...UNKNOWN, timeLagMs: 0 };
+    const isCommitPending = pending.has(key);
+    if (next === undefined) return { ...UNKNOWN, timeLagMs: entry.lag === null ? null : 0, isCommitPending };
     if (next.kind === 'unknown')
       warnings.add(next.error?.message ?? `the search in ${key} reached its limit`);
     return {
       timeLagMs: timeLagMs(next, session.ports.clock.wallMs()),
       nextOffset: 'offset' in next ? next.offset : null,
       isTransactionOpen: next.kind === 'transaction',
+      isCommitPending,
     };
   });
   for (const warning of warnings) session.note(`Warning: unknown time lag: ${warning}.`);
@@ -40,8 +57,30 @@ export async function fetchTimeLags(session: Session, lag: GroupLag): Promise<Ti
 export function timeLagCells(lag: TimeLag = UNKNOWN): (string | null)[] {
   return [
     lag.timeLagMs === null ? null : formatAge(lag.timeLagMs),
-    lag.nextOffset === null ? null : `${lag.nextOffset}${lag.isTransactionOpen ? ' (open transaction)' : ''}`,
+    [
+      lag.nextOffset,
+      lag.isTransactionOpen ? '(open transaction)' : null,
+      lag.isCommitPending ? '(commit pending)' : null,
+    ]
+      .filter((part) => part !== null)
+      .join(' ') || null,
   ];
+}
+
+async function fetchPendingCommits(
+  { ports, clientOptions, groups }: GroupSession,
+  { groupId, type }: GroupDescription,
+  { partitions }: GroupLag,
+): Promise<Set<string>> {
+  if (type === 'share' || partitions.length === 0) return new Set();
+  const coordinator = (await groups.coordinator(groupId))?.nodeId ?? -1;
+  const admin = new BestEffortAdmin(ports, clientOptions);
+  try {
+    await admin.metadata([]);
+    return await findPendingCommits(admin, { groupId, coordinator }, partitions);
+  } finally {
+    admin.close();
+  }
 }
 
 async function search({ ports, clientOptions }: Session, lag: GroupLag): Promise<Map<string, NextRecord>> {

@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../client/admin/acls.ts';
 import { operationName, resourceTypeName } from '../../security/acl/acl-names.ts';
+import { aclProblems } from '../../security/unmatchable.ts';
 import { findAcls } from '../acls/acl-helpers.ts';
-import { aclWarnings } from '../acls/warnings.ts';
-import { type ConnectionFlags, UsageError } from '../command-options.ts';
+import { type ConnectionFlags, refuseUnlessForced, UsageError } from '../command-options.ts';
 import { canPrompt } from '../../io/process/terminal.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { type AclOptions, parseAcls, parsePrincipal, parseResourcePatterns } from './acl-options.ts';
@@ -66,7 +66,9 @@ function add(flags: AclsFlags, connection: ConnectionFlags): Promise<void> {
   if (acls.some(({ patternType }) => patternType === AclPattern.ANY || patternType === AclPattern.MATCH))
     throw new UsageError('--add requires a --resource-pattern-type of literal or prefixed');
   return withSession(connection, async (session) => {
-    for (const warning of new Set(acls.flatMap(aclWarnings))) session.note(`Warning: ${warning}`);
+    // Provisioning scripts rely on Kafka's accepting any ALLOW. A DENY that cannot match exposes data.
+    refuseUnlessForced(acls.filter(({ permission }) => permission === 'deny').flatMap(aclProblems), flags);
+    for (const problem of new Set(acls.flatMap(aclProblems))) session.note(`Warning: ${problem}`);
     printAcls(session, 'Adding', acls);
     for (const error of await createAcls(session.admin, acls)) if (error !== null) session.fail(error);
   });

@@ -7,6 +7,7 @@ import {
 import type { ConfigChange } from '../../client/admin/configs.ts';
 import { describeScramUsers, removeScramPassword, setScramPassword } from '../../client/admin/scram-users.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, SCRAM_MECHANISMS } from '../../security/sasl/scram.ts';
+import { quotaProblems } from '../../security/unmatchable.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import { parseQuotaValue } from '../configs/quotas.ts';
 import type { Session } from '../session.ts';
@@ -16,7 +17,7 @@ import type { Entity } from './config-options.ts';
 const ENTITY_LABELS = { user: 'user-principal', 'client-id': 'client-id', ip: 'ip' };
 
 export async function alterClientConfigs(
-  { admin, ports: { secrets } }: Session,
+  { admin, note, ports: { secrets } }: Session,
   entities: readonly Entity[],
   changes: readonly ConfigChange[],
 ): Promise<void> {
@@ -31,6 +32,8 @@ export async function alterClientConfigs(
     const quotas = Object.fromEntries(
       changes.map((change) => [change.name, parseQuotaValue(entity, change)]),
     );
+    if (Object.values(quotas).some((value) => value !== null))
+      for (const problem of quotaProblems(entity)) note(`Warning: ${problem}`);
     await alterClientQuotas(admin, entity, quotas);
     return;
   }

@@ -78,6 +78,9 @@ function reset(flags: GroupsFlags, connection: ConnectionFlags): Promise<void> {
   return resetOffsets(groupId, {
     ...options,
     ...connection,
+    // Kafka's script does both, and has no options for them.
+    clamp: true,
+    skipOtherGroups: true,
     formatPlan(planned) {
       const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
       return ['', ...table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];

@@ -13,8 +13,9 @@ import { type ConnectionFlags, parseInteger, UsageError } from '../command-optio
 import { type Session, withSession } from '../session.ts';
 import { type NewTopicFlags, parseNewTopic } from '../topics/create.ts';
 import { fetchEligibleReplicas } from '../topics/eligible-replicas.ts';
-import { visibleTopics } from '../topics/matching.ts';
+import { skipRegistryTopics, visibleTopics } from '../topics/matching.ts';
 import { hasReplicaFilter } from '../topics/replica-filter.ts';
+import { checkRisks } from '../topics/risks.ts';
 import { waitForBrokers } from './wait.ts';
 import { type ToolFlags, toolWithActions } from './tool.ts';
 import { compileTopicPattern } from './topic-pattern.ts';
@@ -104,7 +105,7 @@ function parseAssignments({ replicaAssignment, partitions, replicationFactor }: 
 function alter(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
   const count = parseInteger('--partitions', flags.partitions ?? '', 1);
   return withSession(connection, async (session) => {
-    const names = (await findTopics(session, flags)).map(({ name }) => name);
+    const names = await findTopicsToChange(session, flags, 'add-partitions');
     for (const { error } of await session.admin.createPartitions(names, count))
       if (error !== null) session.fail(error);
   });
@@ -112,7 +113,7 @@ function alter(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
 
 function remove(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
   return withSession(connection, async (session) => {
-    const names = (await findTopics(session, flags)).map(({ name }) => name);
+    const names = await findTopicsToChange(session, flags, 'delete-topics');
     for (const { error } of await session.admin.deleteTopics(names)) if (error !== null) session.fail(error);
   });
 }
@@ -190,6 +191,24 @@ function formatPartition(
       : '') +
     `\tElr: ${elr.join()}\tLastKnownElr: ${lastKnownElr.join()}`
   );
+}
+
+/**
+ * Kafka's script has no option to override a refusal, so this one only warns. Its patterns skip the topics
+ * that the brokers and the registry depend on, unless they spell them out.
+ */
+async function findTopicsToChange(
+  session: Session,
+  flags: TopicsFlags,
+  kind: 'add-partitions' | 'delete-topics',
+): Promise<string[]> {
+  const named = flags.topic?.split(/[\s,|"']+/) ?? [];
+  const matching = (await findTopics(session, flags))
+    .filter(({ name, isInternal }) => !isInternal || named.includes(name))
+    .map(({ name }) => name);
+  const topics = await skipRegistryTopics(session, matching, named);
+  if (topics.length > 0) await checkRisks(session, [{ kind, topics }], { force: true });
+  return topics;
 }
 
 /** @throws BrokerError if `--topic` matches nothing, unless `--if-exists` is set */

@@ -1,7 +1,6 @@
 /** Implements `odradek mirror create`, `alter`, `pause`, `resume` and `delete`. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
-import { printable } from '../../base/printable.ts';
 import { pluralize } from '../../base/units.ts';
 import { changeMirror, describeMirrors, pendingLosses } from '../../client/admin/mirror-admin.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -11,7 +10,13 @@ import { parseMirrorSettings } from '../../config/mirror/mirror-settings.ts';
 import { someNames } from '../../mirroring/catalog/problems.ts';
 import type { AcceptedLoss, OperatorCommand } from '../../protocol/mirrors/mirror-commands.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
-import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
+import {
+  type ConfirmationFlags,
+  type ConnectionFlags,
+  type ForceFlags,
+  refuseUnlessForced,
+  UsageError,
+} from '../command-options.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { isCutOver } from './health.ts';
 import {
@@ -21,7 +26,7 @@ import {
   type TopicFlags,
   unverifiedTopics,
 } from './mirror-session.ts';
-import { formatRange, MAX_LINE_LENGTH, printLines } from './output.ts';
+import { formatRange, printLines } from './output.ts';
 import { hasSource, type SettingFlags, settingsFromFlags } from './settings.ts';
 
 /** These parts of a client's file apply only on this machine. Brokers use their own config providers. */
@@ -123,7 +128,7 @@ function formatLoss(loss: AcceptedLoss): string {
 
 export function deleteMirror(
   mirror: string,
-  flags: ConnectionFlags & ConfirmationFlags & { readonly deleteTopics?: boolean },
+  flags: ConnectionFlags & ConfirmationFlags & ForceFlags & { readonly deleteTopics?: boolean },
 ): Promise<void> {
   return withSession(flags, async (session) => {
     const { topics } = await describeMirror(session, mirror);
@@ -136,10 +141,12 @@ export function deleteMirror(
         `mirror ${mirror} has ${listed}; run promote or failover first, or use --delete-topics`,
       );
     const unverified = unverifiedTopics(topics.filter(({ phase }) => isWritablePhase(phase)));
-    if (unverified.length > 0)
-      session.note(
-        `warning: ${someNames(unverified)} may lack tombstones, and cannot be verified without the mirror.`,
-      );
+    if (unverified.length > 0) {
+      const reason =
+        `${someNames(unverified)} may lack tombstones, and cannot be verified without the mirror. ` +
+        `Run "odradek mirror verify ${mirror}" first.`;
+      refuseUnlessForced([reason], flags);
+    }
     const subject = `mirror ${mirror}${readOnly.length > 0 ? ` and ${listed}` : ''}`;
     if (await confirm(flags, `Delete ${subject}`))
       await apply(session, { type: 'delete', mirror, deletesTopics }, `Deleted ${subject}.`);
@@ -157,7 +164,7 @@ async function apply(session: Session, command: OperatorCommand, message: string
   await changeMirror(session.admin, command).catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.errorCode !== ErrorCode.INVALID_CONFIG) throw error;
     // A broker's instructions span several lines, and only a config error is printed that way.
-    const lines = error.message.split('\n').map((line) => printable(line, MAX_LINE_LENGTH));
+    const lines = error.message.split('\n');
     throw lines.length > 1 ? configError(lines) : error;
   });
   session.out(

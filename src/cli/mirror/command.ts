@@ -1,6 +1,11 @@
 /** Defines `odradek mirror` and its subcommands. */
 import { Command } from 'commander';
-import { joinValues, withConfirmationOption, withConnectionOptions } from '../command-options.ts';
+import {
+  joinValues,
+  withConfirmationOption,
+  withConnectionOptions,
+  withForceOption,
+} from '../command-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 import { alterMirror, createMirror, deleteMirror, pauseMirror, resumeMirror } from './changes.ts';
 import { checkMirror } from './check.ts';
@@ -79,7 +84,7 @@ export function mirrorCommand(): Command {
       .description(description)
       .option('--dry-run', 'show the blockers and consequences without changing anything')
       .action((name: string, flags: CutoverFlags) => runCutover(mode, name, flags));
-  withConfirmationOption(subcommand('delete <mirror>'))
+  withForceOption(withConfirmationOption(subcommand('delete <mirror>')))
     .description('Delete a mirror. Writable topics are kept.')
     .option('--delete-topics', 'also delete its read-only topics and their records')
     .action(deleteMirror);

@@ -83,7 +83,7 @@ export async function executeCutover(session: Session, request: CutoverRequest):
   const problems = [...outcome.problems, ...warnings];
   printOutcome(session, request, before, {
     ...outcome,
-    problems: summarize(withFinalGaps(problems, outcome.topics)),
+    problems: summarize(withFinalGaps(mirror, problems, outcome.topics)),
   });
   if (isSuccess) return;
   throw new BrokerError(
@@ -94,12 +94,13 @@ export async function executeCutover(session: Session, request: CutoverRequest):
 
 /** A copy can cross a compaction gap after the broker's checks, and a repeated command skips them. */
 function withFinalGaps(
+  mirror: string,
   problems: readonly MirrorProblem[],
   topics: readonly MirrorTopicDescription[],
 ): MirrorProblem[] {
   return [
     ...problems.filter(({ code }) => code !== 'tombstones-unchecked'),
-    ...uncheckedTombstones(unverifiedTopics(topics)),
+    ...uncheckedTombstones(mirror, unverifiedTopics(topics)),
   ];
 }
 

@@ -4,9 +4,9 @@ import type { OffsetRange } from '../../protocol/mirrors/mirror-state.ts';
 import type { MirrorProblem } from '../../protocol/mirrors/mirror-status.ts';
 import { formatDuration } from '../transactions/time-format.ts';
 
-export const MAX_LINE_LENGTH = 2000;
+const MAX_LINE_LENGTH = 2000;
 
-/** Escapes the lines, which may quote the source. */
+/** Truncates the lines, which may quote the source. */
 export function printLines(write: (line: string) => void, lines: Iterable<string>): void {
   for (const line of lines) write(printable(line, MAX_LINE_LENGTH));
 }

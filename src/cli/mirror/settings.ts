@@ -1,4 +1,5 @@
 /** Translates options and the `--source-config` file to mirror settings. */
+import { parseDurationMs } from '../../base/time.ts';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
@@ -8,7 +9,6 @@ import {
   joinValues,
   parseAddresses,
   parseBytes,
-  parseDurationMs,
   parseInteger,
   parseKeyValuePairs,
   UsageError,
@@ -95,8 +95,6 @@ export function settingsFromFlags(flags: SettingFlags): Record<string, string> {
   const put = (name: string, value: string | number | boolean | undefined): void => {
     if (value !== undefined) settings.set(name, expandUnits(name, String(value)));
   };
-  // The usual error quotes the argument, which may be a password.
-  if (set.some((text) => text.indexOf('=') < 1)) throw new UsageError('invalid --set: expected name=value');
   for (const [name, value] of Object.entries(parseKeyValuePairs('--set', set))) put(name, value);
   for (const [name, value] of Object.entries(parseKeyValuePairs('--topic-config', flags.topicConfig ?? [])))
     put(`topic.config.${name}`, value);

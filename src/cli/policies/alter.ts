@@ -4,13 +4,20 @@ import { pluralize } from '../../base/units.ts';
 import { alterConfigs, type ConfigChange, ConfigOperation } from '../../client/admin/configs.ts';
 import { policyConfigName, splitPolicyConfig } from '../../config/policy/policy-configs.ts';
 import { POLICY_SETTINGS, policyNameProblem } from '../../config/policy/topic-policies.ts';
-import { type ConnectionFlags, expandUnits, parseKeyValuePairs, UsageError } from '../command-options.ts';
+import {
+  type ConnectionFlags,
+  expandUnits,
+  type ForceFlags,
+  parseKeyValuePairs,
+  refuseUnlessForced,
+  UsageError,
+} from '../command-options.ts';
 import { type Session, withSession } from '../session.ts';
 import { matchingTopics } from './check.ts';
-import { checkControllerSupport, warnAboutVoters } from './enforcement.ts';
+import { checkControllerSupport, findVoterProblems } from './enforcement.ts';
 import { CLUSTER_DEFAULTS, fetchPolicyConfigs, selectPolicies } from './stored-policies.ts';
 
-interface PolicyChangeFlags extends ConnectionFlags {
+interface PolicyChangeFlags extends ConnectionFlags, ForceFlags {
   readonly dryRun?: boolean;
 }
 
@@ -33,6 +40,7 @@ export async function setPolicy(
   const { dryRun = false } = flags;
   await withSession(flags, async (session) => {
     await checkControllerSupport(session);
+    refuseUnlessForced(await findVoterProblems(session), flags);
     const configs = await fetchPolicyConfigs(session);
     for (const change of changes) configs.set(change.name, change.value);
     const topicCount = (await matchingTopics(session, selectPolicies(configs, [name]))).length;
@@ -42,7 +50,6 @@ export async function setPolicy(
         ? JSON.stringify({ name, altered: !dryRun, topicCount }, null, 2)
         : `${dryRun ? 'Would set' : 'Set'} policy ${name}, which matches ${pluralize(topicCount, 'topic')}.`,
     );
-    await warnAboutVoters(session);
   });
 }
 

@@ -1,6 +1,6 @@
 /** Defines `odradek policies` and its subcommands. */
 import { Command } from 'commander';
-import { withConnectionOptions } from '../command-options.ts';
+import { withConnectionOptions, withForceOption } from '../command-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 import { deletePolicy, setPolicy } from './alter.ts';
 import { checkPolicies } from './check.ts';
@@ -34,7 +34,7 @@ export function policiesCommand(): Command {
   withConnectionOptions(policies.command('list [policy...]'))
     .description('List policies and their settings.')
     .action(listPolicies);
-  withConnectionOptions(policies.command('set <policy> <setting=value...>'))
+  withForceOption(withConnectionOptions(policies.command('set <policy> <setting=value...>')))
     .description('Create a policy, or change some of its settings.')
     .option('--dry-run', DRY_RUN_HELP)
     .addHelpText('after', HELP)

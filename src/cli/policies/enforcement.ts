@@ -12,8 +12,14 @@ export async function checkControllerSupport({ admin }: Session): Promise<void> 
   if (result?.error === null) throw unsupportedError('the active controller');
 }
 
-export async function warnAboutVoters({ admin, note }: Session): Promise<void> {
+/** Describes the voters that would not enforce policies as the active controller. */
+export async function findVoterProblems({ admin }: Session): Promise<string[]> {
   const { findings } = await admin.request(NODE_FINDINGS, () => ({ topics: [], findingsOnly: true }));
-  for (const { code, message, action } of findings)
-    if (code === 'policies_not_enforced') note(`Warning: ${message} ${action}`);
+  return findings
+    .filter(({ code }) => code === 'policies_not_enforced')
+    .map(({ message, action }) => `${message} ${action}`);
+}
+
+export async function warnAboutVoters(session: Session): Promise<void> {
+  for (const problem of await findVoterProblems(session)) session.note(`Warning: ${problem}`);
 }

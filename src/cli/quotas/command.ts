@@ -1,7 +1,14 @@
 /** Defines `odradek quotas` and its subcommands. */
 import { Command } from 'commander';
 import { ConfigOperation } from '../../client/admin/configs.ts';
-import { expandUnits, type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
+import {
+  expandUnits,
+  type ConnectionFlags,
+  UsageError,
+  withConnectionOptions,
+  type ForceFlags,
+  withForceOption,
+} from '../command-options.ts';
 import { alterQuotas, describeQuotas, isQuotaArgument, removeAllQuotas } from '../configs/quotas.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
@@ -35,7 +42,7 @@ const EXAMPLES: readonly Example[] = [
   ['List the quotas of a user', 'odradek quotas list user=alice'],
 ];
 
-interface QuotaChangeFlags extends ConnectionFlags {
+interface QuotaChangeFlags extends ConnectionFlags, ForceFlags {
   readonly dryRun?: boolean;
 }
 
@@ -50,7 +57,7 @@ export function quotasCommand(): Command {
     .description('List quotas, optionally filtered by entity.')
     .addHelpText('after', HELP)
     .action(describeQuotas);
-  withConnectionOptions(quotas.command('set <entity...>'))
+  withForceOption(withConnectionOptions(quotas.command('set <entity...>')))
     .usage('[options] <entity...> <quota=value...>')
     .description('Set one or more quotas for an entity.')
     .option('--dry-run', 'validate the change on the broker without applying it')

@@ -1,4 +1,5 @@
 /** Implements `odradek top`. */
+import { parseDurationMs } from '../../base/time.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
 import { BestEffortAdmin } from '../../client/admin/best-effort-admin.ts';
@@ -10,13 +11,7 @@ import {
 } from '../../client/traffic/traffic-summary.ts';
 import { supportsFullScreen } from '../../io/process/full-screen.ts';
 import { MAX_TRAFFIC_WINDOW_MS } from '../../protocol/extensions/client-traffic.ts';
-import {
-  type ConnectionFlags,
-  parseChoice,
-  parseDurationMs,
-  parseInteger,
-  UsageError,
-} from '../command-options.ts';
+import { type ConnectionFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
 import { type Session, withSession } from '../session.ts';
 import { showLiveView } from './live-view.ts';
 import { formatTrafficTable, formatWarning, ORDERS } from './traffic-table.ts';

@@ -1,7 +1,8 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ClientError } from '../../client/client-error.ts';
 import { alterConfigs, ResourceType } from '../../client/admin/configs.ts';
-import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
+import type { TopicChange } from '../../client/admin/safety/topic-change.ts';
+import { type ConnectionFlags, type ForceFlags, UsageError, parseInteger } from '../command-options.ts';
 import {
   type ConfigChangeFlags,
   parseConfigChanges,
@@ -10,10 +11,10 @@ import {
 } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
-import { type RegexFlags, selectTopics } from './matching.ts';
-import { warnAboutRisks } from './risks.ts';
+import { type RegexFlags, selectTopicsToChange } from './matching.ts';
+import { checkRisks } from './risks.ts';
 
-export interface AlterTopicsFlags extends ConnectionFlags, ConfigChangeFlags, RegexFlags {
+export interface AlterTopicsFlags extends ConnectionFlags, ForceFlags, ConfigChangeFlags, RegexFlags {
   readonly partitions?: string;
   readonly ifExists?: boolean;
 }
@@ -34,15 +35,14 @@ export async function alterTopics(names: readonly string[], flags: AlterTopicsFl
     ) => {
       for (const { name, error } of responses) if (error !== null) errors.set(name, error);
     };
-    const topicNames = await selectTopics(session, names, flags);
-    if (partitions !== null) await warnAboutRisks(session, { kind: 'add-partitions', topics: topicNames });
-    if (changes.length > 0) {
-      const topics = topicNames.map((name) => ({ type: ResourceType.TOPIC, name }));
-      for (const topic of topics) await checkDeletedConfigsExist(admin, topic, changes);
-      for (const resource of topics)
-        await warnAboutRisks(session, { kind: 'alter-configs', resource, changes });
-      collectErrors(await alterConfigs(admin, topics, changes, options));
-    }
+    const topicNames = await selectTopicsToChange(session, names, flags);
+    const resources =
+      changes.length === 0 ? [] : topicNames.map((name) => ({ type: ResourceType.TOPIC, name }));
+    for (const resource of resources) await checkDeletedConfigsExist(admin, resource, changes);
+    const planned = resources.map((resource): TopicChange => ({ kind: 'alter-configs', resource, changes }));
+    if (partitions !== null) planned.push({ kind: 'add-partitions', topics: topicNames });
+    await checkRisks(session, planned, flags);
+    if (resources.length > 0) collectErrors(await alterConfigs(admin, resources, changes, options));
     // Do not add partitions to a topic whose config change failed.
     const remaining = topicNames.filter((name) => !errors.has(name));
     if (partitions !== null && remaining.length > 0)

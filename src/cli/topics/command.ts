@@ -5,6 +5,7 @@ import {
   joinValues,
   withConfirmationOption,
   withConnectionOptions,
+  withForceOption,
 } from '../command-options.ts';
 import { withConfigChangeOptions } from '../configs/changes.ts';
 import { THROTTLE_HELP } from '../reassignment/throttle.ts';
@@ -33,7 +34,7 @@ const EXAMPLES: readonly Example[] = [
     'odradek topics reassign --all --away-from 3 --throttle 10MB',
   ],
   ['Find the offsets as of one hour ago', 'odradek topics offsets orders --at 1h'],
-  ['Add partitions and enable compaction', 'odradek topics alter orders -p 12 -c cleanup.policy=compact'],
+  ['Add partitions and keep records for a week', 'odradek topics alter orders -p 12 -c retention.ms=7d'],
   [
     'Delete records older than seven days from partitions 0 and 1',
     'odradek topics trim orders:0,1 --before 7d',
@@ -54,7 +55,7 @@ export function topicsCommand(): Command {
     )
     .option('--internal', 'include internal topics')
     .action(listTopics);
-  withConnectionOptions(topics.command('create <name...>'))
+  withForceOption(withConnectionOptions(topics.command('create <name...>')))
     .description('Create topics.')
     .option('-p, --partitions <count>', "number of partitions (default: the broker's num.partitions)")
     .option(
@@ -102,7 +103,7 @@ export function topicsCommand(): Command {
     .option('--if-exists', 'do not fail if a topic does not exist')
     .action(alterTopics);
   addTrimCommand(topics);
-  withConfirmationOption(withConnectionOptions(topics.command('delete <name...>')))
+  withConfirmationOption(withForceOption(withConnectionOptions(topics.command('delete <name...>'))))
     .description('Delete topics and all their records.')
     .option('--regex', REGEX_HELP)
     .option('--if-exists', 'do not fail if a topic does not exist')
@@ -111,12 +112,12 @@ export function topicsCommand(): Command {
 }
 
 function addTrimCommand(topics: Command): void {
-  withConfirmationOption(withConnectionOptions(topics.command('trim [topic...]')))
+  withConfirmationOption(withForceOption(withConnectionOptions(topics.command('trim [topic...]'))))
     .description(
       'Delete records from the beginning of topics. Specify one of --offset, --before, --all or ' +
         `--from-file. ${PARTITIONS_HELP}`,
     )
-    .option('-o, --offset <offset>', 'delete records before this offset')
+    .option('-o, --offset <offset>', 'delete records before this offset, or all records for -1')
     .option(
       '--before <time>',
       'delete records before a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or older than a ' +
@@ -132,7 +133,7 @@ function addTrimCommand(topics: Command): void {
 }
 
 function addReassignCommand(topics: Command): void {
-  withConnectionOptions(topics.command('reassign [topic...]'))
+  withForceOption(withConnectionOptions(topics.command('reassign [topic...]')))
     .description(
       'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
         `complete. Specify topics, --all, --internal or --from-file. ${PARTITIONS_HELP}`,

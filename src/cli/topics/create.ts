@@ -1,9 +1,15 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ResourceType } from '../../client/admin/configs.ts';
-import { type ConnectionFlags, expandUnits, parseKeyValuePairs, parseInteger } from '../command-options.ts';
+import {
+  type ConnectionFlags,
+  type ForceFlags,
+  expandUnits,
+  parseKeyValuePairs,
+  parseInteger,
+} from '../command-options.ts';
 import { withConfigSuggestion } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
-import { warnAboutRisks } from './risks.ts';
+import { checkRisks } from './risks.ts';
 
 export interface NewTopicFlags {
   readonly partitions?: string;
@@ -11,7 +17,7 @@ export interface NewTopicFlags {
   readonly config?: readonly string[];
 }
 
-export interface CreateTopicsFlags extends ConnectionFlags, NewTopicFlags {
+export interface CreateTopicsFlags extends ConnectionFlags, ForceFlags, NewTopicFlags {
   readonly ifNotExists?: boolean;
   readonly dryRun?: boolean;
 }
@@ -25,7 +31,11 @@ export async function createTopics(names: readonly string[], flags: CreateTopics
   const validateOnly = flags.dryRun ?? false;
   await withSession(flags, async (session) => {
     const topics = names.map((name) => ({ name, ...topicOptions }));
-    for (const topic of topics) await warnAboutRisks(session, { kind: 'create-topic', topic });
+    await checkRisks(
+      session,
+      topics.map((topic) => ({ kind: 'create-topic', topic })),
+      flags,
+    );
     const outcomes = await session.admin.createTopics(topics, { validateOnly });
     const results = outcomes.map(({ name, topicId, error }) => {
       const existed = error?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true;

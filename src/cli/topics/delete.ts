@@ -1,12 +1,12 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { canPrompt } from '../../io/process/terminal.ts';
-import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
+import type { ConfirmationFlags, ConnectionFlags, ForceFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
-import { type RegexFlags, selectTopics } from './matching.ts';
-import { warnAboutRisks } from './risks.ts';
+import { type RegexFlags, selectTopicsToChange } from './matching.ts';
+import { checkRisks } from './risks.ts';
 
-export interface DeleteTopicsFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {
+export interface DeleteTopicsFlags extends ConnectionFlags, ForceFlags, ConfirmationFlags, RegexFlags {
   readonly ifExists?: boolean;
 }
 
@@ -22,8 +22,8 @@ export async function deleteTopics(names: readonly string[], flags: DeleteTopics
   // Without a terminal, a missing --yes is reported before connecting.
   if (flags.regex !== true && !canPrompt()) await confirmDeletion(names);
   await withSession(flags, async (session) => {
-    const topics = await selectTopics(session, names, flags);
-    await warnAboutRisks(session, { kind: 'delete-topics', topics });
+    const topics = await selectTopicsToChange(session, names, flags);
+    await checkRisks(session, [{ kind: 'delete-topics', topics }], flags);
     if (!(await confirmDeletion(topics))) return;
     const outcomes = await session.admin.deleteTopics(topics);
     const results = [];

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
+import { registryTopics } from '../../client/admin/safety/registry-topic.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
@@ -27,6 +28,29 @@ export async function selectTopics(
   const matching = visibleTopics(await session.admin.describeTopics(null), false).filter(matches);
   if (matching.length === 0) throw new BrokerError('NO_MATCH', `no topic matches ${names.join(' or ')}`);
   return matching.map(({ name }) => name);
+}
+
+/** Like `selectTopics`, except that a pattern does not select the schema registry's topic. */
+export async function selectTopicsToChange(
+  session: Session,
+  names: readonly string[],
+  flags: RegexFlags,
+): Promise<string[]> {
+  const selected = await selectTopics(session, names, flags);
+  return flags.regex === true ? await skipRegistryTopics(session, selected, names) : selected;
+}
+
+/** @param named the topics that the user has spelled out, which are kept */
+export async function skipRegistryTopics(
+  session: Session,
+  topics: readonly string[],
+  named: readonly string[],
+): Promise<string[]> {
+  const matched = topics.filter((topic) => !named.includes(topic));
+  const skipped = matched.length === 0 ? [] : await registryTopics(session.admin, matched, undefined);
+  for (const topic of skipped)
+    session.note(`Skipped ${topic}, which stores the schema registry's schemas. To include it, name it.`);
+  return topics.filter((topic) => !skipped.includes(topic));
 }
 
 /**

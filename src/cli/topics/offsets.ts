@@ -1,6 +1,6 @@
+import { parsePointInTime, toEpochMs } from '../../base/time.ts';
 import { type OffsetLookupResult, OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { parsePointInTime, toEpochMs } from '../groups/reset-target.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { withSession } from '../session.ts';
 import { formatTable } from '../output/table.ts';

@@ -9,7 +9,13 @@ import { countMachines, formatMachineCount, machineNoun } from '../../client/mac
 import { alterReassignments, type OngoingReassignment } from '../../client/admin/reassignments.ts';
 import type { PartitionPlacement, PartitionState } from '../../placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../protocol/internal-replication-factors.ts';
-import { type ConnectionFlags, UsageError, parseBytes, parseInteger } from '../command-options.ts';
+import {
+  type ConnectionFlags,
+  type ForceFlags,
+  UsageError,
+  parseBytes,
+  parseInteger,
+} from '../command-options.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { formatTable } from '../output/table.ts';
@@ -23,9 +29,9 @@ import { ThrottleJournal } from '../reassignment/throttle-journal.ts';
 import { revertThrottleIfIdle, removeThrottle } from '../reassignment/throttle.ts';
 import { withSession, type Session } from '../session.ts';
 import { findUndersizedInternalTopics } from '../../client/admin/internal-replicas.ts';
-import { warnAboutRisks } from './risks.ts';
+import { checkRisks } from './risks.ts';
 
-export interface ReassignFlags extends ConnectionFlags {
+export interface ReassignFlags extends ConnectionFlags, ForceFlags {
   readonly all?: boolean;
   readonly internal?: boolean;
   readonly fromFile?: string;
@@ -146,7 +152,7 @@ async function executeReassignment(
 ): Promise<void> {
   const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
   const plan = file?.placements ?? (await buildPlan(session, selected, flags));
-  await warnAboutRisks(session, { kind: 'reassign', placements: plan });
+  await checkRisks(session, [{ kind: 'reassign', placements: plan }], flags);
   let moves: readonly PartitionPlacement[] = plan;
   if (flags.dryRun !== true) {
     const earlier = (await selectedReassignments(session.admin, selected)).filter(

@@ -1,9 +1,21 @@
 import { findRisks } from '../../client/admin/safety/change-risks.ts';
-import type { TopicChange } from '../../client/admin/safety/topic-change.ts';
+import type { Risk, TopicChange } from '../../client/admin/safety/topic-change.ts';
+import { type ForceFlags, refuseUnlessForced } from '../command-options.ts';
 import type { Session } from '../session.ts';
 
-/** Writes only to standard error, so a script's output and exit code are unaffected. */
-export async function warnAboutRisks(session: Session, change: TopicChange): Promise<void> {
+/**
+ * Checks all changes of a command before it applies the first, and prints the risks that do not stop it.
+ * @throws BrokerError `UNSAFE_CHANGE`, also in a dry run
+ */
+export async function checkRisks(
+  session: Session,
+  changes: readonly TopicChange[],
+  flags: ForceFlags,
+): Promise<void> {
   if (session.bootstrapsFromControllers) return;
-  for (const { message } of await findRisks(session.admin, change)) session.note(`Warning: ${message}`);
+  const risks: Risk[] = [];
+  for (const change of changes) risks.push(...(await findRisks(session.admin, change)));
+  const reasons = risks.filter(({ isBlocking }) => isBlocking).map(({ message }) => message);
+  refuseUnlessForced(reasons, flags);
+  for (const { message } of risks) session.note(`Warning: ${message}`);
 }

@@ -1,8 +1,11 @@
-import { partitionKey } from '../../base/partition-key.ts';
+import { assert } from '../../base/assert.ts';
+import { partitionKeyOf } from '../../base/partition-key.ts';
+import { parsePointInTime, type PointInTime, toEpochMs } from '../../base/time.ts';
+import { checkDeletionOffset, END_OF_LOG } from '../../client/admin/delete-records.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
-import { parseOffsetFile, parsePointInTime, type PointInTime, toEpochMs } from '../groups/reset-target.ts';
+import { checkFileOffsets, type FileOffset, parseOffsetFile } from '../groups/offset-file.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
 import { readTextFile } from '../text-file.ts';
@@ -16,10 +19,9 @@ export interface TrimTargetFlags {
 }
 
 export type TrimTarget =
-  | { readonly kind: 'all' }
   | { readonly kind: 'offset'; readonly offset: number }
   | PointInTime
-  | { readonly kind: 'offsets'; readonly offsets: readonly (TopicPartition & { readonly offset: number })[] };
+  | { readonly kind: 'offsets'; readonly offsets: readonly FileOffset[] };
 
 /** Offsets in `[first, offset)` are deleted and offsets in `[offset, end)` are kept. */
 export interface PlannedTrim extends TopicPartition {
@@ -36,9 +38,10 @@ export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFla
   if (specifiedOptions.length !== 1)
     throw new UsageError('specify exactly one of --offset, --before, --all or --from-file');
   if (offset !== undefined)
-    return { kind: 'offset', offset: parseInteger('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
-  if (fromFile !== undefined) return { kind: 'offsets', offsets: readTrimFile(fromFile) };
-  if (before === undefined) return { kind: 'all' };
+    return { kind: 'offset', offset: parseInteger('--offset', offset, END_OF_LOG, Number.MAX_SAFE_INTEGER) };
+  if (fromFile !== undefined)
+    return { kind: 'offsets', offsets: parseTrimFile(fromFile, readTextFile(fromFile, '--from-file')) };
+  if (before === undefined) return { kind: 'offset', offset: END_OF_LOG };
   return parsePointInTime('--before', before);
 }
 
@@ -46,11 +49,8 @@ export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFla
  * Parses a CSV file of `topic,partition,offset` lines or the JSON format of kafka-delete-records.sh.
  * @throws UsageError if the file is malformed
  */
-export function parseTrimFile(
-  path: string,
-  content: string,
-): (TopicPartition & { readonly offset: number })[] {
-  if (!content.trimStart().startsWith('{')) return parseOffsetFile(path, content, '');
+function parseTrimFile(path: string, content: string): FileOffset[] {
+  if (!content.trimStart().startsWith('{')) return parseOffsetFile(path, content, { minOffset: END_OF_LOG });
   const malformedError = new UsageError(
     `invalid offset file ${path}: expected JSON such as ` +
       '{"partitions":[{"topic":"orders","partition":0,"offset":120}]}',
@@ -63,33 +63,24 @@ export function parseTrimFile(
   }
   const { partitions } = parsed as { readonly partitions?: unknown };
   if (!Array.isArray(partitions)) throw malformedError;
-  return partitions.map((entry: unknown) => {
+  const offsets = partitions.map((entry: unknown) => {
     const { topic, partition, offset } = (entry ?? {}) as Readonly<Record<string, unknown>>;
-    if (typeof topic !== 'string' || !isNonNegativeInteger(partition) || !isNonNegativeInteger(offset))
+    if (typeof topic !== 'string' || !isInteger(partition, 0) || !isInteger(offset, END_OF_LOG))
       throw malformedError;
     return { topic, partition, offset };
   });
-}
-
-function isNonNegativeInteger(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-}
-
-function readTrimFile(path: string): (TopicPartition & { readonly offset: number })[] {
-  const offsets = parseTrimFile(path, readTextFile(path, '--from-file'));
-  const seen = new Set<string>();
-  for (const { topic, partition } of offsets) {
-    const key = partitionKey(topic, partition);
-    if (seen.has(key))
-      throw new UsageError(`${path} lists partition ${key} more than once; remove the duplicate`);
-    seen.add(key);
-  }
+  checkFileOffsets(path, offsets);
   return offsets;
 }
 
+function isInteger(value: unknown, min: number): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= min;
+}
+
 /**
- * Computes the range to delete from each selected partition, clamped to its current offsets.
- * @throws ClientError
+ * Computes the range to delete from each selected partition.
+ * @throws ClientError if an offset is beyond the end of its partition
+ * @throws UsageError if the time is in the future
  */
 export async function planTrim(
   session: Session,
@@ -111,38 +102,37 @@ export async function planTrim(
   // deleted.
   const latest = await fetchOffsets(OffsetSpec.LATEST);
   const targets = await resolveTargetOffsets(session, topicPartitions, target, fetchOffsets);
+  const isByTime = target.kind === 'time' || target.kind === 'relative';
   return topicPartitions.map(({ topic, partition }, i) => {
-    const first = earliest[i] ?? 0;
-    const end = latest[i] ?? 0;
-    const offset = Math.min(Math.max(targets[i] ?? end, first), end);
+    const [first, end, requested] = [earliest[i], latest[i], targets[i]];
+    assert(
+      first !== undefined && end !== undefined && requested !== undefined,
+      'every partition has offsets',
+    );
+    // A search by time can find a record that was produced after the end offset was fetched.
+    if (!isByTime) checkDeletionOffset({ topic, partition, offset: requested }, end);
+    const offset = requested === END_OF_LOG ? end : Math.min(Math.max(requested, first), end);
     return { topic, partition, first, offset, end };
   });
 }
 
-/** Returns the new start offset for each partition. Null means the partition's end offset. */
+/** Returns the new start offset of each partition, or `END_OF_LOG`. */
 async function resolveTargetOffsets(
   session: Session,
   topicPartitions: readonly TopicPartition[],
   target: TrimTarget,
   fetchOffsets: (timestampMs: number) => Promise<number[]>,
-): Promise<(number | null)[]> {
-  switch (target.kind) {
-    case 'all':
-      return topicPartitions.map(() => null);
-    case 'offset':
-      return topicPartitions.map(() => target.offset);
-    case 'offsets': {
-      const byPartitionKey = new Map(
-        target.offsets.map((entry) => [partitionKey(entry.topic, entry.partition), entry.offset]),
-      );
-      return topicPartitions.map(
-        ({ topic, partition }) => byPartitionKey.get(partitionKey(topic, partition)) ?? null,
-      );
-    }
-    case 'time':
-    case 'relative': {
-      const results = await fetchOffsets(toEpochMs(target, session.ports.clock.wallMs()));
-      return results.map((offset) => (offset < 0 ? null : offset));
-    }
+): Promise<(number | undefined)[]> {
+  if (target.kind === 'offset') return topicPartitions.map(() => target.offset);
+  if (target.kind === 'offsets') {
+    const offsets = new Map(target.offsets.map((entry) => [partitionKeyOf(entry), entry.offset]));
+    return topicPartitions.map((entry) => offsets.get(partitionKeyOf(entry)));
   }
+  const nowMs = session.ports.clock.wallMs();
+  const timeMs = toEpochMs(target, nowMs);
+  if (timeMs > nowMs)
+    throw new UsageError(
+      `--before ${new Date(timeMs).toISOString()} is in the future; use --all to delete all records`,
+    );
+  return (await fetchOffsets(timeMs)).map((offset) => (offset < 0 ? END_OF_LOG : offset));
 }

@@ -1,19 +1,22 @@
-import { ErrorCode } from '../../base/errors.ts';
 import { topicsOf } from '../../base/partition-key.ts';
-import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { DeleteRecordsResult } from '../../client/admin/delete-records.ts';
 import { exitAfterOutput } from '../../io/process/output.ts';
-import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
+import {
+  type ConfirmationFlags,
+  type ConnectionFlags,
+  type ForceFlags,
+  UsageError,
+} from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { confirm, withSession, type Session } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { pluralize } from '../../base/units.ts';
-import { warnAboutRisks } from './risks.ts';
+import { checkRisks } from './risks.ts';
 import { parseTrimTarget, type PlannedTrim, planTrim, type TrimTargetFlags } from './trim-target.ts';
 
-export interface TrimFlags extends ConnectionFlags, ConfirmationFlags, TrimTargetFlags {
+export interface TrimFlags extends ConnectionFlags, ForceFlags, ConfirmationFlags, TrimTargetFlags {
   readonly dryRun?: boolean;
 }
 
@@ -32,14 +35,14 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
   await withSession(flags, async (session) => {
     const planned = await planTrim(session, args, target);
     const affected = planned.filter(({ first, offset }) => offset > first);
-    await warnAboutRisks(session, { kind: 'delete-records', topics: topicsOf(affected) });
+    await checkRisks(session, [{ kind: 'delete-records', topics: topicsOf(affected) }], flags);
     if (flags.dryRun === true) {
       printPlan(session, planned, 'TO DELETE');
       return;
     }
     if (affected.length > 0 && !(await confirm(flags, `Delete ${describeDeletion(affected)}`))) return;
     const results = await deleteInBatches(session, affected);
-    for (const { error } of results) if (error !== null) session.fail(withHint(error));
+    for (const { error } of results) if (error !== null) session.fail(error);
     if (session.json) {
       const rows = results.map((outcome) => ({ ...outcome, error: outcome.error?.message ?? null }));
       session.out(JSON.stringify(rows, null, 2));
@@ -81,13 +84,6 @@ async function deleteInBatches(
     results.push(...(await session.admin.deleteRecords(deletions)));
   }
   return results;
-}
-
-function withHint(error: ClientError): ClientError {
-  if (error.errorCode !== ErrorCode.POLICY_VIOLATION) return error;
-  const { reason, errorCode } = error;
-  const hint = 'only topics whose cleanup.policy includes "delete" can be trimmed';
-  return new ClientError(reason, `${error.message}: ${hint}`, { errorCode });
 }
 
 function printPlan(

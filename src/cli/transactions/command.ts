@@ -1,6 +1,11 @@
 /** Defines `odradek transactions` and its subcommands. */
 import { Command } from 'commander';
-import { joinValues, withConfirmationOption, withConnectionOptions } from '../command-options.ts';
+import {
+  joinValues,
+  withConfirmationOption,
+  withConnectionOptions,
+  withForceOption,
+} from '../command-options.ts';
 import { abortTransaction } from './abort.ts';
 import { describeTransactions } from './describe.ts';
 import { findHanging } from './find-hanging.ts';
@@ -54,7 +59,7 @@ export function transactionsCommand(): Command {
     )
     .action(findHanging);
   withConfirmationOption(
-    withConnectionOptions(transactions.command('abort <topic:partition> <start-offset>')),
+    withForceOption(withConnectionOptions(transactions.command('abort <topic:partition> <start-offset>'))),
   )
     .description('Abort a hanging transaction on one partition. Use find-hanging to get its start offset.')
     .action(abortTransaction);

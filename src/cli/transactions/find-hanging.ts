@@ -1,6 +1,6 @@
+import { parseDurationMs } from '../../base/time.ts';
 import { findHangingTransactions } from '../../client/admin/hanging-transactions.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { parseShortOrIsoDurationMs } from '../groups/reset-target.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { printProducers } from './producers.ts';
 import { withTransactionSession } from './transaction-session.ts';
@@ -11,7 +11,7 @@ export interface FindHangingFlags extends ConnectionFlags {
 
 /** Implements `odradek transactions find-hanging`. */
 export async function findHanging(args: readonly string[], flags: FindHangingFlags): Promise<void> {
-  const olderThanMs = parseShortOrIsoDurationMs('--older-than', flags.olderThan);
+  const olderThanMs = parseDurationMs('--older-than', flags.olderThan);
   await withTransactionSession(flags, async (session) => {
     const topics =
       args.length > 0 ? args : (await session.admin.describeTopics(null)).map(({ name }) => name);

@@ -1,5 +1,5 @@
+import { parseDurationMs } from '../../base/time.ts';
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
-import { parseShortOrIsoDurationMs } from '../groups/reset-target.ts';
 import { formatTable } from '../output/table.ts';
 import { withTransactionSession } from './transaction-session.ts';
 
@@ -34,7 +34,7 @@ export async function listTransactions(flags: ListTransactionsFlags): Promise<vo
     ),
     ...(flags.olderThan === undefined
       ? {}
-      : { olderThanMs: parseShortOrIsoDurationMs('--older-than', flags.olderThan) }),
+      : { olderThanMs: parseDurationMs('--older-than', flags.olderThan) }),
     ...(flags.match === undefined ? {} : { pattern: flags.match }),
   };
   await withTransactionSession(flags, async (session) => {

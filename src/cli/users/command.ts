@@ -1,6 +1,7 @@
 /** Defines `odradek users`, which manages SCRAM credentials. */
 import { Command } from 'commander';
 import {
+  describeScramCredentials,
   describeScramUsers,
   removeScramPassword,
   type ScramUserInfo,
@@ -12,8 +13,12 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
+import { userProblems } from '../../security/unmatchable.ts';
 import {
   collectValues,
+  type ForceFlags,
+  refuseUnlessForced,
+  withForceOption,
   type ConfirmationFlags,
   type ConnectionFlags,
   UsageError,
@@ -42,7 +47,7 @@ const EXAMPLES: readonly Example[] = [
   ["Remove all of a user's credentials", 'odradek users remove alice'],
 ];
 
-interface AddUserFlags extends ConnectionFlags {
+interface AddUserFlags extends ConnectionFlags, ForceFlags {
   readonly passwordFile?: string;
   readonly mechanism?: readonly string[];
   readonly iterations: string;
@@ -60,7 +65,7 @@ export function usersCommand(): Command {
   withConnectionOptions(users.command('list [user...]'))
     .description('List users and their SCRAM mechanisms. By default, all users are listed.')
     .action(listUsers);
-  withConnectionOptions(users.command('add <user>'))
+  withForceOption(withConnectionOptions(users.command('add <user>')))
     .description('Create a SCRAM user, or change the password of an existing one.')
     .option(
       '--password-file <file>',
@@ -68,7 +73,7 @@ export function usersCommand(): Command {
     )
     .option(
       '--mechanism <name>',
-      `SCRAM-SHA-256 or SCRAM-SHA-512 (repeatable; default: ${DEFAULT_MECHANISM})`,
+      `SCRAM-SHA-256 or SCRAM-SHA-512 (repeatable; default: the user's current ones, or ${DEFAULT_MECHANISM})`,
       collectValues,
     )
     .option('--iterations <count>', 'number of password hashing iterations', String(MIN_ITERATIONS))
@@ -97,15 +102,21 @@ function toRows({ user, credentials }: ScramUserInfo): [string, string, number][
 }
 
 async function addUser(user: string, flags: AddUserFlags): Promise<void> {
-  const mechanisms = parseMechanisms(flags.mechanism ?? [DEFAULT_MECHANISM]);
+  const requested = flags.mechanism === undefined ? null : parseMechanisms(flags.mechanism);
   const iterations = parseInteger('--iterations', flags.iterations, MIN_ITERATIONS, MAX_ITERATIONS);
   const providedPassword = flags.passwordFile === undefined ? null : readPasswordFile(flags.passwordFile);
   await withSession(flags, async (session) => {
     const { secrets } = session.ports;
+    const current = (await describeScramCredentials(session.admin, user)).map(({ mechanism }) => mechanism);
+    if (current.length === 0) refuseUnlessForced(userProblems(user), flags);
+    // A mechanism that is left out keeps accepting the old password.
+    const mechanisms = requested ?? parseMechanisms(current.length > 0 ? current : [DEFAULT_MECHANISM]);
     const password = providedPassword ?? secrets.random(PASSWORD_BYTES).toString('base64url');
     for (const mechanism of mechanisms)
       await setScramPassword(session.admin, user, password, { mechanism, iterations, secrets });
-    const names = mechanisms.map(({ name }) => name);
+    const names: string[] = mechanisms.map(({ name }) => name);
+    for (const name of current.filter((mechanism) => !names.includes(mechanism)))
+      session.note(`The password for ${name} is unchanged.`);
     const generated = providedPassword === null ? { password } : {};
     if (session.json) session.out(JSON.stringify({ user, mechanisms: names, ...generated }, null, 2));
     else

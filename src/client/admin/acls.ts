@@ -3,6 +3,8 @@ import { ErrorCode } from '../../base/errors.ts';
 import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
 import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
 import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/describe-acls.ts';
+import { coversHost } from '../../security/acl/host-coverage.ts';
+import { AclOperation } from '../../security/authorizer.ts';
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
@@ -45,6 +47,22 @@ export async function describeAcls(admin: Admin, filter: AclBindingFilter): Prom
     throw responseError('list ACLs', response.errorCode as ErrorCode, response.errorMessage);
   return response.resources.flatMap(({ acls, ...resource }) =>
     acls.map((acl) => toAclBinding({ ...resource, ...acl })),
+  );
+}
+
+/**
+ * Returns the ACLs that apply to the filter's values, including those for `User:*`, for all operations or
+ * hosts, and for a wildcard or prefix of the resource name. A filter's own pattern type is kept.
+ * @throws ClientError
+ */
+export async function describeEffectiveAcls(admin: Admin, filter: AclBindingFilter): Promise<AclBinding[]> {
+  const { principal, host, operation, ...rest } = filter;
+  const patternType = rest.resourceName === undefined ? AclPattern.ANY : AclPattern.MATCH;
+  return (await describeAcls(admin, { patternType, ...rest })).filter(
+    (acl) =>
+      (principal === undefined || [principal, 'User:*'].includes(acl.principal)) &&
+      (host === undefined || coversHost(acl.host, host)) &&
+      (operation === undefined || [operation, AclOperation.ALL].includes(acl.operation)),
   );
 }
 

@@ -3,7 +3,7 @@ import { partitionKey, topicsOf } from '../../base/partition-key.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
-import { formatSomePartitions } from '../format-partitions.ts';
+import { formatPartitions, formatSomePartitions } from '../format-partitions.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
 import { describeEligibleReplicas } from './replica-states.ts';
@@ -48,7 +48,8 @@ function describeAmbiguous(partitions: readonly TopicPartition[]): Finding[] {
         `most complete: ${formatSomePartitions(partitions)}.`,
       action:
         'If this persists, look for controller.election_ambiguous in the log of the active controller, ' +
-        'then run "odradek topics elect-leaders --unclean TOPIC", which may lose the batch named there.',
+        `then run "odradek topics elect-leaders --unclean ${formatPartitions(partitions.slice(0, 1))}", which may ` +
+        'lose the batch named there.',
       topics: topicsOf(partitions),
     },
   ];

@@ -17,6 +17,26 @@ export interface DeleteRecordsResult extends TopicPartition {
   readonly error: ClientError | null;
 }
 
+const POLICY_HINT =
+  'only topics whose cleanup.policy includes "delete" can be trimmed, and not while they are mirrored';
+
+/** In place of an offset, this selects all records. */
+export const END_OF_LOG = -1;
+
+/**
+ * The broker rejects such an offset too, but by then it has deleted the records of the other partitions.
+ * @throws ClientError if the offset is beyond the partition's end offset
+ */
+export function checkDeletionOffset({ topic, partition, offset }: RecordDeletion, endOffset: number): void {
+  if (offset <= endOffset) return;
+  throw responseError(
+    `delete records from ${topic}-${partition}`,
+    ErrorCode.OFFSET_OUT_OF_RANGE,
+    `Offset ${offset} is beyond the end offset ${endOffset}. Nothing was deleted; use the offset -1 to ` +
+      'delete all records of a partition.',
+  );
+}
+
 /**
  * Sends DeleteRecords to the partition leaders, retrying on retriable errors for up to `timeoutMs`. Each
  * partition may appear only once. Returns the results in input order.
@@ -101,6 +121,7 @@ function toResult(
     return fail(
       new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`),
     );
-  if (result.errorCode !== ErrorCode.NONE) return fail(responseError(operation, result.errorCode));
+  const detail = result.errorCode === ErrorCode.POLICY_VIOLATION ? POLICY_HINT : null;
+  if (result.errorCode !== ErrorCode.NONE) return fail(responseError(operation, result.errorCode, detail));
   return { topic, partition, logStartOffset: result.lowWatermark, error: null };
 }

@@ -11,7 +11,7 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
-import { responseError } from '../client-error.ts';
+import { ClientError, responseError } from '../client-error.ts';
 import {
   randomSalt,
   saltPassword,
@@ -60,6 +60,22 @@ export async function describeScramUsers(admin: Admin, names: readonly string[])
     }));
     return { user: result.user, credentials };
   });
+}
+
+/**
+ * Returns an empty list for an unknown user.
+ * @throws ClientError
+ */
+export async function describeScramCredentials(
+  admin: Admin,
+  user: string,
+): Promise<ScramUserInfo['credentials']> {
+  try {
+    return (await describeScramUsers(admin, [user]))[0]?.credentials ?? [];
+  } catch (error) {
+    if (error instanceof ClientError && error.errorCode === ErrorCode.RESOURCE_NOT_FOUND) return [];
+    throw error;
+  }
 }
 
 /**

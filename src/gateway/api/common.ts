@@ -11,5 +11,13 @@ export const Int64 = z
 export const Empty = z.object({});
 export type Empty = z.infer<typeof Empty>;
 
+export const ForceQuery = z.object({
+  force: z
+    .stringbool()
+    .default(false)
+    .describe('Applies a change that would be refused with status 409 and the code UNSAFE_CHANGE'),
+});
+export type ForceQuery = z.infer<typeof ForceQuery>;
+
 export const ErrorBody = z.object({ error: z.object({ code: z.string(), message: z.string() }) });
 export type ErrorBody = z.infer<typeof ErrorBody>;

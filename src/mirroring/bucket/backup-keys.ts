@@ -1,4 +1,5 @@
 /** The object keys of backups; see docs/reference/backup-format.md. */
+import { parseInstant } from '../../base/time.ts';
 import type { Uuid } from '../../base/uuid.ts';
 
 /** Has no topic ID, so it cannot be a topic's directory. */
@@ -11,8 +12,6 @@ export const COPIES_DIRECTORY = `${BACKUP_DIRECTORY}v1/copies/`;
  */
 export const RETENTION_DOCUMENT = 'retention';
 
-/** Requires a zone, because the CLI and the brokers may have different ones. */
-const ISO_TIME = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)$/;
 const VERSION_DIGITS = 16;
 const VERSION = /(?:^|\/)(\d{16})-(\d{16})-(\d+)-(\d+)\.[a-z\d.]+$/;
 const DOCUMENT_PATH =
@@ -82,8 +81,11 @@ export function parseSelector(
   selector: string,
 ): Pick<DocumentKey, 'backupId' | 'keptMs'> & { readonly includesExpiring: boolean } {
   const [, backupId = selector, millis, date] = /^(.+)@(?:(\d+)|(.*))$/.exec(selector) ?? [];
-  if (date !== undefined)
-    return { backupId, keptMs: ISO_TIME.test(date) ? Date.parse(date) : NaN, includesExpiring: true };
+  if (date !== undefined) {
+    // The CLI and the brokers may be in different zones.
+    const keptMs = parseInstant(date, { requireZone: true })?.epochMilliseconds ?? NaN;
+    return { backupId, keptMs, includesExpiring: true };
+  }
   return { backupId, keptMs: millis === undefined ? null : Number(millis), includesExpiring: false };
 }
 

@@ -75,10 +75,10 @@ export function someNames(names: readonly (string | number)[]): string {
   return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-export function uncheckedTombstones(names: readonly string[]): MirrorProblem[] {
+export function uncheckedTombstones(mirror: string, names: readonly string[]): MirrorProblem[] {
   if (names.length === 0) return [];
   const message =
     `The source compacted records of ${someNames(names.toSorted())} before they were copied. To rule out ` +
-    'missed tombstones and transaction markers, run "odradek mirror verify NAME" when there is no lag.';
+    `missed tombstones and transaction markers, run "odradek mirror verify ${mirror}" when there is no lag.`;
   return [warning('tombstones-unchecked', null, message)];
 }

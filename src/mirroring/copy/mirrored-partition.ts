@@ -12,7 +12,7 @@ import { FIRST_IMPORTED_PRODUCER_ID } from '../../records/batch.ts';
 import { CopySession, type SessionOwner } from './copy-session.ts';
 import type { MirrorReplica } from './mirror-replica.ts';
 import { advanceSeal, isSealed } from './seal.ts';
-import { acceptLoss, isStopped, newStop } from './stops.ts';
+import { acceptLoss, isStopped, newStop, withOptions } from './stops.ts';
 import { SyncTracker } from './sync-tracker.ts';
 import { isInitialCopy } from './tombstone-check.ts';
 
@@ -112,7 +112,10 @@ export class MirroredPartition implements SessionOwner {
     if (!isInitialCopy(state, synced)) this.replica.propose({ synced });
   }
 
-  onSessionEnded(outcome: MirrorStop | string): void {
+  onSessionEnded(reason: MirrorStop | string): void {
+    const { host, partition } = this.replica;
+    const outcome =
+      typeof reason === 'string' ? reason : withOptions(reason, host.definition.name, partition.topic);
     this.#outcome = outcome;
     this.#discardedBytes = this.#session?.unappendedBytes ?? 0;
     this.#problem = typeof outcome === 'string' ? outcome : outcome.message;

@@ -10,28 +10,32 @@ import type {
 const MAX_EARLIER_RANGES = 15;
 
 const RECOPY = 'delete the topic here to copy it afresh';
-const KEEP = 'run "odradek mirror failover NAME --topic TOPIC" to keep this copy and make it writable';
-const ACCEPT = 'run "odradek mirror resume NAME --topic TOPIC --accept-loss"';
 
-const OPTIONS: Readonly<Record<StopCause, readonly string[]>> = {
-  'source-truncated': [RECOPY, KEEP],
-  'source-recreated': [RECOPY, KEEP],
-  'source-cluster-changed': ['correct the address with "odradek mirror alter" and resume', KEEP],
-  'records-expired': [RECOPY, KEEP],
-  'tombstones-expired': [`raise delete.retention.ms on the source and ${RECOPY}`, KEEP],
-  'source-leader-changed': [RECOPY, KEEP],
-  'source-leader-returned': [RECOPY, KEEP],
-  'old-message-format': [
+/** What to do instead of deleting the topic. */
+const REMEDIES: Readonly<Partial<Record<StopCause, string>>> = {
+  'source-cluster-changed': 'correct the address with "odradek mirror alter" and resume',
+  'tombstones-expired': `raise delete.retention.ms on the source and ${RECOPY}`,
+  'old-message-format':
     'upgrade message.format.version on the source and resume once the old records have been deleted',
-    'exclude the topic and copy it with MirrorMaker 2',
-  ],
-  'destination-differs': [RECOPY, KEEP],
 };
 
 export function newStop(cause: StopCause, reason: string, loss: OffsetRange | null = null): MirrorStop {
+  return { cause, message: reason, loss, isAccepted: false };
+}
+
+/** Appends the operator's options to the message of a new stop. */
+export function withOptions(stop: MirrorStop, mirror: string, topic: string): MirrorStop {
+  const { cause, loss } = stop;
+  const target = `${mirror} --topic ${topic}`;
   const purpose = cause === 'source-leader-returned' ? 'if it was not rebuilt' : 'to continue without them';
-  const options = [...(loss === null ? [] : [`${ACCEPT} ${purpose}`]), ...OPTIONS[cause]];
-  return { cause, message: `${reason} Either ${options.join(', or ')}.`, loss, isAccepted: false };
+  const options = [
+    ...(loss === null ? [] : [`run "odradek mirror resume ${target} --accept-loss" ${purpose}`]),
+    REMEDIES[cause] ?? RECOPY,
+    cause === 'old-message-format'
+      ? 'exclude the topic and copy it with MirrorMaker 2'
+      : `run "odradek mirror failover ${target}" to keep this copy and make it writable`,
+  ];
+  return { ...stop, message: `${stop.message} Either ${options.join(', or ')}.` };
 }
 
 /** False once an operator has asked to check the source again. */

@@ -11,13 +11,13 @@ const RESETS: readonly { readonly args: string[]; readonly expected: number[] }[
   { args: ['--topic', 'moved', '--to-earliest'], expected: [0, 0] },
   { args: ['--topic', 'moved:1', '--to-offset', '3'], expected: [0, 3] },
   { args: ['--topic', 'moved', '--shift-by', '1'], expected: [1, 4] },
-  { args: ['--topic', 'moved:0,1', '--shift-by=-2'], expected: [0, 2] },
+  { args: ['--topic', 'moved:0,1', '--shift-by=-2', '--clamp'], expected: [0, 2] },
   { args: ['--all-topics', '--to-current'], expected: [0, 2] },
   { args: ['--all-topics', '--to-latest'], expected: [5, 5] },
   { args: ['--all-topics', '--by-duration', '1h'], expected: [0, 0] },
   { args: ['--all-topics', '--by-duration', 'PT0S'], expected: [5, 5] },
   { args: ['--all-topics', '--to-datetime', '2020-01-01T00:00:00.000'], expected: [0, 0] },
-  { args: ['--all-topics', '--to-offset', '99'], expected: [5, 5] },
+  { args: ['--all-topics', '--to-offset', '99', '--clamp'], expected: [5, 5] },
 ];
 
 interface Group {
@@ -118,6 +118,7 @@ export const groupsCases: readonly CliCase[] = [
         /^TOPIC +PARTITION +CURRENT +NEW +CHANGE\nmoved +0 +5 +0 +-5\nmoved +1 +5 +0 +-5\n$/,
       );
       assert.equal(dryRun.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
+      await assert.rejects(reset('--all-topics', '--to-offset=-3', '--execute'), /out of range .*--clamp/);
       assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 5]);
       for (const { args, expected } of RESETS) {
         await reset(...args, '--execute');
@@ -161,7 +162,8 @@ export const groupsCases: readonly CliCase[] = [
       ]);
       assert.deepEqual(unknown, {
         code: 1,
-        stderr: 'odradek: cannot shift unread-0: the group has no committed offset for this partition\n',
+        stderr:
+          'odradek: the group has no committed offset for unread-0; select only the partitions that have one\n',
       });
     },
   },

@@ -23,24 +23,26 @@ async function write(cli: Cli, topic: string, partition: number, timestampsMs: r
 /** Test cases for `odradek topics trim`. */
 export const trimCases: readonly CliCase[] = [
   {
-    title: 'deletes records before an offset in one or all partitions, at most up to the end offset',
+    title: 'deletes records before an offset in one or all partitions, and refuses an offset beyond the end',
     async run(cli) {
       await cli.text(['topics', 'create', 'trimmed', '-p', '3']);
       const now = Date.now();
       await write(cli, 'trimmed', 0, [now, now, now, now, now]);
       await write(cli, 'trimmed', 1, [now, now]);
       const trim = async (...args: string[]) => await cli.text(['topics', 'trim', ...args, '--yes']);
-      const plan = await cli.text(['topics', 'trim', 'trimmed', '--offset', '3', '--dry-run']);
-      assert.match(plan, /^trimmed +0 +0 +3 +5 +3\ntrimmed +1 +0 +2 +2 +2\ntrimmed +2 +0 +0 +0 +0$/m);
+      const plan = await cli.text(['topics', 'trim', 'trimmed:0,1', '--offset', '2', '--dry-run']);
+      assert.match(plan, /^trimmed +0 +0 +2 +5 +2\ntrimmed +1 +0 +2 +2 +2$/m);
+      const { code, stderr } = await cli.failure(['topics', 'trim', 'trimmed', '--offset', '3', '--yes']);
+      assert.match(`${code} ${stderr}`, /^1 .*trimmed-1: .*Offset 3 is beyond the end offset 2/);
       assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [0, 0, 0]);
       assert.equal(
         await trim('trimmed:0', '--offset', '2'),
         'Deleted up to 2 records from 1 partition of trimmed.\n',
       );
       assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [2, 0, 0]);
-      assert.match(await trim('trimmed', '--offset', '3'), /^Deleted up to 3 records from 2 partitions/);
-      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [3, 2, 0]);
-      assert.match(await trim('trimmed', '--all'), /^Deleted up to 2 records from 1 partition /);
+      assert.match(await trim('trimmed:0,1', '--offset', '1'), /^Deleted up to 1 record from 1 partition/);
+      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [2, 1, 0]);
+      assert.match(await trim('trimmed', '--all'), /^Deleted up to 4 records from 2 partitions /);
       assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [5, 2, 0]);
       assert.equal(await trim('trimmed', '--all'), 'No records to delete.\n');
     },
@@ -72,6 +74,8 @@ export const trimCases: readonly CliCase[] = [
       await write(cli, 'aged', 0, [hoursAgo(9), hoursAgo(8), hoursAgo(1)]);
       await write(cli, 'aged', 1, [hoursAgo(9), hoursAgo(8)]);
       const trim = async (time: string) => await cli.text(['topics', 'trim', 'aged', '--before', time, '-y']);
+      await assert.rejects(trim(String(hoursAgo(-1))), /is in the future/);
+      await assert.rejects(trim('2026-01-31 3:00 PM'), /invalid --before/);
       await trim(String(hoursAgo(8)));
       assert.deepEqual(await earliestOffsets(cli, 'aged'), [1, 1]);
       await trim('2h');
@@ -97,12 +101,15 @@ export const trimCases: readonly CliCase[] = [
         writeFileSync(path, content);
         return await cli.text(['topics', 'trim', '--from-file', path, '--yes']);
       };
-      await trim('from-file,1,1\n');
+      await assert.rejects(trim('from-file,0,2\nfrom-file,1,1200\n'), /beyond the end offset 4/);
+      await trim('from-file;1;1\n');
       assert.deepEqual(await earliestOffsets(cli, 'from-file'), [0, 1]);
       await trim(
         JSON.stringify({ partitions: [{ topic: 'from-file', partition: 0, offset: 3 }], version: 1 }),
       );
       assert.deepEqual(await earliestOffsets(cli, 'from-file'), [3, 1]);
+      await trim(JSON.stringify({ partitions: [{ topic: 'from-file', partition: 1, offset: -1 }] }));
+      assert.deepEqual(await earliestOffsets(cli, 'from-file'), [3, 4]);
     },
   },
   {

@@ -10,7 +10,7 @@ import { unregisterThroughControllers } from './unregister-through-controllers.t
 test("unregistering the last replica's broker through a controller requires --force", (t) =>
   unregisterThroughControllers(t, ODRADEK_NODE));
 
-test('a principal with only Alter can unregister, and is warned about the skipped check', async (t) => {
+test('a principal with only Alter needs --force, because the check cannot run', async (t) => {
   const cluster = await NodeCluster.start(t, {
     voters: 'standalone',
     nodes: [
@@ -23,7 +23,7 @@ test('a principal with only Alter can unregister, and is warned about the skippe
   const cli = new Cli(cluster.node(1).process.bootstrap);
   await cli.text(['acls', 'add', 'cluster', '--user', 'ANONYMOUS', '--operation', 'alter']);
   const controllers = controllerCli(cluster.bootstrapControllers);
-  const { code, stdout, stderr } = await controllers.call(['cluster', 'unregister', '2']);
-  assert.match(stderr, /without ClusterAction, cannot check whether broker 2/);
-  assert.deepEqual([code, stdout], [0, 'Unregistered broker 2.\n']);
+  const { code, stderr } = await controllers.failure(['cluster', 'unregister', '2']);
+  assert.match(`${code} ${stderr}`, /^1 .*cannot check whether broker 2 .*AUTHORIZATION_FAILED.*--force/);
+  assert.equal(await controllers.text(['cluster', 'unregister', '2', '--force']), 'Unregistered broker 2.\n');
 });

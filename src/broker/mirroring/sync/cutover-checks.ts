@@ -56,7 +56,7 @@ export function tombstoneWarnings(session: SyncSession, topics: readonly Mirrore
   const names = topics
     .map(({ topic }) => topic)
     .filter((topic) => hasUnverifiedCopy(metadataCache.image.configs, definition.name, topic));
-  return uncheckedTombstones(names);
+  return uncheckedTombstones(definition.name, names);
 }
 
 /** @throws SourceError */

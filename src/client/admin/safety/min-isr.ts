@@ -10,6 +10,7 @@ import {
   changedValue,
   fetchTopicConfig,
   type Risk,
+  Source,
   type TopicChange,
 } from './topic-change.ts';
 import { describeBrokers } from '../cluster-description.ts';
@@ -22,6 +23,8 @@ const MAX_NAMED_TOPICS = 5;
 interface Replication {
   readonly topic: string;
   readonly minIsr: number;
+  /** Whether the topic itself sets `minIsr`, rather than inheriting it from the brokers. */
+  readonly isOverride: boolean;
   readonly replicas: number;
   readonly inSync: number;
 }
@@ -30,17 +33,21 @@ interface Replication {
 const CHECKS: readonly {
   readonly code: Risk['code'];
   readonly applies: (partition: Replication) => boolean;
+  readonly blocks: (partition: Replication) => boolean;
   readonly explain: (minIsr: string, topics: string) => string;
 }[] = [
   {
     code: 'UNDER_MIN_ISR',
     applies: ({ minIsr, replicas, inSync }) => inSync < Math.min(minIsr, replicas),
+    blocks: () => true,
     explain: (minIsr, topics) =>
       `Too few replicas of ${topics} would be in sync for ${minIsr}, which acks=all writes require.`,
   },
   {
     code: 'MIN_ISR_ABOVE_REPLICAS',
     applies: ({ minIsr, replicas }) => minIsr > replicas,
+    // A replication factor that was chosen for the topic takes precedence over a default.
+    blocks: ({ isOverride }) => isOverride,
     explain: (minIsr, topics) =>
       `${minIsr} would exceed the replication factor of ${topics}. Records would have fewer copies than ` +
       'that, and acks=all writes would fail while any replica is down.',
@@ -48,6 +55,7 @@ const CHECKS: readonly {
   {
     code: 'NO_SPARE_REPLICA',
     applies: ({ minIsr, replicas }) => minIsr === replicas && replicas > 1,
+    blocks: () => false,
     explain: (minIsr, topics) =>
       `${minIsr} would equal the replication factor of ${topics}, so acks=all writes would fail while any ` +
       'replica is down, even for a restart.',
@@ -63,6 +71,7 @@ export async function checkMinIsr(admin: Admin, change: TopicChange): Promise<Ri
     [...Map.groupBy(byCheck.get(check) ?? [], ({ minIsr }) => minIsr)].map(([minIsr, partitions]) => ({
       code: check.code,
       message: check.explain(`${MIN_ISR}=${minIsr}`, formatTopics(partitions)),
+      isBlocking: partitions.some(check.blocks),
     })),
   );
 }
@@ -100,7 +109,8 @@ async function afterCreation(
       result.topicConfigErrorCode || ErrorCode.UNSUPPORTED_VERSION,
     );
   const live = (await describeBrokers(admin)).filter(({ isFenced }) => !isFenced);
-  return [{ topic: name, minIsr: Number(minIsr), replicas, inSync: Math.min(replicas, countMachines(live)) }];
+  const inSync = Math.min(replicas, countMachines(live));
+  return [{ topic: name, minIsr: Number(minIsr), isOverride: MIN_ISR in configs, replicas, inSync }];
 }
 
 async function afterConfigChange(admin: Admin, { resource, changes }: ConfigsChange): Promise<Replication[]> {
@@ -122,6 +132,7 @@ async function afterConfigChange(admin: Admin, { resource, changes }: ConfigsCha
       .map(({ replicas, isr }) => ({
         topic,
         minIsr: Number(value),
+        isOverride: isTopic && change.value !== null,
         replicas: replicas.length,
         inSync: isr.length,
       }));
@@ -136,15 +147,19 @@ async function afterReassignment(
   const topics = await admin.describeTopics(topicsOf(placements));
   const current = new Map(topics.map(({ name, partitions }) => [name, partitions]));
   const live = new Set(admin.knownBrokers.map(({ nodeId }) => nodeId));
+  const registered = new Set((await describeBrokers(admin)).map(({ nodeId }) => nodeId));
   const reduced = placements.flatMap(({ topic, partition, replicas }) => {
+    const before = current.get(topic)?.[partition]?.replicas ?? [];
+    // The reassignment itself reports an unknown broker.
+    if (replicas.some((id) => !registered.has(id) && !before.includes(id))) return [];
     const inSync = replicas.filter((id) => live.has(id)).length;
-    const before = current.get(topic)?.[partition]?.replicas.length ?? 0;
-    return inSync < before ? [{ topic, replicas: replicas.length, inSync }] : [];
+    return inSync < before.length ? [{ topic, replicas: replicas.length, inSync }] : [];
   });
   const configs = await fetchTopicConfig(admin, topicsOf(reduced), MIN_ISR);
   return reduced.map((partition) => ({
     ...partition,
     minIsr: Number(configs.get(partition.topic)?.value ?? 1),
+    isOverride: configs.get(partition.topic)?.source === Source.TOPIC,
   }));
 }
 

@@ -86,6 +86,7 @@ function riskTo(topic: string, consequence: string): Risk {
   return {
     code: 'REGISTRY_TOPIC',
     message: `The schema registry stores its schemas in ${topic}. ${consequence}`,
+    isBlocking: true,
   };
 }
 

@@ -37,13 +37,17 @@ export interface Risk {
     | 'NO_SPARE_REPLICA'
     | 'REGISTRY_TOPIC'
     | 'REMOTE_METADATA_TOPIC'
+    | 'INTERNAL_TOPIC'
+    | 'COMPACTED_TOPIC'
     | 'CHECK_FAILED';
   readonly message: string;
+  /** Whether the change is refused unless it is forced. Other risks are warnings. */
+  readonly isBlocking: boolean;
 }
 
 const MAX_TOPICS_PER_REQUEST = 1_000;
 /** DescribeConfigs source codes. A lower one takes precedence. */
-const Source = { TOPIC: 1, BROKER: 2, CLUSTER: 3 } as const;
+export const Source = { TOPIC: 1, BROKER: 2, CLUSTER: 3 } as const;
 
 /**
  * Returns one config of each topic that exists.

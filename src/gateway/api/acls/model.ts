@@ -60,6 +60,12 @@ export const AclFilter = Acl.extend({
 export type AclFilter = z.infer<typeof AclFilter>;
 
 export const AclsQuery = AclFilter.extend({
+  effective: z
+    .stringbool()
+    .default(false)
+    .describe(
+      'Includes the ACLs that apply through a wildcard, a prefix or a CIDR block, such as those of User:*',
+    ),
   search: z.string().max(1_000).optional().describe('Part of the principal or resource name, in any case'),
   limit: z.coerce.number().int().min(1).max(MAX_LISTED_ACLS).default(MAX_LISTED_ACLS),
 });

@@ -6,6 +6,7 @@ import {
   createAcls,
   deleteAcls,
   describeAcls,
+  describeEffectiveAcls,
 } from '../../../client/admin/acls.ts';
 import {
   operationByName,
@@ -13,11 +14,13 @@ import {
   resourceTypeByName,
   resourceTypeName,
 } from '../../../security/acl/acl-names.ts';
+import { aclProblems } from '../../../security/unmatchable.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { onCluster } from '../authorize.ts';
-import { Empty } from '../common.ts';
+import { Empty, ForceQuery } from '../common.ts';
+import { refuseUnlessForced } from '../force.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { buildClientConfigs } from './client-configs.ts';
 import {
@@ -56,9 +59,10 @@ export const ACL_ROUTES: readonly Route[] = [
     description: 'Fails with 501 and the code SECURITY_DISABLED if the cluster has no authorizer.',
     query: AclsQuery,
     response: AclList,
-    async handle({ caller, query: { search = '', limit, ...filter } }) {
+    async handle({ caller, query: { search = '', limit, effective, ...filter } }) {
+      const describe = effective ? describeEffectiveAcls : describeAcls;
       const part = search.toLowerCase();
-      const matches = (await describeAcls(caller.admin, toFilter(filter)))
+      const matches = (await describe(caller.admin, toFilter(filter)))
         .filter((acl) => [acl.principal, acl.resourceName].some((name) => name.toLowerCase().includes(part)))
         .map(toListedAcl)
         .sort(compareAcls);
@@ -74,10 +78,15 @@ export const ACL_ROUTES: readonly Route[] = [
     description:
       'An ACL that already exists is left as it is. If the cluster rejects some of the ACLs, the request ' +
       'fails and its message says how many of the others were created.',
+    query: ForceQuery,
     body: CreateAclsRequest,
     authorize: onCluster('ALTER'),
     response: Empty,
-    handle: ({ caller, body }) => create(caller, body.acls.map(toBinding)),
+    async handle({ caller, query, body }) {
+      const bindings = body.acls.map(toBinding);
+      refuseUnlessForced(bindings.flatMap(aclProblems), query);
+      return await create(caller, bindings);
+    },
   }),
   jsonRoute({
     id: 'deleteAcl',
@@ -85,7 +94,9 @@ export const ACL_ROUTES: readonly Route[] = [
     path: '/acls',
     tag,
     summary: 'Delete one ACL',
-    description: 'Every field is required and is compared literally, so * matches only an ACL that names *.',
+    description:
+      'Every field is required and is compared literally, so * matches only an ACL that names *, ' +
+      'and a DENY is deleted only with permission=DENY.',
     query: Acl,
     response: Empty,
     async handle({ caller, query }) {

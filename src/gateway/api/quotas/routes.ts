@@ -3,10 +3,12 @@ import {
   describeClientQuotas,
   type QuotaEntity as KafkaEntity,
 } from '../../../client/admin/client-quotas.ts';
+import { quotaProblems } from '../../../security/unmatchable.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { onCluster } from '../authorize.ts';
-import { Empty } from '../common.ts';
+import { Empty, ForceQuery } from '../common.ts';
+import { refuseUnlessForced } from '../force.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { AlterQuotasRequest, type EntityQuotas, type QuotaEntity, QuotaList } from './model.ts';
 
@@ -38,11 +40,14 @@ export const QUOTA_ROUTES: readonly Route[] = [
     path: '/quotas',
     tag,
     summary: 'Set or remove the quotas of one entity',
+    query: ForceQuery,
     body: AlterQuotasRequest,
     authorize: onCluster('ALTER_CONFIGS'),
     response: Empty,
-    async handle({ caller, body: { entity: requested, quotas } }) {
+    async handle({ caller, query, body: { entity: requested, quotas } }) {
       const entity = toKafkaEntity(requested);
+      if (Object.values(quotas).some((value) => value !== null))
+        refuseUnlessForced(quotaProblems(entity), query);
       await alterClientQuotas(caller.admin, entity, quotas);
       await awaitPropagation(caller, async () => {
         const [current] = await describeClientQuotas(caller.admin, entity, { strict: true });

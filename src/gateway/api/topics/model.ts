@@ -44,6 +44,10 @@ export const TopicSummary = z.object({
   replicationFactor: z.int().describe('The largest of any partition, once its reassignment completes'),
   underReplicatedPartitions: z.int().describe('Ignores the replicas that a reassignment is adding'),
   offlinePartitions: z.int(),
+  unconfirmedPartitions: z
+    .int()
+    .optional()
+    .describe('Present if a broker that is listed as in sync does not respond'),
   reassigningPartitions: z.int(),
   sizeBytes: Size.describe('The size of one copy of the topic, or null if a partition reports no size'),
   tiering: TopicTiering.optional().describe(TIERING),
@@ -67,6 +71,7 @@ export const Partition = z.object({
   isr: BrokerIds,
   offlineReplicas: BrokerIds,
   isUnderReplicated: z.boolean(),
+  isUnconfirmed: z.literal(true).optional().describe('Present if a broker in `isr` does not respond'),
   startOffset: Int64.nullable(),
   endOffset: Int64.nullable().describe('The high watermark'),
   sizeBytes: Size.describe("The size of the leader's replica or, failing that, the largest one"),
@@ -141,7 +146,9 @@ function partitionList<T extends z.ZodType<{ partition: number }>>(entry: T): z.
 }
 
 export const RecordDeletions = z.strictObject({
-  partitions: partitionList(z.strictObject({ partition: Index, beforeOffset: Int64 })),
+  partitions: partitionList(
+    z.strictObject({ partition: Index, beforeOffset: Int64.describe('-1 for the end of the log') }),
+  ),
 });
 export type RecordDeletions = z.infer<typeof RecordDeletions>;
 
@@ -205,6 +212,10 @@ export const ProposedChange = ConfigChanges.extend({
 export type ProposedChange = z.infer<typeof ProposedChange>;
 
 export const ChangeRisks = z.object({
-  risks: z.array(ErrorBody.shape.error).describe('A check that could not run has the code CHECK_FAILED'),
+  risks: z
+    .array(
+      ErrorBody.shape.error.extend({ isBlocking: z.boolean().describe('Whether the change needs `force`') }),
+    )
+    .describe('A check that could not run has the code CHECK_FAILED'),
 });
 export type ChangeRisks = z.infer<typeof ChangeRisks>;

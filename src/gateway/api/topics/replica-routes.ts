@@ -14,6 +14,7 @@ import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { onCluster, onTopic } from '../authorize.ts';
+import { ForceQuery } from '../common.ts';
 import {
   NewReassignment,
   PartitionResults,
@@ -24,6 +25,7 @@ import {
 } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin, toProblem } from './partial-results.ts';
 import { waitForTopic } from '../propagation.ts';
+import { requireSafe } from './risks.ts';
 import { describeTopic, requireTopic, selectPartitions } from './topic-state.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
 import { countMachines, machineNoun } from '../../../client/machines.ts';
@@ -67,10 +69,17 @@ export const REPLICA_ROUTES: readonly Route[] = [
     summary: 'Start reassigning partitions',
     description: 'The description of the topic shows the progress.',
     params: TopicParams,
+    query: ForceQuery,
     body: NewReassignment,
     authorize: onCluster('ALTER'),
     response: PartitionResults,
-    async handle({ caller, params: { topic }, body }) {
+    async handle(context) {
+      const {
+        caller,
+        params: { topic },
+        body,
+      } = context;
+      await requireSafe(context, topic, { action: 'reassign', partitions: body.partitions });
       const moves = body.partitions.map((entry) => ({ ...entry, topic }));
       const results = await alterReassignments(caller.admin, moves, mayChangeFactor);
       const accepted = succeededPartitions(results);

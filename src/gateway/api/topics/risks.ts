@@ -1,7 +1,11 @@
 import { ResourceType } from '../../../client/admin/configs.ts';
 import { findRisks } from '../../../client/admin/safety/change-risks.ts';
 import type { TopicChange } from '../../../client/admin/safety/topic-change.ts';
+import type { Caller } from '../../auth/caller.ts';
+import type { GatewayConfig } from '../../config.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
+import type { ForceQuery } from '../common.ts';
+import { refuseUnlessForced } from '../force.ts';
 import { ChangeRisks, ProposedChange, TopicParams } from './model.ts';
 import { toConfigChanges } from './topic-configs.ts';
 
@@ -10,7 +14,7 @@ export const RISK_ROUTE: Route = jsonRoute({
   method: 'POST',
   path: '/topics/{topic}/risks',
   tag: 'Topics',
-  summary: 'Check a change against min.insync.replicas and the schema registry, without applying it',
+  summary: 'List the risks of a change, without applying it',
   isReadOnly: true,
   params: TopicParams,
   body: ProposedChange,
@@ -19,6 +23,24 @@ export const RISK_ROUTE: Route = jsonRoute({
     risks: await findRisks(caller.admin, toChange(params.topic, body), config.registry?.topic),
   }),
 });
+
+interface ChangeContext {
+  readonly caller: Caller;
+  readonly config: GatewayConfig;
+  readonly query: ForceQuery;
+}
+
+/** @throws ApiError if the change has a blocking risk, unless the request sets `force` */
+export async function requireSafe(
+  { caller, config, query }: ChangeContext,
+  topic: string,
+  change: ProposedChange,
+): Promise<void> {
+  if (query.force) return;
+  const risks = await findRisks(caller.admin, toChange(topic, change), config.registry?.topic);
+  const reasons = risks.filter(({ isBlocking }) => isBlocking).map(({ message }) => message);
+  refuseUnlessForced(reasons, query);
+}
 
 function toChange(topic: string, change: ProposedChange): TopicChange {
   const { action: kind, replicationFactor = -1, set = {}, partitions = [] } = change;

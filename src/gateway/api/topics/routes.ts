@@ -1,7 +1,10 @@
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKeyOf } from '../../../base/partition-key.ts';
+import { checkDeletionOffset, END_OF_LOG } from '../../../client/admin/delete-records.ts';
+import { OffsetSpec } from '../../../client/list-offsets.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { onTopic } from '../authorize.ts';
-import { Empty } from '../common.ts';
+import { Empty, ForceQuery } from '../common.ts';
 import {
   ConfigChanges,
   ConfigDefinitions,
@@ -19,7 +22,7 @@ import {
 import { checkAnySucceeded, createBestEffortAdmin, parseInt64 } from './partial-results.ts';
 import { waitForTopic } from '../propagation.ts';
 import { REPLICA_ROUTES, toPartitionResults } from './replica-routes.ts';
-import { RISK_ROUTE } from './risks.ts';
+import { requireSafe, RISK_ROUTE } from './risks.ts';
 import { alterTopicConfigs, configDefinitions, describeTopicConfigs } from './topic-configs.ts';
 import { describeTopic, listTopics, requireTopic, selectPartitions } from './topic-state.ts';
 
@@ -40,9 +43,13 @@ export const TOPIC_ROUTES: readonly Route[] = [
     path: '/topics',
     tag: 'Topics',
     summary: 'Create a topic',
+    query: ForceQuery,
     body: NewTopic,
     response: CreatedTopic,
-    async handle({ caller, body: { name, partitionCount = -1, replicationFactor = -1, configs = {} } }) {
+    async handle(context) {
+      const { caller, body } = context;
+      const { name, partitionCount = -1, replicationFactor = -1, configs = {} } = body;
+      await requireSafe(context, name, { action: 'create-topic', replicationFactor, set: configs });
       const results = await caller.admin.createTopics([
         { name, numPartitions: partitionCount, replicationFactor, configs },
       ]);
@@ -68,8 +75,14 @@ export const TOPIC_ROUTES: readonly Route[] = [
     tag: 'Topics',
     summary: 'Delete a topic and its records',
     params: TopicParams,
+    query: ForceQuery,
     response: Empty,
-    async handle({ caller, params: { topic } }) {
+    async handle(context) {
+      const {
+        caller,
+        params: { topic },
+      } = context;
+      await requireSafe(context, topic, { action: 'delete-topic' });
       checkAnySucceeded(await caller.admin.deleteTopics([topic]));
       await waitForTopic(caller, topic, ({ errorCode }) => errorCode !== ErrorCode.NONE);
       return {};
@@ -82,10 +95,17 @@ export const TOPIC_ROUTES: readonly Route[] = [
     tag: 'Topics',
     summary: 'Increase the partition count',
     params: TopicParams,
+    query: ForceQuery,
     body: PartitionCount,
     authorize: onTopic('ALTER'),
     response: Empty,
-    async handle({ caller, params: { topic }, body: { partitionCount } }) {
+    async handle(context) {
+      const {
+        caller,
+        params: { topic },
+        body: { partitionCount },
+      } = context;
+      await requireSafe(context, topic, { action: 'add-partitions' });
       checkAnySucceeded(await caller.admin.createPartitions([topic], partitionCount));
       await waitForTopic(
         caller,
@@ -102,22 +122,35 @@ export const TOPIC_ROUTES: readonly Route[] = [
     path: '/topics/{topic}/delete-records',
     tag: 'Topics',
     summary: 'Delete the records before an offset in each partition',
+    description: 'Nothing is deleted if any offset is beyond the end of its partition.',
     params: TopicParams,
+    query: ForceQuery,
     body: RecordDeletions,
     authorize: onTopic('DELETE'),
     response: PartitionResults,
-    async handle({ caller, params: { topic }, body }) {
+    async handle(context) {
+      const {
+        caller,
+        params: { topic },
+        body,
+      } = context;
       const deletions = body.partitions.map(({ partition, beforeOffset }) => ({
         topic,
         partition,
-        offset: parseInt64('beforeOffset', beforeOffset),
+        offset: parseInt64('beforeOffset', beforeOffset, END_OF_LOG),
       }));
       // An unknown partition is a retriable error, which would be reported only after the timeout.
-      const metadata = await caller.shared(createBestEffortAdmin).metadata([topic]);
+      const admin = caller.shared(createBestEffortAdmin);
+      const metadata = await admin.metadata([topic]);
       selectPartitions(
         requireTopic(metadata, topic),
         deletions.map(({ partition }) => partition),
       );
+      // The broker rejects the offset of a partition whose end is unknown here.
+      const { offsets } = await admin.listOffsets(metadata, deletions, OffsetSpec.LATEST);
+      for (const deletion of deletions)
+        checkDeletionOffset(deletion, offsets.get(partitionKeyOf(deletion)) ?? Infinity);
+      await requireSafe(context, topic, { action: 'delete-records' });
       return toPartitionResults(await caller.admin.deleteRecords(deletions));
     },
   }),
@@ -138,10 +171,13 @@ export const TOPIC_ROUTES: readonly Route[] = [
     tag: 'Topics',
     summary: 'Set and unset configs atomically',
     params: TopicParams,
+    query: ForceQuery,
     body: ConfigChanges,
     authorize: onTopic('ALTER_CONFIGS'),
     response: Empty,
-    async handle({ caller, params, body }) {
+    async handle(context) {
+      const { caller, params, body } = context;
+      await requireSafe(context, params.topic, { action: 'alter-configs', ...body });
       await alterTopicConfigs(caller, params.topic, body);
       return {};
     },

@@ -1,17 +1,18 @@
 /** SCRAM users. The gateway salts and hashes a password, so it is never sent to the cluster. */
-import { ErrorCode } from '../../../base/errors.ts';
 import {
+  describeScramCredentials,
   describeScramUsers,
   removeScramPassword,
   setScramPassword,
 } from '../../../client/admin/scram-users.ts';
-import { ClientError } from '../../../client/client-error.ts';
 import { MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '../../../security/sasl/scram.ts';
+import { userProblems } from '../../../security/unmatchable.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { onCluster } from '../authorize.ts';
-import { Empty } from '../common.ts';
+import { Empty, ForceQuery } from '../common.ts';
+import { refuseUnlessForced } from '../force.ts';
 import { awaitPropagation } from '../propagation.ts';
 import { ChangePasswordRequest, CreateUserRequest, DeleteUserQuery, User, UserList } from './model.ts';
 
@@ -41,10 +42,12 @@ export const USER_ROUTES: readonly Route[] = [
     path: '/users',
     tag,
     summary: 'Create a SCRAM user',
+    query: ForceQuery,
     body: CreateUserRequest,
     authorize: onCluster('ALTER'),
     response: User,
-    async handle({ caller, body }) {
+    async handle({ caller, query, body }) {
+      refuseUnlessForced(userProblems(body.name), query);
       if ((await credentialsOf(caller, body.name)).length > 0)
         throw new ApiError(409, 'USER_ALREADY_EXISTS', `User ${body.name} already exists`);
       return setPassword(caller, body, []);
@@ -124,15 +127,8 @@ async function deleteOtherCredentials(
   await awaitPropagation(caller, async () => JSON.stringify(await credentialsOf(caller, name)) === expected);
 }
 
-/** Returns an empty list for an unknown user. */
-async function credentialsOf(caller: Caller, name: string): Promise<Credentials> {
-  try {
-    const [user] = await describeScramUsers(caller.admin, [name]);
-    return sorted(user?.credentials ?? []);
-  } catch (error) {
-    if (error instanceof ClientError && error.errorCode === ErrorCode.RESOURCE_NOT_FOUND) return [];
-    throw error;
-  }
+async function credentialsOf({ admin }: Caller, name: string): Promise<Credentials> {
+  return sorted(await describeScramCredentials(admin, name));
 }
 
 function mechanismsNamed(names: readonly string[]): ScramMechanism[] {

@@ -61,6 +61,7 @@ async function warnings({ page, goto, checkPage, api }: ConsoleFixture): Promise
   await goto('topics/_schemas?tab=configs');
   await click(page, 'Delete topic');
   await page.getByText('Deleting it deletes every schema').waitFor();
+  await page.getByLabel('Force this change').waitFor();
   await click(page, 'Cancel');
   await click(page, 'Edit min.insync.replicas');
   await page.getByLabel('Value').fill('4');
@@ -179,7 +180,7 @@ async function restore({ page, goto, checkPage, api }: ConsoleFixture): Promise<
     api('POST', 'schemas', { subject, type: 'AVRO', schema: '"string"' });
   await register('before-value');
   expectErrors('registry.schemas_lost');
-  await api('DELETE', 'topics/_schemas');
+  await api('DELETE', 'topics/_schemas?force=true');
   await retryUntilPasses(async () =>
     assert.notDeepEqual(await api('GET', 'schemas/status'), { readOnlyReason: null }),
   );

@@ -1,0 +1,67 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { type CsvRow, CsvSyntaxError, parseCsv } from '../../topic-data/csv.ts';
+import { UsageError } from '../command-options.ts';
+
+export interface FileOffset extends TopicPartition {
+  readonly offset: number;
+}
+
+export interface OffsetFileOptions {
+  /** Allows a leading column that names this group, as in the files that Kafka exports for several groups. */
+  readonly groupId?: string;
+  readonly skipOtherGroups?: boolean;
+  readonly minOffset?: number;
+}
+
+/**
+ * Parses the rows `topic,partition,offset` of a CSV file, which may start with a header of these names.
+ * @throws UsageError unless every row is valid
+ */
+export function parseOffsetFile(path: string, content: string, options: OffsetFileOptions): FileOffset[] {
+  const { groupId, skipOtherGroups = false, minOffset = 0 } = options;
+  const rows = readRows(path, content);
+  const hasGroups = groupId !== undefined && rows[0]?.cells.length === 4;
+  const columns = [...(hasGroups ? ['group'] : []), 'topic', 'partition', 'offset'];
+  if (rows[0]?.cells.join().toLowerCase() === columns.join()) rows.shift();
+  const offsets = rows.flatMap(({ line, cells }) => {
+    const [topic = '', partition = '', offset = ''] = cells.slice(-3);
+    const isValid =
+      cells.length === columns.length &&
+      topic !== '' &&
+      isInteger(partition, 0) &&
+      isInteger(offset, minOffset);
+    if (!isValid)
+      throw new UsageError(`${path}:${line}: invalid row "${cells.join()}": expected ${columns.join()}`);
+    if (!hasGroups || cells[0] === groupId)
+      return { topic, partition: Number(partition), offset: Number(offset) };
+    if (skipOtherGroups) return [];
+    throw new UsageError(
+      `${path}:${line}: the row "${cells.join()}" has four columns, so it is for group "${cells[0]}" instead of ` +
+        `"${groupId}"; correct it, or use --skip-other-groups`,
+    );
+  });
+  checkFileOffsets(path, offsets);
+  return offsets;
+}
+
+/** @throws UsageError if there are no offsets, or two for the same partition */
+export function checkFileOffsets(path: string, offsets: readonly FileOffset[]): void {
+  if (offsets.length === 0) throw new UsageError(`${path} has no offsets to apply`);
+  for (const [key, entries] of Map.groupBy(offsets, partitionKeyOf))
+    if (entries.length > 1)
+      throw new UsageError(`${path} lists partition ${key} more than once; remove the duplicate`);
+}
+
+function readRows(path: string, content: string): CsvRow<string>[] {
+  try {
+    return parseCsv(content);
+  } catch (error) {
+    if (!(error instanceof CsvSyntaxError)) throw error;
+    throw new UsageError(`${path}:${error.line}: the row ${error.message}`);
+  }
+}
+
+function isInteger(text: string, min: number): boolean {
+  return /^-?\d+$/.test(text) && Number.isSafeInteger(Number(text)) && Number(text) >= min;
+}
