@@ -84,7 +84,7 @@ export class FetchReader {
       maxBytes: Math.max(1, options.maxBytes),
       upperBoundOffset,
       minOneBatch: options.minOneBatch,
-      skipEmptyLastBatch: options.isolation !== 'log-end',
+      skipsEmptyBatches: options.skipsEmptyBatches === true,
       checkOffsets: this.#offsetCheck(log, fetchOffset, options.isolation),
       correctsEpochs: options.isolation === 'log-end',
       nonBlocking: options.nonBlocking === true,
@@ -129,7 +129,7 @@ export class FetchReader {
       minOneBatch,
       upperBoundOffset,
       isReadCommitted,
-      skipEmptyLastBatch: true,
+      skipsEmptyBatches: options.skipsEmptyBatches === true,
     };
     const remote = remoteReads.read(log, query, this.#bounds);
     if (remote === 'local')

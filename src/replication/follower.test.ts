@@ -322,7 +322,13 @@ test('an empty batch at the end of a segment is replicated, and skipped for cons
   const result = {} as PartitionRead;
   leader.read(
     1,
-    { ...FETCH_OPTIONS, isolation: 'high-watermark', maxBytes: 700, lastFetchedEpoch: -1 },
+    {
+      ...FETCH_OPTIONS,
+      isolation: 'high-watermark',
+      skipsEmptyBatches: true,
+      maxBytes: 700,
+      lastFetchedEpoch: -1,
+    },
     result,
   );
   assert.equal(result.lengthBytes, 30_000);

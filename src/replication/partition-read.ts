@@ -20,6 +20,8 @@ export interface PartitionReadOptions {
   readonly lastFetchedEpoch: number;
   /** Whether to set `PartitionRead.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;
+  /** See `ReadOptions.skipsEmptyBatches`. */
+  readonly skipsEmptyBatches?: boolean;
   /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
   /**

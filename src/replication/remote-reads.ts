@@ -19,8 +19,8 @@ export interface RemoteQuery {
   readonly upperBoundOffset: number;
   /** If set, `upperBoundOffset` must not exceed the last stable offset. */
   readonly isReadCommitted: boolean;
-  /** See `ReadOptions.skipEmptyLastBatch`. */
-  readonly skipEmptyLastBatch?: boolean;
+  /** See `ReadOptions.skipsEmptyBatches`. */
+  readonly skipsEmptyBatches?: boolean;
 }
 
 /** Complete, verified batches. The methods may be called until `range` is released. */

@@ -179,7 +179,7 @@ function shouldRetain(cursor: BatchCursor, decision: number, table: OffsetTable)
 }
 
 /** Builds a header-only batch that preserves the offsets, producer and sequence, as Kafka does. */
-function emptyBatch(batch: BatchView, compute: Compute): Buffer {
+export function emptyBatch(batch: BatchView, compute: Compute): Buffer {
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(0, BatchField.recordCount);
   header.writeBigInt64BE(BigInt(NONE), BatchField.baseTimestamp);

@@ -424,6 +424,28 @@ test('a lease acquired before a segment is replaced still reads the original byt
   read.range?.release();
 });
 
+test('an output that several groups share, because the log has rolled, has no empty batch for each', () => {
+  const harness = openHarness({ segmentBytes: 2_000 });
+  for (let i = 0; i < 6; i++) put(harness, 'hot', 'v'.repeat(1_500));
+  put(harness, 'cold', 'v'.repeat(1_500));
+  const log = harness.log();
+  log.highWatermark = log.logEndOffset;
+  let resume = null as (() => void) | null;
+  interceptJobs(harness, (_job, start) => (resume === null ? (resume = start) : start()));
+  harness.clock.runUntilTrue(() => resume !== null);
+  put(harness, 'next', 'v'.repeat(1_500));
+  resume?.();
+  clean(harness);
+  assert.deepEqual(
+    batches(log).map(({ baseOffset, recordCount }) => [baseOffset, recordCount]),
+    [
+      [5, 1],
+      [6, 1],
+      [7, 1],
+    ],
+  );
+});
+
 test('small segments are merged, and their offsets remain readable', () => {
   const harness = openHarness({ segmentBytes: 1_000 });
   for (let i = 0; i < 200; i++) put(harness, `k${i % 5}`, `${i}`);

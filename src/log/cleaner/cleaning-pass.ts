@@ -1,6 +1,6 @@
 import { BatchDecision } from '../../io/compaction.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
 import { seekBatch } from '../read/checked-lookup.ts';
 import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
@@ -8,7 +8,7 @@ import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import { awaitResult, type Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
-import { deleteHorizonOf } from './batch-filter.ts';
+import { deleteHorizonOf, emptyBatch } from './batch-filter.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
@@ -74,6 +74,8 @@ export class CleaningPass {
   #source: Segment | null = null;
   /** The segments that the current output replaces. */
   #sources: readonly Segment[] = [];
+  /** The header of the last batch that ends a group of `#sources`. */
+  #lastHeader: BatchView | null = null;
   /** Null until the pass has reached an expired batch. */
   #limits: RemovalLimits | null = null;
 
@@ -281,14 +283,19 @@ export class CleaningPass {
       this.#startReading(segment, 0, end);
       let digest = EMPTY_GAP_DIGEST;
       const decide = (isConverted: boolean): number => {
-        const { baseOffset, recordCount } = this.#view;
+        const { buffer, start, baseOffset, endOffset, recordCount } = this.#view;
         if (!isConverted && !gaps.explainsInnerGap(this.#expectedOffset, baseOffset)) {
           this.#checkPrecedingCrcs();
           throw this.#reportMissingRecords(segment);
         }
         if (!isConverted) digest = addGap(digest, this.#nextOffset, baseOffset);
         stats.addRecordsRead(recordCount);
-        return this.#decideRetention(transactions, groupEndOffset);
+        if (endOffset === groupEndOffset)
+          this.#lastHeader = new BatchView().moveTo(
+            Buffer.copyBytesFrom(buffer, start, BATCH_HEADER_BYTES),
+            0,
+          );
+        return this.#decideRetention(transactions);
       };
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
@@ -318,7 +325,11 @@ export class CleaningPass {
   }
 
   *#swapIn(output: CleanedSegment): Steps<void> {
-    const { gaps } = this.#core;
+    const { gaps, compute } = this.#core;
+    // Keep at least the header of the last batch, so that the output still ends where the next segment begins.
+    if (this.#lastHeader !== null && output.endOffset < this.#lastHeader.endOffset)
+      output.addBatches(emptyBatch(this.#lastHeader, compute));
+    this.#lastHeader = null;
     yield* this.#jobs.write(output);
     yield* output.finish();
     this.#checkNotAborted();
@@ -346,17 +357,14 @@ export class CleaningPass {
     return new UncleanableLogError(`Records are missing from ${segment.file.path}`);
   }
 
-  #decideRetention(transactions: CleanedTransactions, endOffset: number): number {
+  #decideRetention(transactions: CleanedTransactions): number {
     const view = this.#view;
     const isObsoleteMarker = view.isControl && transactions.isObsoleteMarker(view);
     const hasExpired = this.#hasExpired();
     const discardRecords = view.isControl ? isObsoleteMarker && hasExpired : transactions.isAborted(view);
-    // Keep at least the header of the group's last batch, so that the cleaned segment still ends where the
-    // next segment begins.
-    const retainIfEmpty = this.#isLastBatchOfProducer() || view.endOffset === endOffset;
     return (
       (discardRecords ? BatchDecision.discardRecords : 0) |
-      (retainIfEmpty ? BatchDecision.retainIfEmpty : 0) |
+      (this.#isLastBatchOfProducer() ? BatchDecision.retainIfEmpty : 0) |
       (isObsoleteMarker ? BatchDecision.obsoleteMarker : 0) |
       (hasExpired ? BatchDecision.removeTombstones : 0)
     );

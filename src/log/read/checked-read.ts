@@ -21,7 +21,7 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
       options.nonBlocking === true
         ? disk.nonBlocking(() => read(core, offset, options))
         : read(core, offset, options);
-    return checkOffsets(core, offset, result, options);
+    return checkOffsets(core, result, options);
   } catch (error) {
     if (error instanceof ColdRead) return { ...EMPTY_RESULT, cold: error };
     if (!(error instanceof DiskError)) throw error;

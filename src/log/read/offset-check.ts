@@ -26,15 +26,10 @@ const MAX_CHECKED_BYTES = 4 * 1024 * 1024;
  * batch, so that the next read starts there and either confirms it or fails.
  * @throws DiskError, ColdRead
  */
-export function checkOffsets(
-  core: LogCore,
-  fetchOffset: number,
-  result: ReadResult,
-  options: ReadOptions,
-): ReadResult {
+export function checkOffsets(core: LogCore, result: ReadResult, options: ReadOptions): ReadResult {
   const { range } = result;
   if (range === null || options.measureOnly === true) return result;
-  const fetched = { fetchOffset, range };
+  const fetched = { fetchOffset: result.lookupOffset, range };
   const segment = segmentOf(core, fetched);
   // Probed for every reader, because sending the range reloads it for the others too.
   const cacheMisses = segment.file.cacheMisses(range);
@@ -80,18 +75,18 @@ function checkedLength(
     return 0;
   }
   if (segment.trusted.has(position, position + lengthBytes)) return lengthBytes;
-  const { end, futureEpochOffset, epochMismatches } = scanRange(
+  const { end, futureEpochOffset, epochMismatches, hasEmptyBatch, emptyRunPosition } = scanRange(
     core,
     segment,
     { position, lengthBytes },
     options,
   );
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
-  // A later reader may have to correct an epoch.
-  else if (epochMismatches.length === 0) segment.trusted.add(position, end);
+  // A later reader may have to correct an epoch, or stop at an empty batch.
+  else if (epochMismatches.length === 0 && !hasEmptyBatch) segment.trusted.add(position, end);
   // The records are intact, so they are served unless another replica takes over.
   if (futureEpochOffset >= 0) core.reportCorruption(futureEpochOffset, 'a leader epoch is corrupt');
-  return end - position;
+  return Math.min(end, options.skipsEmptyBatches === true ? emptyRunPosition : end) - position;
 }
 
 /** Applies `MAX_CHECKED_BYTES`, but keeps the first batch whole. */
@@ -108,7 +103,13 @@ function scanRange(
   range: Pick<FileRange, 'position' | 'lengthBytes'>,
   { nonBlocking = false, correctsEpochs = false }: Pick<ReadOptions, 'nonBlocking' | 'correctsEpochs'>,
 ): Findings {
-  const found: Findings = { end: range.position, futureEpochOffset: -1, epochMismatches: [] };
+  const found: Findings = {
+    end: range.position,
+    futureEpochOffset: -1,
+    epochMismatches: [],
+    hasEmptyBatch: false,
+    emptyRunPosition: Number.POSITIVE_INFINITY,
+  };
   const scan = (): void => scanOrderedBatches(core, segment, range, found);
   if (nonBlocking) segment.file.readWindow(scan, range.position, range.lengthBytes);
   else scan();
@@ -123,6 +124,9 @@ interface Findings {
   futureEpochOffset: number;
   /** The first batch of each run whose epochs are unexpected. */
   readonly epochMismatches: EpochMismatch[];
+  hasEmptyBatch: boolean;
+  /** The position of the first empty batch that follows another, or Infinity. */
+  emptyRunPosition: number;
 }
 
 function scanOrderedBatches(
@@ -137,6 +141,7 @@ function scanOrderedBatches(
     scanner.endPosition === sizeBytes ? segmentEnd : (scanner.peekNext()?.baseOffset ?? -1);
   let lastPosition = position;
   let wasEpochExpected = true;
+  let wasEmpty = false;
   scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
   while (scanner.next()) {
     const { baseOffset, lastOffset, previousEndOffset: expected } = scanner;
@@ -160,6 +165,10 @@ function scanOrderedBatches(
     if (found.futureEpochOffset < 0 && isFutureEpoch(core, lastOffset, leaderEpoch))
       found.futureEpochOffset = baseOffset;
     wasEpochExpected = isEpochExpected;
+    if (wasEmpty && scanner.isEmpty)
+      found.emptyRunPosition = Math.min(found.emptyRunPosition, scanner.position);
+    wasEmpty = scanner.isEmpty;
+    found.hasEmptyBatch ||= wasEmpty;
     lastPosition = found.end;
     found.end = scanner.endPosition;
     scanner.setReadSize(headerReadBytes(scanner.sizeBytes));

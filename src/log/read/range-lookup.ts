@@ -2,6 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ColdRead, DiskError } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { BatchPositionCache } from './batch-position-cache.ts';
+import { LOOKUP_READ_BYTES } from './offset-lookup.ts';
 import type { ReadResult, ReadOptions } from './read-types.ts';
 import {
   type LookupContext,
@@ -28,6 +29,7 @@ export const EMPTY_RESULT: ReadResult = {
   errorCode: ErrorCode.NONE,
   range: null,
   lengthBytes: 0,
+  lookupOffset: -1,
   cold: null,
 };
 const OUT_OF_RANGE: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
@@ -53,24 +55,28 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
   if (fetchOffset < log.localStartOffset || fetchOffset > logEndOffset) return OUT_OF_RANGE;
   const upperBound = Math.min(options.upperBoundOffset, logEndOffset);
   if (fetchOffset >= upperBound) return EMPTY_RESULT;
+  let offset = fetchOffset;
   // Compaction may have removed the end of a segment, in which case the read continues in the next one.
   for (let i = Math.max(segments.floor(fetchOffset), 0); i < segments.count; i++) {
     const segment = segments.at(i) as Segment;
     if (segment.baseOffset >= upperBound) return EMPTY_RESULT;
-    const outcome = findBatch(log, segment, fetchOffset);
+    const outcome = findBatch(log, segment, offset);
     if (outcome === 'corrupt') {
       // The lookup of an upper bound within the log might fail in the same way.
-      if (upperBound < logEndOffset || !seekPastMovedBatch(log, segment, fetchOffset)) return CORRUPT;
+      if (upperBound < logEndOffset || !seekPastMovedBatch(log, segment, offset)) return CORRUPT;
       locateAtScanner(log);
     }
     if (outcome === 'end') continue;
     if (located.baseOffset >= upperBound) return EMPTY_RESULT;
-    if (
-      options.skipEmptyLastBatch === true &&
-      isEmptyLastBatch(log, i) &&
-      hasMoreData(segments, i + 1, upperBound)
-    )
-      continue;
+    if (located.sizeBytes === BATCH_HEADER_BYTES && options.skipsEmptyBatches === true) {
+      const skippedEnd = skipEmptyBatches(log, i, upperBound);
+      if (skippedEnd > offset) {
+        offset = skippedEnd;
+        // Repeat the lookup, which checks the gap before the next batch.
+        i = segments.floor(offset) - 1;
+        continue;
+      }
+    }
     // Take a copy, because `endPositionBelow` overwrites `located`.
     const first = { ...located };
     const endPosition = endPositionBelow(log, i, upperBound);
@@ -79,26 +85,35 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
     const range = segment.file.lease(first.position, lengthBytes);
     if (first.isCached && isFollowedByZeros(log, segment, first, lengthBytes))
       range.trailingZeroBytes = RESPONSE_TRAILER_BYTES;
-    return { errorCode: ErrorCode.NONE, range, lengthBytes, cold: null };
+    return { errorCode: ErrorCode.NONE, range, lengthBytes, lookupOffset: offset, cold: null };
   }
   return EMPTY_RESULT;
 }
 
 /**
- * Whether `located` is the empty batch that the cleaner leaves at the end of a segment. It is skipped if more
- * data follows, because a consumer may mistake it for the end of the log (the Java consumer returns an empty
- * poll).
+ * Returns the end offset of the run of empty batches that starts at `located` in segment `i`, or -1 if there
+ * is none. The last batch below `upperBound` is never part of it, so that a consumer's position reaches the
+ * bound. The run also ends before anything that may be corrupt, since skipping it could hide a loss.
  */
-function isEmptyLastBatch({ segments, scanner, gaps, compute }: ReadContext, i: number): boolean {
+function skipEmptyBatches(
+  { segments, scanner, gaps, compute }: ReadContext,
+  i: number,
+  upperBound: number,
+): number {
   const { file, sizeBytes } = segments.at(i) as Segment;
-  if (located.sizeBytes !== BATCH_HEADER_BYTES || located.position + located.sizeBytes !== sizeBytes)
-    return false;
-  // The batch may be the last one only because the file was truncated or the next segment is lost.
-  return (
-    scanner.over(file, located.position, sizeBytes).next() &&
-    scanner.isValid(compute) &&
-    gaps.explainsTailGap(scanner.lastOffset + 1, segments.at(i + 1)?.baseOffset ?? 0)
-  );
+  let skippedEnd = -1;
+  scanner.over(file, located.position, sizeBytes, LOOKUP_READ_BYTES);
+  while (scanner.next() && scanner.isEmpty && scanner.isValid(compute)) {
+    const endOffset = scanner.lastOffset + 1;
+    const isLast = scanner.endPosition === sizeBytes;
+    const nextOffset = (isLast ? segments.at(i + 1) : scanner.peekNext())?.baseOffset ?? -1;
+    const isFollowed = isLast
+      ? gaps.explainsTailGap(endOffset, nextOffset) && hasMoreData(segments, i + 1, upperBound)
+      : gaps.explainsInnerGap(endOffset, nextOffset) && nextOffset < upperBound;
+    if (!isFollowed || nextOffset < endOffset) break;
+    skippedEnd = endOffset;
+  }
+  return skippedEnd;
 }
 
 /** Whether the segment at index `from` or a later one may have a batch below `upperBound`. */

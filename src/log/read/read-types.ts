@@ -11,10 +11,12 @@ export interface ReadOptions {
   /** Whether to return the first batch even if it exceeds `maxBytes`. */
   readonly minOneBatch: boolean;
   /**
-   * Whether to skip an empty batch at the end of a segment. Only for consumers: followers need the producer
-   * sequence in its header.
+   * Whether to leave out batches without records where consumers fail on them. KafkaJS never gets past a
+   * response that has no others, and kafka-go panics on two in a row. The range then begins with an empty
+   * batch only if no other follows, and ends before a second one in a row. Requires `checkOffsets`. Followers
+   * must not set it, because they need the producer sequences in the headers.
    */
-  readonly skipEmptyLastBatch?: boolean;
+  readonly skipsEmptyBatches?: boolean;
   /**
    * Whose headers to check. `untrusted` checks every batch outside the `TrustedBytes`, and `first` also
    * checks the first one inside them. Both may shorten the range.
@@ -43,6 +45,8 @@ export interface ReadResult {
   readonly range: FileRange | null;
   /** Length of the range, or 0 if there is none. */
   readonly lengthBytes: number;
+  /** Where the range was looked up: at the fetch offset, or after the empty batches that were skipped. */
+  readonly lookupOffset: number;
   /** Set instead of `range` if a non-blocking read needs data that is not in the page cache. */
   readonly cold: ColdRead | null;
 }

@@ -95,6 +95,11 @@ export class BatchScanner {
     return this.#verifiedHeaders !== null;
   }
 
+  /** Whether the current batch is only a header. A legacy entry of that size has a record. */
+  get isEmpty(): boolean {
+    return this.sizeBytes === BATCH_HEADER_BYTES && this.magic === CURRENT_MAGIC;
+  }
+
   /** Position after the current batch. */
   get endPosition(): number {
     return this.position + this.sizeBytes;

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
-import { BatchField } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
 import { compareHalves, fromHalves } from '../../records/int64.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
@@ -164,6 +164,8 @@ export class Segment {
     }
     this.sizeBytes += batch.sizeBytes;
     this.#bytesSinceEntry += batch.sizeBytes;
+    // Only a checked read notices an empty batch; see `ReadOptions.skipsEmptyBatches`.
+    if (batch.sizeBytes === BATCH_HEADER_BYTES) this.trusted.distrustWritesBelow(this.sizeBytes);
   }
 
   /** Records a transaction whose abort marker is in this segment. */

@@ -1,6 +1,6 @@
 import type { BatchHeader } from '../../log/read/batch-headers.ts';
 import type { BatchScanner } from '../../log/segment/batch-scanner.ts';
-import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import { fromHalves } from '../../records/int64.ts';
 import { bisect } from './bisect.ts';
 
@@ -20,6 +20,7 @@ export class BatchTable {
   #count = 0;
   #markerCount = 0;
   #hasTransactions = false;
+  #hasEmptyBatch = false;
 
   constructor(position: number) {
     this.position = position;
@@ -61,6 +62,7 @@ export class BatchTable {
     rows.setUint32(row + Field.endPosition, scanner.endPosition);
     rows.setInt32(row + Field.offsetCount, hasData ? offsetCount : -offsetCount);
     this.#hasTransactions ||= isTransactional;
+    this.#hasEmptyBatch ||= scanner.isEmpty;
     if (isTransactional && !hasData) this.#markerCount++;
   }
 
@@ -94,6 +96,19 @@ export class BatchTable {
 
   endOffsetAt(i: number): number {
     return this.#rows.getFloat64(i * ROW_BYTES + Field.endOffset);
+  }
+
+  /** Whether the batch is only a header. */
+  isEmptyAt(i: number): boolean {
+    const hasData = this.#rows.getInt32(i * ROW_BYTES + Field.offsetCount) >= 0;
+    return !hasData && this.positionAt(i + 1) - this.positionAt(i) === BATCH_HEADER_BYTES;
+  }
+
+  /** The first empty batch in `(first, end)` that follows another, or else `end`. */
+  findEmptyRun(first: number, end: number): number {
+    if (!this.#hasEmptyBatch) return end;
+    for (let i = first + 1; i < end; i++) if (this.isEmptyAt(i) && this.isEmptyAt(i - 1)) return i;
+    return end;
   }
 
   maxTimestampAt(i: number): number {

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import * as fc from 'fast-check';
 import { ErrorCode } from '../../base/errors.ts';
+import { assertEmptyBatchesSkipped, batchLayout } from '../../log/testing/empty-batches.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
+import { buildEmptyBatch } from '../../records/builder.ts';
 import { NO_WAITER } from './remote-segments.ts';
 import { assertBytes, CACHE_DIR, drain, ReaderHarness } from './testing/reader-harness.ts';
 
@@ -259,10 +262,26 @@ test('an empty last batch is skipped if data follows, even with room for only on
   harness.upload([], { endOffset: 10 });
   const baseOffsets = [2, 6].map((offset) => {
     const { range } =
-      harness.read(offset, { skipEmptyLastBatch: true, upperBoundOffset: 10 }) ?? assert.fail();
+      harness.read(offset, { skipsEmptyBatches: true, upperBoundOffset: 10 }) ?? assert.fail();
     return drain(range).readBigInt64BE();
   });
   assert.deepEqual(baseOffsets, [4n, 6n]);
+});
+
+test('runs of empty batches are skipped across chunks and segments, with room for only one chunk', async () => {
+  const property = fc.property(batchLayout, fc.integer({ min: 1, max: 120 }), (layout, segmentBatches) => {
+    const harness = new ReaderHarness({ cacheBytes: 1 });
+    const batches = layout.map((isEmpty, i) =>
+      isEmpty ? buildEmptyBatch(2 * i, 2 * i + 2, 0, harness.compute) : harness.batch(2 * i),
+    );
+    for (let i = 0; i < batches.length; i += segmentBatches)
+      harness.upload(batches.slice(i, i + segmentBatches));
+    assertEmptyBatchesSkipped(batches, (offset, limits) => {
+      const { range } = harness.read(offset, { ...limits, skipsEmptyBatches: true }) ?? assert.fail();
+      return drain(range);
+    });
+  });
+  await fc.assert(property, { numRuns: 30, seed: 1 });
 });
 
 test('the search for aborted transactions survives evictions of its chunk', () => {

@@ -92,7 +92,8 @@ export class RemoteReader implements RemoteReads {
     const { chunk, first } = located;
     const { table } = chunk;
     const fitting = table.countBefore(table.positionAt(first) + query.maxBytes);
-    const end = Math.min(located.end, Math.max(fitting, first + Number(query.minOneBatch)));
+    const limit = Math.min(located.end, Math.max(fitting, first + Number(query.minOneBatch)));
+    const end = query.skipsEmptyBatches === true ? table.findEmptyRun(first, limit) : limit;
     if (end <= first) return null;
     const { fetchOffset, isReadCommitted } = query;
     const endOffset = table.endOffsetAt(end - 1);
@@ -119,30 +120,30 @@ export class RemoteReader implements RemoteReads {
     query: RemoteQuery,
     waiter: RemoteWaiter,
   ): Located | RemoteMiss | 'local' | null {
-    const skips = ({ segment, endOffset }: SegmentMatch, offset: number): boolean =>
-      query.skipEmptyLastBatch === true &&
-      this.#segments.isEmptyFrom(segment, offset) &&
-      this.#segments.hasMoreData(log, endOffset, query.upperBoundOffset);
-    for (let offset = query.fetchOffset; offset < query.upperBoundOffset;) {
+    const { upperBoundOffset, skipsEmptyBatches = false } = query;
+    const skipTail = (match: SegmentMatch, offset: number): number =>
+      skipsEmptyBatches ? this.#segments.skipEmptyTail(log, match, offset, upperBoundOffset) : offset;
+    for (let offset = query.fetchOffset; offset < upperBoundOffset;) {
       if (offset >= log.localStartOffset) return 'local';
       const match = this.#segments.require(log, offset, waiter);
       if (typeof match === 'string') return match;
-      const chunk = skips(match, offset)
-        ? null
-        : this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
+      const chunk =
+        skipTail(match, offset) > offset
+          ? null
+          : this.#segments.chunkAt({ log, segment: match.segment }, offset, waiter);
       if (typeof chunk === 'string') return chunk;
-      const first = chunk?.table.countBelow(offset) ?? 0;
-      if (
-        chunk !== null &&
-        !skips(match, offset) &&
-        chunk.table.headerAt(first, offset).baseOffset < match.endOffset
-      )
-        return {
-          log,
-          chunk,
-          first,
-          end: chunk.table.countBelow(Math.min(match.endOffset, query.upperBoundOffset)),
-        };
+      // `chunkAt` may have found the tail just now.
+      const tailEnd = skipTail(match, offset);
+      if (tailEnd > offset) {
+        offset = tailEnd;
+        continue;
+      }
+      let first = chunk?.table.countBelow(offset) ?? 0;
+      if (chunk !== null && chunk.table.headerAt(first, offset).baseOffset < match.endOffset) {
+        const end = chunk.table.countBelow(Math.min(match.endOffset, upperBoundOffset));
+        while (skipsEmptyBatches && first + 1 < end && chunk.table.isEmptyAt(first)) first++;
+        return { log, chunk, first, end };
+      }
       // Compaction has removed the rest of the segment.
       offset = match.endOffset;
     }

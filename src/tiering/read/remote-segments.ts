@@ -1,7 +1,6 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { RemoteMiss, RemoteWaiter } from '../../replication/remote-reads.ts';
 import { findSegment, type RemotePartitionLookup, type SegmentMatch } from '../metadata/lineage.ts';
 import type { RemoteSegment } from '../metadata/remote-segment.ts';
@@ -18,10 +17,10 @@ export interface RemoteSegmentsOptions extends ChunkCacheOptions {
   readonly uploadedEndOffset: (log: PartitionLog) => number | null;
 }
 
-/** Where the batches of a compacted segment end, with and without an empty last one. */
-interface Tail {
+/** Offsets of a segment that have no records, because they are a gap or belong to empty batches. */
+interface EmptyRange {
+  readonly startOffset: number;
   readonly endOffset: number;
-  readonly dataEndOffset: number;
 }
 
 /** Offsets without an abort marker, as long as `epoch` is the log's latest. */
@@ -44,8 +43,13 @@ export class RemoteSegments {
   readonly abortFreeRanges = new WeakMap<PartitionLog, AbortFreeRange>();
   readonly #options: RemoteSegmentsOptions;
   readonly #awaitingLayout = new WeakSet<RemoteWaiter>();
-  /** Outlives the chunks, so that a read that skips a tail does not need two segments cached at once. */
-  readonly #tails = new WeakMap<RemoteSegment, Tail>();
+  /** Where the batches of a segment end, if compaction has left a gap after them. */
+  readonly #endOffsets = new WeakMap<RemoteSegment, number>();
+  /**
+   * The empty ranges at the ends of chunks, by chunk position. They outlive the chunks, so that a read that
+   * skips one does not need two chunks cached at once.
+   */
+  readonly #emptyTails = new WeakMap<RemoteSegment, Map<number, EmptyRange>>();
   #retrying = new Set<RemoteWaiter>();
   #retryTimer: TimerHandle | null = null;
   #isClosed = false;
@@ -84,7 +88,7 @@ export class RemoteSegments {
     offset: number,
     waiter: RemoteWaiter,
   ): CachedChunk | RemoteMiss | null {
-    if (segment.sizeBytes === 0 || offset >= (this.#tails.get(segment)?.endOffset ?? Infinity)) return null;
+    if (segment.sizeBytes === 0 || offset >= (this.#endOffsets.get(segment) ?? Infinity)) return null;
     const layout = this.indexes.get({ log, segment }, 'layout', waiter);
     if (layout === 'loading') this.#loadChunkAfterLayout({ log, segment }, offset, waiter);
     if (typeof layout === 'string') return layout;
@@ -99,7 +103,7 @@ export class RemoteSegments {
         continue;
       }
       map.onVerified(table);
-      if (table.endPosition === segment.sizeBytes) this.#recordTail(segment, table, boundary);
+      this.#recordTail(segment, table, offset);
       if (offset < table.endOffset) return chunk;
       chunk.isPartlyRead = false;
     }
@@ -114,22 +118,35 @@ export class RemoteSegments {
       : this.indexes.takeLayoutCorruption(segment);
   }
 
-  #recordTail(segment: RemoteSegment, table: BatchTable, boundary: Boundary): void {
-    const { baseOffset, endOffset, sizeBytes, hasData } = table.headerAt(table.count - 1, 0);
-    const previousEnd =
-      table.count > 1 ? table.endOffsetAt(table.count - 2) : Math.min(boundary.offset, baseOffset);
-    const dataEndOffset = !hasData && sizeBytes === BATCH_HEADER_BYTES ? previousEnd : endOffset;
-    if (dataEndOffset < segment.endOffset) this.#tails.set(segment, { endOffset, dataEndOffset });
-    else this.#tails.delete(segment);
+  /** @param offset no earlier chunk has a batch that ends after it */
+  #recordTail(segment: RemoteSegment, table: BatchTable, offset: number): void {
+    const isLast = table.endPosition === segment.sizeBytes;
+    if (isLast) this.#endOffsets.set(segment, table.endOffset);
+    if (!table.isEmptyAt(table.count - 1)) return;
+    let first = table.count - 1;
+    while (first > 0 && table.isEmptyAt(first - 1)) first--;
+    const startOffset =
+      first > 0 ? table.endOffsetAt(first - 1) : Math.min(offset, table.headerAt(0, 0).baseOffset);
+    const endOffset = isLast ? segment.endOffset : table.endOffset;
+    const tails = this.#emptyTails.get(segment) ?? new Map<number, EmptyRange>();
+    this.#emptyTails.set(segment, tails.set(table.position, { startOffset, endOffset }));
   }
 
-  /** Whether `chunkAt` has found that the segment has at most an empty batch from `offset` on. */
-  isEmptyFrom(segment: RemoteSegment, offset: number): boolean {
-    return offset >= (this.#tails.get(segment)?.dataEndOffset ?? Infinity);
+  /**
+   * Returns the offset after the empty batches at `offset`, if `chunkAt` has found that they end a chunk and
+   * another batch may follow below `upperBoundOffset`. Otherwise returns `offset`.
+   */
+  skipEmptyTail(log: PartitionLog, match: SegmentMatch, offset: number, upperBoundOffset: number): number {
+    for (const tail of this.#emptyTails.get(match.segment)?.values() ?? []) {
+      if (offset < tail.startOffset || offset >= tail.endOffset) continue;
+      const endOffset = Math.min(tail.endOffset, match.endOffset);
+      if (this.#hasMoreData(log, endOffset, upperBoundOffset)) return endOffset;
+    }
+    return offset;
   }
 
   /** Whether the segments from `fromOffset` on may have a batch below `endOffset`. */
-  hasMoreData(log: PartitionLog, fromOffset: number, endOffset: number): boolean {
+  #hasMoreData(log: PartitionLog, fromOffset: number, endOffset: number): boolean {
     for (let offset = fromOffset; offset < endOffset;) {
       const match = this.find(log, offset);
       if (match === null || match.segment.sizeBytes > 0) return true;

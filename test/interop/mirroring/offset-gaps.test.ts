@@ -1,82 +1,21 @@
 // Reads across the offsets that a mirror lacks, because the source had compacted or deleted them.
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import process from 'node:process';
 import { test } from 'node:test';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
-import { provideGoClient, providePython } from '../../harness/registry-clients/install.ts';
-import { run } from '../../harness/run.ts';
 import { eventually } from '../../harness/wait.ts';
-import {
-  catchUp,
-  odradek,
-  produce,
-  type Reachable,
-  type ReadRecord,
-  readTopic,
-  startOdradek,
-  WAIT,
-} from './clusters.ts';
+import { catchUp, odradek, produce, type Reachable, readTopic, startOdradek, WAIT } from './clusters.ts';
+import { linesOf, providePythonReaders, provideReaders, readLines } from './readers/readers.ts';
 import { mirrorWithLoss } from './source-load.ts';
 
-const READERS = join(import.meta.dirname, 'readers');
 const TOPIC = 'gaps';
 const DEFAULT_FETCH_BYTES = 1_048_576;
-/** Less than a batch. kafkajs and kafka-go would stall if an empty batch preceded it. */
+/** Less than a batch. */
 const SMALL_FETCH_BYTES = 150;
+/** An empty batch, but not the batch after it. */
+const TINY_FETCH_BYTES = 100;
 /** The start of the log, and the middle of a gap. */
 const FIRST_OFFSETS = [0, 5];
-
-interface Read extends Reachable {
-  readonly topic: string;
-  readonly firstOffset: number;
-  readonly fetchBytes: number;
-  readonly records: readonly ReadRecord[];
-}
-
-/** Returns a command line that prints the offset and value of each record. */
-type Reader = (read: Read) => readonly [string, ...string[]];
-
-async function provideReaders(tools: KafkaTools): Promise<Record<string, Reader>> {
-  const go = await provideGoClient(join(READERS, 'go'));
-  const python = await providePython(['kafka-python==3.0.13', 'aiokafka==0.15.0']);
-  const driver =
-    (...command: [string, ...string[]]): Reader =>
-    ({ bootstrap, topic, firstOffset, records, fetchBytes }) => [
-      ...command,
-      ...[bootstrap, topic, firstOffset, records.at(-1)?.offset, fetchBytes].map(String),
-    ];
-  return {
-    librdkafka: ({ bootstrap, topic, firstOffset, fetchBytes }) => [
-      'kcat',
-      `-b${bootstrap}`,
-      `-t${topic}`,
-      `-o${firstOffset}`,
-      `-Xmax.partition.fetch.bytes=${fetchBytes}`,
-      '-Ceqf%o %s\n',
-    ],
-    kafkajs: driver(process.execPath, join(READERS, 'read.ts'), 'kafkajs'),
-    platformatic: driver(process.execPath, join(READERS, 'read.ts'), 'platformatic'),
-    'kafka-python': driver(python, join(READERS, 'read.py'), 'kafka-python'),
-    aiokafka: driver(python, join(READERS, 'read.py'), 'aiokafka'),
-    'franz-go': driver(go, 'franz-go'),
-    sarama: driver(go, 'sarama'),
-    'kafka-go': driver(go, 'kafka-go'),
-    Java: ({ bootstrap, topic, firstOffset, records, fetchBytes }) => [
-      tools.java,
-      ...tools.javaArguments('org.apache.kafka.tools.consumer.ConsoleConsumer', [
-        `--bootstrap-server=${bootstrap}`,
-        `--topic=${topic}`,
-        '--partition=0',
-        `--offset=${firstOffset}`,
-        `--max-messages=${records.length}`,
-        `--command-property=max.partition.fetch.bytes=${fetchBytes}`,
-        '--formatter-property=print.offset=true',
-      ]),
-    ],
-  };
-}
 
 /** Leaves a gap of three offsets before each of the first five records. */
 async function createGaps(source: Reachable): Promise<void> {
@@ -97,7 +36,7 @@ async function createGaps(source: Reachable): Promise<void> {
 test('third-party consumers read across the offset gaps of a mirror', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null || ['kcat', 'go', 'python3'].some((tool) => toolOrSkip(t, tool) === null)) return;
-  const readers = await provideReaders(tools);
+  const readers = { ...(await provideReaders(tools)), ...(await providePythonReaders()) };
   const source = await startOdradek(t);
   // Keeps the log as the mirror wrote it.
   const destination = await startOdradek(t, [1], { 'log.cleaner.enable': 'false' });
@@ -112,6 +51,7 @@ test('third-party consumers read across the offset gaps of a mirror', async (t) 
   const cases = [
     [TOPIC, compacted, SMALL_FETCH_BYTES],
     [TOPIC, compacted, DEFAULT_FETCH_BYTES],
+    ['expired', unexpired, TINY_FETCH_BYTES],
     ['expired', unexpired, DEFAULT_FETCH_BYTES],
   ] as const;
 
@@ -120,16 +60,8 @@ test('third-party consumers read across the offset gaps of a mirror', async (t) 
       await t.test(`${name}, ${topic}, ${fetchBytes} bytes`, async () => {
         for (const firstOffset of FIRST_OFFSETS) {
           const records = all.filter(({ offset }) => offset >= firstOffset);
-          const [command, ...args] = reader({
-            bootstrap: destination.bootstrap,
-            topic,
-            firstOffset,
-            fetchBytes,
-            records,
-          });
-          const { stdout } = await run(command, args, { timeoutMs: 10_000 });
-          const expected = records.map(({ offset, payload }) => `${offset} ${payload}\n`);
-          assert.equal(stdout.replaceAll(/^Offset:(\d+)\t/gm, '$1 '), expected.join(''));
+          const read = { bootstrap: destination.bootstrap, topic, firstOffset, fetchBytes, records };
+          assert.deepEqual(await readLines(reader, read), linesOf(records));
         }
       });
 });

@@ -46,6 +46,7 @@ export class PartitionFetcher implements IdlePolicy {
       currentLeaderEpoch: -1,
       lastFetchedEpoch: -1,
       nonBlocking: true,
+      skipsEmptyBatches: isolation !== 'log-end',
       anyReplica,
       follower: null,
     };
