@@ -3,6 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import { randomUuid, ZERO_UUID } from '../base/uuid.ts';
 import type { MemoryBudget } from '../base/memory-budget.ts';
+import { withTopicDefaults } from '../broker/cluster/topic-defaults.ts';
 import { ControllerLink } from '../broker/cluster/controller-link.ts';
 import type { ControllerLocation } from '../broker/cluster/controller-request-sender.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
@@ -313,6 +314,7 @@ export class QuorumMember {
             oncePublished: config.isBroker
               ? (endOffset, callback) => metadataCache.oncePublished(endOffset, callback)
               : null,
+            withTopicDefaults: (request) => withTopicDefaults(request, config, metadataCache.image.configs),
           });
     this.#channel = channel;
     if (this.#transport !== null) {

@@ -162,6 +162,8 @@ export interface ControllerLinkOptions {
    * serves no clients.
    */
   readonly oncePublished: ((endOffset: number, callback: () => void) => void) | null;
+  /** Applied to every CreateTopics request, whether it is a client's or this node's own. */
+  readonly withTopicDefaults: (request: CreateTopicsRequest) => CreateTopicsRequest;
 }
 
 /** A channel to the active controller, whether it is in this process or remote. */
@@ -174,10 +176,14 @@ export class ControllerLink extends RequestChannel {
   }
 
   protected submit<K extends ControllerApiKey>(
-    { apiKey, apiVersion, body, context }: ControllerCall<K>,
+    { apiKey, apiVersion, body: given, context }: ControllerCall<K>,
     done: ControllerCallback<K>,
   ): void {
-    const { connections, local, handlers, clock, logger } = this.#options;
+    const { connections, local, handlers, clock, logger, withTopicDefaults } = this.#options;
+    const body =
+      apiKey === ApiKey.CREATE_TOPICS
+        ? (withTopicDefaults(given as CreateTopicsRequest) as typeof given)
+        : given;
     const isSessionApi = SESSION_APIS.has(apiKey);
     const sender = isSessionApi
       ? connections.heartbeats

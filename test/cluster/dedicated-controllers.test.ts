@@ -1,0 +1,60 @@
+// Dedicated controllers and brokers have different configuration files.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Metadata } from '../broker/helpers/apis.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import type { Settings } from '../harness/cluster/virtual-node.ts';
+
+const CONTROLLER = 9;
+
+function start(controllerFile: Settings, brokerFile: Settings): Promise<VirtualBrokers> {
+  return VirtualBrokers.startWith({
+    brokers: [1, 2, 3, 4],
+    controllers: [CONTROLLER],
+    nodeSettings: (id) => (id === CONTROLLER ? controllerFile : brokerFile),
+  });
+}
+
+/** Creates the topic `automatic` with a Metadata request, and `requested` with a CreateTopics request. */
+async function createWithDefaults(cluster: VirtualBrokers): Promise<string[]> {
+  const client = await cluster.connect(1);
+  await cluster.wait(
+    client.call(Metadata, 8, { topics: [{ name: 'automatic' }], allowAutoTopicCreation: true }),
+  );
+  await cluster.wait(cluster.admin.createTopics([{ name: 'requested' }]));
+  return ['automatic', 'requested'];
+}
+
+async function shapeOf(cluster: VirtualBrokers, topic: string) {
+  const [described] = await cluster.wait(cluster.admin.describeTopicConfigs([topic]));
+  return {
+    partitions: cluster.image.topics.byName(topic)?.partitionCount,
+    replicas: cluster.partition(topic).replicas.length,
+    minIsr: Number(described?.configs.find(({ name }) => name === 'min.insync.replicas')?.value),
+  };
+}
+
+test("new topics get the defaults in the brokers' files, unless the request has its own values", async () => {
+  const cluster = await start(
+    {},
+    { 'num.partitions': '5', 'default.replication.factor': '4', 'min.insync.replicas': '3' },
+  );
+  for (const topic of await createWithDefaults(cluster))
+    assert.deepEqual(await shapeOf(cluster, topic), { partitions: 5, replicas: 4, minIsr: 3 }, topic);
+  const configs = { 'min.insync.replicas': '1' };
+  await cluster.wait(
+    cluster.admin.createTopics([{ name: 'own', numPartitions: 2, replicationFactor: 3, configs }]),
+  );
+  assert.deepEqual(await shapeOf(cluster, 'own'), { partitions: 2, replicas: 3, minIsr: 1 });
+  await cluster.createTopic('assigned', [[1, 2, 3]]);
+  assert.deepEqual(await shapeOf(cluster, 'assigned'), { partitions: 1, replicas: 3, minIsr: 3 });
+});
+
+test("the controller's file decides what the brokers' files leave unset", async () => {
+  const cluster = await start(
+    { 'num.partitions': '3', 'default.replication.factor': '2', 'min.insync.replicas': '2' },
+    { 'num.partitions': '6' },
+  );
+  for (const topic of await createWithDefaults(cluster))
+    assert.deepEqual(await shapeOf(cluster, topic), { partitions: 6, replicas: 2, minIsr: 2 }, topic);
+});
