@@ -15,7 +15,7 @@ import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
 import { ReadableLog } from './read/readable-log.ts';
-import type { ProducerBatch } from './producer/producer-entry.ts';
+import type { ProducerBatch, ProducerEntry } from './producer/producer-entry.ts';
 import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
 import { UnverifiedGaps } from './recovery/unverified-gaps.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
@@ -407,6 +407,16 @@ export class PartitionLog extends ReadableLog {
   /** See `ProducerStateManager.expire`. */
   expireProducers(nowMs: number): Steps<number> {
     return this.#core.producers.expire(nowMs);
+  }
+
+  /** See `ProducerStateManager.removeIf`. */
+  removeProducersIf(shouldRemove: (entry: ProducerEntry) => boolean): Steps<number> {
+    return this.#core.producers.removeIf(shouldRemove);
+  }
+
+  /** Changes whenever offsets may have been reused. */
+  get truncationCount(): number {
+    return this.#core.truncationCount;
   }
 
   /**

@@ -32,6 +32,7 @@ import { parseMetrics } from '../harness/metrics-page.ts';
 import { append, commit, idempotentBatch, initProducer, produceRequest, TOPIC } from './requests.ts';
 
 const { NONE, COORDINATOR_LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS } = ErrorCode;
+const HOUR_MS = 3_600_000;
 
 async function start(brokers = [1], overrides: Settings = {}) {
   const settings = {
@@ -100,6 +101,36 @@ test('a late retry is recognized although producers have used their share', asyn
   await cluster.runFor(16 * 60_000);
   const retry = (await cluster.connect(1)).call(Produce, 11, produceRequest(batch(0)));
   assert.equal((await cluster.wait(retry)).responses[0]?.partitionResponses[0]?.baseOffset, 0);
+});
+
+test('near their share, producers that are idle by the clock of the broker are evicted', async () => {
+  const { cluster, client, fill } = await start([1], { 'transaction.max.timeout.ms': String(3 * HOUR_MS) });
+  const open = cluster.producer({ transactionalId: 'open', transactionTimeoutMs: 3 * HOUR_MS });
+  await cluster.wait(open.begin());
+  await cluster.wait(open.send({ topic: TOPIC, partition: 0, value: 'v' }));
+  const log = () => cluster.broker(1).partition(TOPIC, 0)?.log;
+  // Neither an old timestamp nor a future one says how long a producer has been idle.
+  const backfill = (sequence: number) => idempotentBatch(1, sequence, cluster.clock.wallMs() - 5 * HOUR_MS);
+  await cluster.wait(append(client, backfill(0)));
+  await fill(NOT_ENOUGH_REPLICAS, (i) =>
+    append(client, idempotentBatch(1e6 + i, 0, cluster.clock.wallMs() + HOUR_MS)),
+  );
+  await cluster.runFor(HOUR_MS - 60_000);
+  const late = await cluster.connect(1);
+  assert.equal((await cluster.wait(initProducer(late))).errorCode, COORDINATOR_LOAD_IN_PROGRESS);
+  assert.equal(await cluster.wait(append(late, backfill(1))), NONE);
+  const endOffset = log()?.logEndOffset;
+  await cluster.runFor(4 * 60_000);
+  assert.equal(log()?.producerCount, 2, 'the active producer and the open transaction remain');
+  assert.equal(await cluster.wait(append(late, backfill(1))), NONE);
+  assert.equal(log()?.logEndOffset, endOffset, 'the retry is not appended');
+  assert.equal((await cluster.wait(initProducer(late))).errorCode, NONE);
+  await cluster.wait(open.commit());
+  await cluster.runFor(1000);
+  cluster.node(1).kill('process');
+  await cluster.startNode(1);
+  await cluster.runFor(1000);
+  assert.equal(log()?.producerCount, 2, 'recovery does not rebuild evicted producers');
 });
 
 test('producers may use the memory that groups leave, except for their reserve', async () => {

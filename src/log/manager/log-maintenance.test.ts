@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { HostClock } from '../../../sim/virtual/clock.ts';
+import { MemoryShare } from '../../base/memory-budget.ts';
 import { STEP_BUDGET_MS } from '../../base/steps.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
 import { CheckpointEntries, CHUNK_LOGS } from '../directory/checkpoint-entries.ts';
@@ -11,6 +12,7 @@ import { LogOffsets } from '../log-offsets.ts';
 import { PartitionLog } from '../partition-log.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import { LOGS_PER_STEP } from './log-changes.ts';
+import { ProducerEvictor } from './producer-evictor.ts';
 
 /** The interval of every periodic task. */
 const INTERVAL_MS = 10_000;
@@ -179,6 +181,29 @@ test('the producers of an idle log expire one by one, also after the expiration 
   harness.manager?.setProducerIdExpiration(1_000);
   pass(harness);
   assert.equal(log.producerCount, 0);
+});
+
+test('a producer is evicted only under pressure, and an hour after its last batch was committed', () => {
+  const harness = openHarness();
+  const log = harness.log();
+  const share = new MemoryShare(() => 100);
+  let usedBytes = 60;
+  share.track(() => usedBytes);
+  const evictor = new ProducerEvictor(share, harness.clock);
+  const producersAfter = (delayMs: number): number => {
+    harness.clock.runFor(delayMs);
+    for (const selected of evictor.select([log])) Array.from(evictor.visit(selected));
+    return log.producerCount;
+  };
+  harness.manager?.setProducerIdExpiration(24 * HOUR_MS);
+  write(harness, log);
+  harness.produce(log, harness.batch(1, { producerId: 9, producerEpoch: 0, baseSequence: 0 }));
+  assert.deepEqual([0, HOUR_MS].map(producersAfter), [2, 2]);
+  usedBytes = 95;
+  assert.deepEqual([0, HOUR_MS].map(producersAfter), [1, 1], 'the uncommitted batch may still be retried');
+  log.highWatermark = log.logEndOffset;
+  assert.deepEqual([HOUR_MS, HOUR_MS - 1, 1].map(producersAfter), [1, 1, 0]);
+  assert.equal(share.evictions, 2);
 });
 
 /** Returns a log with two sealed segments, in a harness whose cleaner has examined it. */

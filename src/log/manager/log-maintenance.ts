@@ -7,13 +7,14 @@ import type { ProducerExpiration } from '../producer/producer-state-manager.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { LogSchedule } from './log-schedule.ts';
 import { MaintenanceScheduler } from './maintenance-scheduler.ts';
+import { ProducerEvictor } from './producer-evictor.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { IdleSweeper } from '../idle-sweeper.ts';
 
 export interface LogMaintenanceOptions {
   /** `log.initial.task.delay.ms`: applies to retention and to recovery point and log start checkpoints. */
   readonly initialTaskDelayMs?: number;
-  /** `log.flush.offset.checkpoint.interval.ms`. Also the interval of the `IdleSweeper`. */
+  /** `log.flush.offset.checkpoint.interval.ms`. Also that of the `IdleSweeper` and the `ProducerEvictor`. */
   readonly recoveryPointIntervalMs?: number;
   /** `log.flush.start.offset.checkpoint.interval.ms`. */
   readonly logStartIntervalMs?: number;
@@ -35,6 +36,7 @@ export class LogMaintenance {
   readonly #scheduler: MaintenanceScheduler;
   readonly #sweeper: IdleSweeper;
   readonly #producerExpiration: ProducerExpiration;
+  readonly #evictor: ProducerEvictor;
   readonly #directoryChecks: LogSchedule;
   readonly #retention: LogSchedule;
   /**
@@ -50,6 +52,7 @@ export class LogMaintenance {
     this.#registry = registry;
     this.#sweeper = resources.sweeper;
     this.#producerExpiration = resources.producerExpiration;
+    this.#evictor = new ProducerEvictor(resources.producerMemory.share, environment.clock);
     this.#directoryChecks = new LogSchedule(registry, (log) => log.logEndOffset > 0);
     this.#retention = new LogSchedule(registry, (log) => log.logEndOffset > 0 || log.isDeletingSegments);
     this.#idleProducers = new LogSchedule(registry, (log) => log.producerCount > 0);
@@ -74,7 +77,10 @@ export class LogMaintenance {
       expireProducers: () => this.#expireProducers(),
       applyRetention: () =>
         this.#visit('retention', this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
-      sweepIdleState: () => this.#run(this.#sweeper.sweep()),
+      sweepIdleState: () => {
+        this.#run(this.#sweeper.sweep());
+        this.#run(this.#evictProducers());
+      },
       saveTopicIds: () => this.#visit('topic-id-write', this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
     });
   }
@@ -99,16 +105,31 @@ export class LogMaintenance {
   }
 
   #expireProducers(): void {
-    const schedule = this.#idleProducers;
-    this.#visit('producer-expiration', schedule, this.#producerExpiration.afterMs, function* (log, nowMs) {
-      schedule.revisitAt(log, yield* log.expireProducers(nowMs));
-      try {
-        yield* log.sealExpiredProducers();
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
-        schedule.revisitAt(log, Number.NEGATIVE_INFINITY);
-      }
-    });
+    const { afterMs } = this.#producerExpiration;
+    this.#visit('producer-expiration', this.#idleProducers, afterMs, (log, nowMs) =>
+      this.#expire(log, nowMs),
+    );
+  }
+
+  *#expire(log: PartitionLog, nowMs: number): Steps<void> {
+    this.#idleProducers.revisitAt(log, yield* log.expireProducers(nowMs));
+    try {
+      yield* log.sealExpiredProducers();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#idleProducers.revisitAt(log, Number.NEGATIVE_INFINITY);
+    }
+  }
+
+  *#evictProducers(): Steps<void> {
+    for (const log of this.#evictor.select(this.#registry.openLogs())) {
+      yield* log.tasks.guard('producer-expiration', this.#evict(log));
+      yield;
+    }
+  }
+
+  *#evict(log: PartitionLog): Steps<void> {
+    if (yield* this.#evictor.visit(log)) yield* this.#expire(log, this.#environment.clock.wallMs());
   }
 
   *#applyRetention(log: PartitionLog, nowMs: number): Steps<void> {
