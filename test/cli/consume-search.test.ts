@@ -1,16 +1,26 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { after, test } from 'node:test';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { Broker } from '../../src/index.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 
+expectErrors('replica.corrupt', 'replica.unrepairable');
+
 const broker = await Broker.start({
   settings: { 'transaction.state.log.num.partitions': 1 },
-  topics: { orders: { partitions: 2 }, jobs: { partitions: 1 } },
+  topics: {
+    orders: { partitions: 2 },
+    jobs: { partitions: 1 },
+    corrupt: { partitions: 2 },
+    future: { partitions: 1, configs: { 'message.timestamp.after.max.ms': String(2n ** 63n - 1n) } },
+  },
 });
 after(() => broker.close());
 // --latest asks the registry how keys are encoded, and must work without one.
@@ -87,7 +97,7 @@ test('--follow reports the first omission before the final count', async () => {
   assert.match(stderr, /1 record lacked a field.*\n.*2 records lacked a field/);
 });
 
-test('aborted records are hidden by default, and the offsets behind an open transaction are reported', async (t) => {
+test('aborted records are hidden by default, and a read that an open transaction cuts short fails', async (t) => {
   const { ports, close } = realPorts();
   const producer = new Producer(ports, { bootstrap: [broker.bootstrapServers], transactionalId: 'open' });
   t.after(() => {
@@ -99,15 +109,58 @@ test('aborted records are hidden by default, and the offsets behind an open tran
   await producer.abort();
   await producer.begin();
   await producer.send({ topic: 'jobs', key: 'k', value: 'open' });
-  for (const [options, expected] of [
-    ['-f %s', '12345'],
-    ['-f %s --newest 3', '5'],
-    ['-f %s --key k --latest', ''],
-  ] as const) {
-    const { stdout, stderr } = await odradek(`consume jobs ${options}`);
+  const expectOutput = async (options: string, code: number, expected: string): Promise<void> => {
+    const { stdout, stderr } = await odradek(`consume jobs -f %s ${options}`.trim(), code);
     assert.equal(stdout, expected, options);
     assert.match(stderr, /Offsets 7 to 7 are hidden/, options);
-  }
+  };
+  await Promise.all([
+    expectOutput('', 1, '12345'),
+    expectOutput('--key k --latest', 1, ''),
+    expectOutput('-n 2', 0, '12'),
+    expectOutput('--newest 3 --isolation read_committed', 0, '5'),
+  ]);
   assert.equal(await output('consume jobs -f %s --isolation read_uncommitted'), '12345abortedopen');
   assert.equal((await broker.records('jobs')).map(({ value }) => value).join(''), '12345');
+});
+
+test('the intact records before a corrupt batch and in other partitions are printed before the failure', async () => {
+  for (const [partition, value] of [
+    [0, 'a'],
+    [0, 'b'],
+    [0, 'flipped'],
+    [0, 'c'],
+    [1, 'd'],
+  ] as const)
+    await broker.produce('corrupt', { partition, value });
+  const segment = join(broker.dataDirectory, 'corrupt-0', '00000000000000000000.log');
+  writeFileSync(segment, readFileSync(segment, 'latin1').replace('flipped', 'flopped'), {
+    encoding: 'latin1',
+    flag: 'r+',
+  });
+  for (const [options, expected] of [
+    ['', 'abd'],
+    [' --oldest-first', 'abd'],
+    [' --newest-first', 'cd'],
+    [' -g corrupt', 'abd'],
+    [' -g corrupt', ''],
+  ]) {
+    const { stdout, stderr } = await odradek(`consume corrupt -f %s${options}`, 1);
+    assert.equal(stdout.split('').sort().join(''), expected, options);
+    assert.match(stderr, /corrupt-0: the batch at offset 2 has an invalid CRC/);
+  }
+  await odradek('configs alter group queue -c share.auto.offset.reset=earliest');
+  assert.match((await odradek('consume corrupt -f %s --share-group queue', 1)).stdout, /^d?abd?$/);
+});
+
+test('a timestamp above 2^53 is printed exactly', async (t) => {
+  const { ports, close } = realPorts();
+  const producer = new Producer(ports, { bootstrap: [broker.bootstrapServers] });
+  t.after(() => {
+    producer.close();
+    return close();
+  });
+  await producer.send({ topic: 'future', value: 'v', timestampMs: 2 ** 62 });
+  assert.equal(await output('consume future -f %T'), String(2n ** 62n));
+  assert.match(await output('consume future --json --grep v'), new RegExp(`"timestampMs":${2n ** 62n},`));
 });

@@ -25,6 +25,7 @@ after(async () => {
 });
 
 const filter = (expression: string): string => `filter=${encodeURIComponent(expression)}`;
+const iso = (timeMs: number): string => new Date(timeMs).toISOString();
 const counts = (omitted: readonly Omission[]): string =>
   omitted.map(({ reason, count }) => `${count} ${reason}`).join();
 const latest = (topic: string, key: string): Promise<LatestRecord> =>
@@ -107,10 +108,10 @@ test('pages, searches and exports place late records where they were appended, i
     records.toSorted((a, b) => a.partition - b.partition).map(({ value }) => value),
   );
 
-  const range = `since=${1e9 + 1_490_000}&until=${1e9 + 1_520_000}&limit=2`;
+  const range = `since=${iso(1e9 + 1_490_000)}&until=${iso(1e9 + 1_520_000)}&limit=2`;
   assert.deepEqual(await searchAll('late', range), ['149', '150', '151']);
   assert.deepEqual(await searchAll('late', `${range}&order=newest-first`), ['151', '150', '149']);
-  assert.deepEqual(await searchAll('late', 'until=2'), ['late 150.1', 'late 299.1']);
+  assert.deepEqual(await searchAll('late', `until=${iso(2)}`), ['late 150.1', 'late 299.1']);
 });
 
 test('the time of a transaction marker does not affect the newest-first order', async () => {
@@ -170,8 +171,8 @@ test('late, future and aborted records never hide a record or change the latest 
     const isBeforeEnd = ({ timestampMs }: { timestampMs: number }): boolean => timestampMs < 2e6;
     const selections = {
       '': written,
-      '&since=500000&until=2000000': written.filter((r) => r.timestampMs >= 5e5 && isBeforeEnd(r)),
-      '&endTimestamp=2000000': logs.flatMap((log) =>
+      [`&since=${iso(5e5)}&until=${iso(2e6)}`]: written.filter((r) => r.timestampMs >= 5e5 && isBeforeEnd(r)),
+      [`&endTimestamp=${iso(2e6)}`]: logs.flatMap((log) =>
         log.filter((_, i) => log.slice(0, i + 1).every(isBeforeEnd)),
       ),
     };

@@ -48,7 +48,7 @@ const reads = fc.record({
   start: fc.oneof(
     fc.constantFrom('from=beginning', 'from=end', 'last=3'),
     fc.nat(12).map((offset) => `offset=${offset}`),
-    fc.nat(22).map((timestamp) => `timestamp=${timestamp}`),
+    fc.nat(22).map((timestamp) => `timestamp=${new Date(timestamp).toISOString()}`),
   ),
   isolation: fc.constantFrom('read_committed', 'read_uncommitted'),
   partitions: fc.subarray([0, 1, 2]),
@@ -119,9 +119,12 @@ test('pages merge partitions by timestamp and start where the query says', async
     valuesOf((await fixture.page('merged', query)).records);
   assert.deepEqual(valuesOf(await fixture.readAll('merged', 'limit=25')), all);
   assert.deepEqual(valuesOf(await fixture.readAll('merged', 'from=end&limit=25')), all.toReversed());
-  assert.deepEqual(await values('timestamp=1050&limit=2'), ['50', '51']);
-  assert.deepEqual(await values('timestamp=1050&limit=2&direction=backward'), ['49', '48']);
-  assert.deepEqual(await values('timestamp=9223372036854775807'), []);
+  assert.deepEqual(await values('timestamp=1970-01-01T00:00:01.050&limit=2'), ['50', '51']);
+  assert.deepEqual(await values('timestamp=1970-01-01T00:00:01.050&limit=2&direction=backward'), [
+    '49',
+    '48',
+  ]);
+  assert.deepEqual(await values('timestamp=9999-12-31'), []);
   assert.deepEqual(await values('partition=0&offset=1'), ['40', '80']);
   assert.deepEqual(await values('partition=0&partition=7&last=1'), ['80', '81']);
 
@@ -203,7 +206,12 @@ test('invalid ranges and cursors are rejected', async () => {
   const { next } = await fixture.page('strict');
   await api.fails(/^400 INVALID_CURSOR/, `GET /topics/strict/records?cursor=${next.slice(0, -2)}`);
   await api.fails(/^400 INVALID_CURSOR/, 'GET /topics/strict/records?cursor=x');
-  await api.fails(/^400 .*conflicting/, 'GET /topics/strict/records?offset=1&timestamp=1');
+  await api.fails(/^400 .*conflicting/, 'GET /topics/strict/records?offset=1&timestamp=0');
+  await api.fails(/^400 .*partition/, 'GET /topics/strict/records/export?partition=');
+  await api.fails(/^400 .*partition/, 'POST /topics/strict/records/query', { partition: [null] });
+  await api.fails(/^400 .*last/, 'GET /topics/strict/records?last=');
+  await api.fails(/^400 .*write 1769860800000/, 'GET /topics/strict/records/search?until=1769860800');
+  await api.fails(/^400 .*write 2026-01-31/, 'GET /topics/strict/records?timestamp=20260131');
   await api.fails(/^400 .*requires the offset/, 'GET /topics/strict/records?from=offset');
   await api.fails(/^400 .*limit/, 'GET /topics/strict/records?limit=1001');
   await api.fails(/^404 .*no partition 1/, 'GET /topics/strict/records?partition=1');

@@ -1,5 +1,6 @@
 /** A search of a topic, which always says how far it got and why it stopped. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type {
   PartitionError,
   SearchEvent,
@@ -27,7 +28,7 @@ const MAX_RETAINED_MATCHES = 2_000;
 type End = Extract<SearchEvent, { type: 'end' }>;
 type Progress = Pick<
   End,
-  'scannedRecords' | 'scannedBytes' | 'scannedOffsets' | 'totalOffsets' | 'omitted' | 'cursor'
+  'scannedRecords' | 'scannedBytes' | 'scannedOffsets' | 'totalOffsets' | 'matches' | 'omitted' | 'cursor'
 >;
 type Status = End['reason'] | 'running' | 'canceled' | 'interrupted';
 
@@ -35,6 +36,7 @@ interface Totals {
   records: number;
   bytes: number;
   offsets: number;
+  matches: number;
   omitted: readonly Omission[];
 }
 
@@ -48,6 +50,8 @@ const STATUS_TEXT: Readonly<Record<Status, string>> = {
   error: 'Stopped by an error.',
 };
 
+const COUNT_STATUS_TEXT = { ...STATUS_TEXT, running: 'Counting…', complete: 'Count complete.' };
+
 class SearchFeed {
   status: Status = 'running';
   matches: readonly TopicRecord[] = [];
@@ -55,7 +59,7 @@ class SearchFeed {
   error: Pick<ApiError, 'status' | 'code' | 'message'> | null = null;
   errors: readonly PartitionError[] = [];
   /** Totals of all runs. */
-  readonly scanned: Totals = { records: 0, bytes: 0, offsets: 0, omitted: [] };
+  readonly scanned: Totals = { records: 0, bytes: 0, offsets: 0, matches: 0, omitted: [] };
   remainingOffsets: number | null = null;
   #cursor: string | null = null;
   #controller = new AbortController();
@@ -118,6 +122,7 @@ class SearchFeed {
 
   #advance(before: Totals, progress: Progress): void {
     this.scanned.records = before.records + progress.scannedRecords;
+    this.scanned.matches = before.matches + progress.matches;
     this.scanned.bytes = before.bytes + progress.scannedBytes;
     this.scanned.omitted = addOmissions(before.omitted, progress.omitted);
     this.scanned.offsets = before.offsets + Number(progress.scannedOffsets);
@@ -130,31 +135,98 @@ class SearchFeed {
 export function Search({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
   const order = view.from === 'end' ? 'newest' : 'oldest';
   const body = { ...selectionParams(view), ...columnParams(view), order: `${order}-first` };
-  const feed = useFeed((onChange) => new SearchFeed(`${recordsPath(topic)}/search`, body, onChange));
+  const feed = useSearch(topic, body);
+  const [isCounting, setCounting] = useState(false);
   const { status, matches, scanned, error, droppedCount, remainingOffsets } = feed;
   if (error !== null && remainingOffsets === null && matches.length === 0)
     return <ReadError error={error} filter={view.filter} onRetry={() => feed.start()} />;
   const bounds = describeBounds(view);
-  const isRunning = status === 'running';
   const isComplete = status === 'complete';
   const noMatches = scanned.omitted.length === 0 ? 'No matches' : 'No matches, but records were left out';
-  const fraction = isComplete ? 1 : scanned.offsets / (scanned.offsets + (remainingOffsets ?? 0));
+  const showsCount = isCounting && !isComplete;
+  return (
+    <>
+      <SearchStatus
+        feed={feed}
+        texts={STATUS_TEXT}
+        matchCount={matches.length + droppedCount}
+        suffix={`, ${order} first${bounds && `, ${bounds}`}`}
+      >
+        {status === 'match-limit' && !isCounting && (
+          <Button small onClick={() => setCounting(true)}>
+            Count all
+          </Button>
+        )}
+      </SearchStatus>
+      {showsCount ? (
+        <MatchCount topic={topic} body={body} listErrors={feed.errors} />
+      ) : (
+        <ReadNotices topic={topic} errors={feed.errors} omitted={scanned.omitted} />
+      )}
+      {droppedCount > 0 && (
+        <Notice>
+          The first {formatInt(droppedCount)} matches are no longer listed. Use Export to get all of them.
+        </Notice>
+      )}
+      {matches.length > 0 ? (
+        <RecordTable records={matches} />
+      ) : (
+        <EmptyState icon="search" title={isComplete ? noMatches : 'No matches so far'} />
+      )}
+    </>
+  );
+}
+
+function useSearch(topic: string, body: QueryParams): SearchFeed {
+  return useFeed((onChange) => new SearchFeed(`${recordsPath(topic)}/search`, body, onChange));
+}
+
+interface MatchCountProps {
+  readonly topic: string;
+  readonly body: QueryParams;
+  readonly listErrors: readonly PartitionError[];
+}
+
+/** Counts the matches of the entire range on the server. Its omissions include those of the list. */
+function MatchCount({ topic, body, listErrors }: MatchCountProps): VNode {
+  const feed = useSearch(topic, { ...body, countOnly: true });
+  const { errors, scanned } = feed;
+  return (
+    <>
+      <SearchStatus feed={feed} texts={COUNT_STATUS_TEXT} matchCount={scanned.matches} />
+      <ReadNotices topic={topic} errors={errors.length > 0 ? errors : listErrors} omitted={scanned.omitted} />
+    </>
+  );
+}
+
+interface SearchStatusProps {
+  readonly feed: SearchFeed;
+  readonly texts: typeof STATUS_TEXT;
+  readonly matchCount: number;
+  readonly suffix?: string;
+  readonly children?: ComponentChildren;
+}
+
+function SearchStatus({ feed, texts, matchCount, suffix, children }: SearchStatusProps): VNode {
+  const { status, scanned, error, remainingOffsets } = feed;
+  const isRunning = status === 'running';
+  const isComplete = status === 'complete';
   return (
     <>
       <div class="records-status">
         <span class="grow">
-          <strong role="status">{STATUS_TEXT[status]}</strong>{' '}
+          <strong role="status">{texts[status]}</strong>{' '}
           <span class="muted">
-            {formatCount(matches.length + droppedCount, 'match', 'matches')} in{' '}
-            {formatCount(scanned.records, 'record')} ({formatBytes(scanned.bytes)}), {order} first
-            {bounds && `, ${bounds}`}
+            {formatCount(matchCount, 'match', 'matches')} in {formatCount(scanned.records, 'record')} (
+            {formatBytes(scanned.bytes)}){suffix}
           </span>
         </span>
         <ProgressBar
           label="Search progress"
-          fraction={fraction}
+          fraction={isComplete ? 1 : scanned.offsets / (scanned.offsets + (remainingOffsets ?? 0))}
           tone={isComplete ? 'success' : isRunning ? 'info' : 'warning'}
         />
+        {children}
         {!isComplete && (
           <Button
             small
@@ -166,17 +238,6 @@ export function Search({ topic, view }: { readonly topic: string; readonly view:
         )}
       </div>
       {error && <Notice tone="danger">{error.message}</Notice>}
-      <ReadNotices topic={topic} errors={feed.errors} omitted={scanned.omitted} />
-      {droppedCount > 0 && (
-        <Notice>
-          The first {formatInt(droppedCount)} matches are no longer listed. Use Export to get all of them.
-        </Notice>
-      )}
-      {matches.length > 0 ? (
-        <RecordTable records={matches} />
-      ) : (
-        <EmptyState icon="search" title={isComplete ? noMatches : 'No matches so far'} />
-      )}
     </>
   );
 }

@@ -127,7 +127,7 @@ export function hasConditions({ q, filter, key }: RecordView): boolean {
 
 export function startParams(view: RecordView): QueryParams {
   if (view.from === 'offset') return { offset: view.offset };
-  if (view.from === 'timestamp') return { timestamp: view.timestamp };
+  if (view.from === 'timestamp') return { timestamp: timeParam(view.timestamp) };
   return { from: view.from };
 }
 
@@ -149,11 +149,16 @@ export function selectionParams(view: RecordView): QueryParams {
   return {
     ...sourceParams(view),
     ...(view.from === 'end' ? { from: 'beginning' } : startParams(view)),
-    since: view.since || undefined,
-    until: view.until || undefined,
+    since: timeParam(view.since),
+    until: timeParam(view.until),
     ...filterParams(view),
     ...formatParams(view),
   };
+}
+
+/** The API takes milliseconds only from 2001 on. It explains what is wrong with a time that is out of range. */
+function timeParam(epochMs: string): string | undefined {
+  return epochMs === '' ? undefined : (new Date(Number(epochMs)).toJSON() ?? epochMs);
 }
 
 /** The decoding options that differ from their defaults. */

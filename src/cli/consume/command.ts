@@ -29,6 +29,14 @@ const EXAMPLES: readonly Example[] = [
   ['Print the latest record for a key', 'odradek consume orders --key order-17 --latest'],
 ];
 
+const TRANSACTION_HELP = `
+Transactions:
+  Aborted records are skipped, and an open transaction hides everything after
+  it. Without a group or --follow, the command waits two seconds for it to end.
+  If it stays open, the records before it are printed and the exit code is 1.
+  With --isolation read_committed, the command stops there and succeeds. With
+  read_uncommitted, it also prints aborted records and open transactions.`;
+
 const SHARE_GROUP_HELP = `
 Share groups:
   A new share group starts at the end of each partition, unless you reset its
@@ -90,14 +98,16 @@ export function consumeCommand(): Command {
     .option('--rack <rack>', 'rack of this client (client.rack), to fetch from the closest replica')
     .option(
       '--isolation <level>',
-      'read_committed skips aborted transactions and stops at the first open one; read_uncommitted ' +
-        'prints both (default: read_committed)',
+      'read_committed or read_uncommitted; by default, only committed records are printed (see below)',
     )
     .option('--decode', 'print keys and values that start with a schema ID as JSON')
     .addOption(
       new Option('--decode-only <part>', 'like --decode, for only one part').choices(['key', 'value']),
     )
-    .addHelpText('after', [FORMAT_HELP, JSON_HELP, SEARCH_HELP, SHARE_GROUP_HELP, DECODING_HELP].join('\n'))
+    .addHelpText(
+      'after',
+      [FORMAT_HELP, JSON_HELP, SEARCH_HELP, TRANSACTION_HELP, SHARE_GROUP_HELP, DECODING_HELP].join('\n'),
+    )
     .action(consume);
   return withExamples(withRegistryOptions(withDecodingOptions(withSearchOptions(command))), EXAMPLES);
 }

@@ -17,6 +17,7 @@ import {
   type ShareGroupFlags,
 } from './consume-in-share-group.ts';
 import { parseStartPosition, type StartPosition, type StartPositionFlags } from './offset-ranges.ts';
+import { awaitOpenTransactions } from './open-transactions.ts';
 import { type RecordFormatter, RecordPrinter } from './printer.ts';
 import { consumeWithoutGroup } from './consume-without-group.ts';
 import { POLL_TIMEOUT_MS, type ConsumeContext } from './poll.ts';
@@ -101,15 +102,23 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       return described;
     };
     const source = { findTopics, partitions, group, start, follow, isolationLevel, rack };
-    const isScan = search !== null && group === null && share === null && !follow;
+    const readsToEnd = group === null && share === null && !follow;
+    const isScan = search !== null && readsToEnd;
     // With --follow, a share group waits for a missing topic to be created.
-    if (isScan || (share !== null && !follow)) await findTopics(session.admin);
+    const described = group === null && !follow ? await findTopics(session.admin) : [];
+    const incomplete =
+      readsToEnd && flags.isolation === undefined
+        ? await awaitOpenTransactions(session, described, partitions)
+        : null;
     await search?.printHeader();
     try {
       if (share !== null) return await consumeInShareGroup(session, { ...share, ...output, topics });
       const count = isScan
         ? await search.scan({ partitions, start, maxMessages, isolation: isolationLevel })
         : await consumeRecords(session, { ...source, ...output });
+      // A limit that was reached makes the rest irrelevant, unless the read starts at the end.
+      const isSatisfied = count === maxMessages && flags.newestFirst !== true;
+      if (incomplete !== null && !isSatisfied) session.fail(incomplete);
       if (count === 0 && !follow && !session.json && maxMessages !== 0 && !session.hasFailed())
         session.note('No records found.');
     } finally {

@@ -1,7 +1,7 @@
 /** Decodes the keys and values that `odradek consume` prints. */
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Decoded, Part } from '../../topic-data/codec/formats.ts';
-import { lossOf } from '../../topic-data/codec/round-trip.ts';
+import { losslessForm } from '../../topic-data/codec/round-trip.ts';
 import type { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { onOneLine } from '../../topic-data/export/json-lines.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
@@ -26,38 +26,48 @@ export function createRecordDecoder(
   const codecOf = topicCodecs(flags, usesRegistry, schemaEpoch);
   const reported = new Set<string>();
   const losses = new Set<string>();
-  const decode = async (
+  const decode = async ({ topic, record }: ConsumedRecord, part: Part): Promise<Decoded | null> => {
+    const codec = codecOf(topic);
+    const isAuto = codec.formatOf(part) === 'auto';
+    if (isAuto && (flags.decodeOnly ?? part) !== part) return null;
+    const decoded = await codec.decode(record, part);
+    return isAuto && decoded?.schema === null ? null : decoded;
+  };
+  const toPrinted = async (
     { topic, partition, record }: ConsumedRecord,
     part: Part,
+    decoded: Decoded,
   ): Promise<Decoded | null> => {
     const codec = codecOf(topic);
-    const format = codec.formatOf(part);
-    if (format === 'auto' && (flags.decodeOnly ?? part) !== part) return null;
-    const decoded = await codec.decode(record, part);
-    if (decoded === null || (format === 'auto' && decoded.schema === null)) return null;
-    const { schema, failure, text } = decoded;
+    const { schema, failure, text, loss } = decoded;
     const location = (): string => `the ${part} at offset ${record.offset} of ${topic}:${partition}`;
     if (failure === null) {
-      // Only JSON output is an export, which justifies encoding each key again.
-      const loss = session.json ? await lossOf(codec, record, part, decoded) : decoded.loss;
+      // JSON output is an export, so it keeps the bytes of a part that an import could not restore.
+      if (session.json) return await losslessForm(codec, record, part, decoded);
       if (loss !== undefined && !losses.has(part + loss)) {
         losses.add(part + loss);
-        printWarning(`${loss}, first in ${location()}; --json without decoding keeps every byte`);
+        printWarning(`${loss}, first in ${location()}; --json keeps every byte`);
       }
       return schema === null ? decoded : { ...decoded, text: onOneLine(text) };
     }
     if (failure.kind === 'registry') throw failure.cause;
-    const means = schema === null ? `format ${format}` : `schema ${schema.id ?? schema.guid}`;
+    const means = schema === null ? `format ${codec.formatOf(part)}` : `schema ${schema.id ?? schema.guid}`;
     if (reported.has(means) || reported.size >= MAX_REPORTS) return null;
     reported.add(means);
     const message = `Cannot decode ${location()} with ${means}`;
     session.fail(new BrokerError('RECORD_UNDECODABLE', message, { cause: new Error(failure.message) }));
     return null;
   };
-  return async (consumed) => ({
-    ...consumed,
-    decodedKey: await decode(consumed, 'key'),
-    decodedValue: await decode(consumed, 'value'),
-    logicalTypes: flags.logicalTypes ?? false,
-  });
+  return async (consumed) => {
+    const [key, value] = [await decode(consumed, 'key'), await decode(consumed, 'value')];
+    const decodedKey = key && (await toPrinted(consumed, 'key', key));
+    const decodedValue = value && (await toPrinted(consumed, 'value', value));
+    return {
+      ...consumed,
+      decodedKey,
+      decodedValue,
+      logicalTypes: codecOf(consumed.topic).logicalTypes,
+      forcesBase64: Boolean((key?.schema && !decodedKey) || (value?.schema && !decodedValue)),
+    };
+  };
 }

@@ -9,7 +9,7 @@ const UNCOMMITTED = ['--isolation', 'read_uncommitted'];
 
 /** Returns the values visible to a read_committed consumer. */
 async function committedValues(cli: Cli, topic: string): Promise<string[]> {
-  const text = await cli.text(['consume', topic]);
+  const text = await cli.text(['consume', topic, '--isolation', 'read_committed']);
   return text.split('\n').slice(0, -1);
 }
 
@@ -95,7 +95,8 @@ export const produceTransactionsCases: readonly CliCase[] = [
       const args = ['produce', 'taken', '--transactional-id', 'taken-1'];
       const first = await startWithStdin(cli, args);
       first.write('first producer\n');
-      const isWritten = async () => (await cli.text(['consume', 'taken', ...UNCOMMITTED])).includes('first producer');
+      const isWritten = async () =>
+        (await cli.text(['consume', 'taken', ...UNCOMMITTED])).includes('first producer');
       await eventually('the uncommitted record is written', isWritten, WAIT);
       await cli.text(args, { input: 'second producer\n' });
       first.end();

@@ -14,6 +14,7 @@
  * In a query string, an array is a repeated parameter (`partition=0&partition=2`).
  */
 import { z } from 'zod';
+import { InvalidTimeError, parseTimeMs } from '../../../base/time.ts';
 import {
   MAX_EXPRESSION_LENGTH,
   MAX_FIELDS,
@@ -28,11 +29,33 @@ import { formats, Payload } from './payload-model.ts';
 export const MAX_PAGE_RECORDS = 1000;
 export const MAX_SEARCH_MATCHES = 10_000;
 const MAX_CURSOR_LENGTH = 256 * 1024;
+const MAX_TIME_LENGTH = 100;
 export const MAX_INT32 = 2_147_483_647;
 
-/** An integer from a query string or a JSON body. */
-function integer(min: number, max: number): z.ZodCoercedNumber<string | number> {
-  return z.coerce.number<string | number>().int().min(min).max(max);
+/** An integer from a query string or a JSON body. Coercion would read an empty string or null as 0. */
+function integer(min: number, max: number) {
+  return z.preprocess(
+    (input: string | number) => (typeof input === 'string' && /^-?\d+$/.test(input) ? Number(input) : input),
+    z.int().min(min).max(max),
+  );
+}
+
+/** The result is in milliseconds since the epoch. An age is not accepted, because it would move between pages. */
+function time(description: string) {
+  return z
+    .string()
+    .max(MAX_TIME_LENGTH)
+    .transform((text, context) => {
+      try {
+        return String(parseTimeMs('time', text));
+      } catch (error) {
+        if (!(error instanceof InvalidTimeError)) throw error;
+        context.addIssue(error.expected);
+        return z.NEVER;
+      }
+    })
+    .optional()
+    .describe(`${description}. ISO 8601, in UTC by default, or 13 digits of milliseconds since the epoch.`);
 }
 
 export const NonNegativeInt64 = z
@@ -107,9 +130,7 @@ const start = {
   offset: NonNegativeInt64.optional().describe(
     'The first offset to read in each partition. A backward page ends before it.',
   ),
-  timestamp: NonNegativeInt64.optional().describe(
-    'Starts each partition at its first record at or after this time, in milliseconds since the epoch',
-  ),
+  timestamp: time('Starts each partition at its first record at or after this time'),
   last: integer(0, Number.MAX_SAFE_INTEGER)
     .optional()
     .describe('Starts this many offsets before the end of each partition'),
@@ -122,9 +143,7 @@ const start = {
 
 const end = {
   endOffset: NonNegativeInt64.optional().describe('Stops each partition before this offset'),
-  endTimestamp: NonNegativeInt64.optional().describe(
-    'Stops each partition before its first record with this time or a later one',
-  ),
+  endTimestamp: time('Stops each partition before its first record with this time or a later one'),
 };
 
 const pattern = z.string().min(1).max(MAX_PATTERN_LENGTH);
@@ -143,8 +162,8 @@ const filter = {
     .optional()
     .describe('A CEL condition on `key`, `value`, `headers`, `timestamp`, `partition` and `offset`'),
   key: key.optional(),
-  since: NonNegativeInt64.optional().describe('Includes only the records with this timestamp or a later one'),
-  until: NonNegativeInt64.optional().describe(
+  since: time('Includes only the records with this timestamp or a later one'),
+  until: time(
     'Includes only the records with an earlier timestamp, even if they follow later ones in the log',
   ),
   q: pattern.optional().describe('Includes only the records that contain this text'),
@@ -260,6 +279,7 @@ export const SearchQuery = z.strictObject({
   order,
   field,
   limit: integer(1, MAX_SEARCH_MATCHES).default(100).describe('Stops after this many matches'),
+  countOnly: flag.describe('Counts all matches, regardless of `limit`, and sends no `match` events'),
   maxScanBytes: integer(1, Number.MAX_SAFE_INTEGER).optional().describe('Lowers the scan limit'),
 });
 export type SearchQuery = z.infer<typeof SearchQuery>;

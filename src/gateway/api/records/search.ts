@@ -42,7 +42,7 @@ export function openSearch(context: ReadContext<SearchQuery>): Promise<StreamBod
   const saved = context.checkpoint as Checkpoint | undefined;
   const before = saved?.totals ?? NO_TOTALS;
   const options = {
-    maxRecords: query.limit - before.matches,
+    maxRecords: limitOf(query) - before.matches,
     maxScannedBytes: Math.min(query.maxScanBytes ?? MAX_SCAN_BYTES, MAX_SCAN_BYTES) - before.bytes,
   };
   return withStreamReader(context, CLUSTER_TIMEOUT_MS, async (reader) => {
@@ -94,8 +94,9 @@ async function* searchLines(
   try {
     for await (const record of scan.records()) {
       if (record !== null) {
-        pending += line({ type: 'match', record: await renderer.render(record) });
-        if (++matches === query.limit) break;
+        if (query.countOnly !== true)
+          pending += line({ type: 'match', record: await renderer.render(record) });
+        if (++matches === limitOf(query)) break;
       }
       const nowMs = clock.monotonicMs();
       if (nowMs >= deadlineMs) break;
@@ -110,12 +111,16 @@ async function* searchLines(
 
   const errors = partitionErrors(scan.errors);
   const isAtScanLimit = scan.isAtScanLimit || clock.monotonicMs() >= deadlineMs;
-  const limit = matches === query.limit ? 'match-limit' : isAtScanLimit ? 'scan-limit' : null;
+  const limit = matches === limitOf(query) ? 'match-limit' : isAtScanLimit ? 'scan-limit' : null;
   const reason = scan.isComplete ? 'complete' : error === null ? (limit ?? 'error') : 'error';
   const [first] = errors;
   if (reason === 'error' && first !== undefined) error ??= { code: first.code, message: first.message };
   const end = line({ type: 'end', reason, ...progress(), error: reason === 'error' ? error : null, errors });
   yield { text: pending + end, state: 'ended' };
+}
+
+function limitOf({ countOnly, limit }: SearchQuery): number {
+  return countOnly === true ? Number.POSITIVE_INFINITY : limit;
 }
 
 function line(event: SearchEvent): string {

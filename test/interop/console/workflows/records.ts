@@ -6,6 +6,7 @@ import { button, download, rows } from '../../../harness/console/records-page.ts
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 import { IS_FULL } from '../../../harness/rounds.ts';
 import { eventually } from '../../../harness/wait.ts';
+import { SAME_RECORDS_WORKFLOW } from './same-records.ts';
 
 export const RECORD_WORKFLOWS: readonly Workflow[] = [
   { name: 'records: paging visits every record once, and starts at an offset or a time', run: paging },
@@ -13,12 +14,13 @@ export const RECORD_WORKFLOWS: readonly Workflow[] = [
     name: 'records: markup, large integers, hidden characters, null and empty are shown as is',
     run: fidelity,
   },
-  { name: 'records: a search says why it stopped, continues, and is exported', run: search },
+  { name: 'records: a search says why it stopped, counts, continues, and is exported', run: search },
   {
     name: 'records: the browser downloads an export that the page cannot hold',
     only: 'plain',
     run: largeExport,
   },
+  SAME_RECORDS_WORKFLOW,
   { name: 'records: the live tail pauses and reports dropped rows', run: tail },
   {
     name: 'records: a silent tail is reported, and reconnects without a gap',
@@ -163,6 +165,8 @@ async function search(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Continue').click();
   await page.getByText('Stopped at the limit of 100 matches').waitFor();
   assert.equal(await rows(page).first().locator('mark').innerText(), 'shipped');
+  await button(page, 'Count all').click();
+  await page.getByText('Count complete. 150 matches in 300 records').waitFor();
   await checkPage('records-search');
   await button(page, 'Continue').click();
   await page.getByText('Search complete. 150 matches in 300 records').waitFor();
