@@ -12,6 +12,8 @@ import type { RecordCursor } from './record-cursor.ts';
 /** A record header. Keys need not be unique. */
 export interface RecordHeader {
   readonly key: string;
+  /** Present only if `key` may have replaced invalid UTF-8. */
+  readonly exactKey?: Buffer;
   readonly value: Buffer | null;
 }
 
@@ -189,10 +191,13 @@ function readHeaders(cursor: RecordCursor): readonly RecordHeader[] {
     const valueLength = readVarint(buffer, keyStart + keyLength, recordEnd);
     const valueStart = varintEnd();
     position = valueStart + Math.max(valueLength, 0);
-    headers.push({
-      key: buffer.toString('utf8', keyStart, keyStart + keyLength),
-      value: valueLength < 0 ? null : buffer.subarray(valueStart, position),
-    });
+    const key = buffer.toString('utf8', keyStart, keyStart + keyLength);
+    const value = valueLength < 0 ? null : buffer.subarray(valueStart, position);
+    headers.push(
+      key.includes('\ufffd')
+        ? { key, exactKey: buffer.subarray(keyStart, keyStart + keyLength), value }
+        : { key, value },
+    );
   }
   return headers;
 }

@@ -28,9 +28,9 @@ const [registryPort] = await reservePorts(1);
 const env = { ODRADEK_SCHEMA_REGISTRY_URL: `http://127.0.0.1:${registryPort}` };
 
 /** The words of `line` must not contain spaces. */
-function odradek(line: string, code = 0, input = ''): Promise<RunResult> {
+function odradek(line: string, code = 0): Promise<RunResult> {
   const args = [ODRADEK_PROGRAM, ...line.split(' '), '-b', broker.bootstrapServers];
-  return run(process.execPath, args, { timeoutMs: 60_000, expectCodes: [code], input, env });
+  return run(process.execPath, args, { timeoutMs: 60_000, expectCodes: [code], env });
 }
 
 const output = async (line: string): Promise<string> => (await odradek(line)).stdout;
@@ -39,10 +39,10 @@ const HOUR_MS = 3_600_000;
 const orders = [1, 2, 3, 4, null].map((n, i) => ({
   partition: i % 2,
   key: `k${i % 3}`,
-  value: n && `{"n":${n}}`,
-  timestampMs: Date.now() - (5.5 - i) * HOUR_MS,
+  value: n === null ? null : `{"n":${n}}`,
+  timestamp: Date.now() - (5.5 - i) * HOUR_MS,
 }));
-await odradek('produce orders --json', 0, orders.map((order) => JSON.stringify(order)).join('\n'));
+await broker.produce('orders', orders);
 await broker.produce(
   'jobs',
   ['1', '2', '3', '4', '5'].map((value) => ({ value })),

@@ -13,7 +13,7 @@ import { UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { withExactTimestamp } from './format.ts';
+import { exactRecord } from './format.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
 import { formatRecords, type RecordFormatter } from './printer.ts';
@@ -133,7 +133,7 @@ async function printRecords(
     await options.schemaEpoch?.onShareFetch(records.map(({ record }) => record.timestampMs));
     const { lines, failure } = await formatRecords(
       records,
-      (consumed) => formatRecord({ ...consumed, record: withExactTimestamp(consumed.record) }),
+      (consumed) => formatRecord({ ...consumed, record: exactRecord(consumed.record) }),
       remaining,
     );
     const printed = lines.filter((line) => line !== null);

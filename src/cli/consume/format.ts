@@ -15,11 +15,22 @@ Format specifiers (compatible with kcat):
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
 export interface ConsumedRecord extends ExportRecord {
-  readonly record: Omit<RecordView, 'timestampMs'> & { readonly timestampMs: number | bigint };
+  readonly record: Omit<RecordView, 'timestampMs' | 'headers'> & {
+    readonly timestampMs: number | bigint;
+    readonly headers: readonly { readonly key: string | Buffer; readonly value: Buffer | null }[];
+  };
 }
 
-export function withExactTimestamp(record: RecordView): ConsumedRecord['record'] {
-  return record.exactTimestampMs === undefined ? record : { ...record, timestampMs: record.exactTimestampMs };
+/** Restores what a number or a string cannot hold. */
+export function exactRecord(record: RecordView): ConsumedRecord['record'] {
+  const { exactTimestampMs, headers } = record;
+  if (exactTimestampMs === undefined && headers.every(({ exactKey }) => exactKey === undefined))
+    return record;
+  return {
+    ...record,
+    timestampMs: exactTimestampMs ?? record.timestampMs,
+    headers: headers.map(({ key, exactKey, value }) => ({ key: exactKey ?? key, value })),
+  };
 }
 
 type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);
@@ -37,7 +48,9 @@ const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | str
   T: ({ record }) => String(record.timestampMs),
   D: ({ deliveryCount }) => String(deliveryCount ?? ''),
   h: ({ record }) =>
-    record.headers.map(({ key, value }) => `${key}=${value?.toString('utf8') ?? 'NULL'}`).join(','),
+    record.headers
+      .map(({ key, value }) => `${key.toString()}=${value?.toString('utf8') ?? 'NULL'}`)
+      .join(','),
 };
 
 const RPK_SPECIFIERS: Readonly<Record<string, string>> = { v: 's', V: 'S', d: 'T' };

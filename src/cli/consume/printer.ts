@@ -2,7 +2,7 @@ import { partitionKey } from '../../base/partition-key.ts';
 import type { FetchedRecords } from '../../client/consumer/consumer.ts';
 import type { OffsetToCommit } from '../../client/consumer/group-member.ts';
 import { writeBytes } from '../../io/process/output.ts';
-import { type ConsumedRecord, withExactTimestamp } from './format.ts';
+import { type ConsumedRecord, exactRecord } from './format.ts';
 
 /** Returns null for a record that is consumed without being printed. */
 export type RecordFormatter = (consumed: ConsumedRecord) => Buffer | Promise<Buffer | null>;
@@ -72,7 +72,7 @@ export class RecordPrinter {
     this.#isPrinting = true;
     const { lines, failure } = await formatRecords(
       records,
-      (record) => this.#formatRecord({ topic, partition, record: withExactTimestamp(record) }),
+      (record) => this.#formatRecord({ topic, partition, record: exactRecord(record) }),
       (this.#maxRecords ?? Number.POSITIVE_INFINITY) - this.#count,
     );
     const printed = lines.filter((line) => line !== null);

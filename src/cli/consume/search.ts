@@ -217,10 +217,5 @@ function startQueryOf(start: StartPosition | null): StartQuery {
 
 function toConsumed(topic: string, record: LogRecord): ConsumedRecord {
   const content = contentOf(record);
-  const headers = Array.from(content.headers, ({ key, value }) => ({ key: key.toString(), value }));
-  return {
-    topic,
-    partition: record.partition,
-    record: { ...content, headers },
-  };
+  return { topic, partition: record.partition, record: { ...content, headers: [...content.headers] } };
 }

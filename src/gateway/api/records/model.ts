@@ -349,7 +349,9 @@ export const ExportedRecord = z
     key: z.string().nullable().optional(),
     keyBase64: z.string().optional(),
     ...exportedValue,
-    headers: z.array(z.object({ key: z.string(), ...exportedValue })),
+    headers: z.array(
+      z.object({ key: z.string().optional(), keyBase64: z.string().optional(), ...exportedValue }),
+    ),
   })
   .describe('The format that `odradek consume --json` prints and `odradek produce --json` reads');
 export type ExportedRecord = z.infer<typeof ExportedRecord>;
