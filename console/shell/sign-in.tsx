@@ -95,7 +95,7 @@ function PemField({ onChange }: { readonly onChange: (files: readonly File[]) =>
   return (
     <Field
       label="Certificate and private key"
-      hint="PEM, in one or more files. The key must be unencrypted. It is sent to the console's server, which connects to the cluster with it."
+      hint="PEM, in one or more files, such as the admin.pem of a cluster started with --secure. The key must be unencrypted. It is sent to the console's server, which connects to the cluster with it."
     >
       {(control) => (
         <input

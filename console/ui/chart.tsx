@@ -1,10 +1,11 @@
 /** A time-series line chart that follows the theme and the width of its container. */
 import 'uplot/dist/uPlot.min.css';
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
 import { useStore } from '../shell/store.ts';
 import { themeStore } from '../shell/theme.ts';
+import { withGaps } from './chart-gaps.ts';
 import { formatCompact, formatTime, MISSING } from './format.ts';
 
 export interface Series {
@@ -58,17 +59,21 @@ export function Chart(props: ChartProps): VNode {
       created.destroy();
     };
   }, [isDark, series.length, heightPx, ticks]);
+  const points = useMemo(() => withGaps(timesMs), [timesMs]);
   useLayoutEffect(() => {
-    plot.current?.setData([[...timesMs], ...series.map(({ values }) => [...values])]);
-  }, [timesMs, series, isDark, heightPx, ticks]);
-  const index = hovered ?? timesMs.length - 1;
+    plot.current?.setData([
+      points.map(({ timeMs }) => timeMs),
+      ...series.map(({ values }) => points.map(({ index }) => values[index ?? -1] ?? null)),
+    ]);
+  }, [points, series, isDark, heightPx, ticks]);
+  const shown = points.at(hovered ?? -1);
   return (
     <figure class="chart" aria-label={label}>
       <div ref={container} class="chart-plot" style={{ height: `${heightPx}px` }} aria-hidden="true" />
       {timesMs.length < 2 && <div class="chart-placeholder muted">Collecting samples…</div>}
       <figcaption>
         {series.map(({ label: name, values }, position) => {
-          const value = values[index] ?? null;
+          const value = values[shown?.index ?? -1] ?? null;
           return (
             <span key={name}>
               <span class="swatch" style={{ background: `var(${seriesColor(position)})` }} />
@@ -76,7 +81,7 @@ export function Chart(props: ChartProps): VNode {
             </span>
           );
         })}
-        {index >= 0 && <span class="chart-time">{formatTime(timesMs[index])}</span>}
+        {shown && <span class="chart-time">{formatTime(shown.timeMs)}</span>}
       </figcaption>
     </figure>
   );

@@ -15,8 +15,9 @@ const TONE_ICONS: Readonly<Record<Tone, IconName>> = {
   danger: 'alert',
 };
 
-/** The title and icon of an error, by HTTP status. */
-const ERROR_KINDS: Readonly<Record<number, readonly [string, IconName]>> = {
+/** The title and icon of an error, by its code or else its HTTP status. */
+const ERROR_KINDS: Readonly<Record<string, readonly [string, IconName]>> = {
+  BROKER_NOT_AVAILABLE: ['The broker is unavailable', 'alert'],
   403: ['Not authorized', 'lock'],
   404: ['Not found', 'search'],
   501: ['Not available on this cluster', 'info'],
@@ -36,16 +37,18 @@ export function QueryView<T>({ query, children }: QueryViewProps<T>): VNode {
   return (
     <>
       {error && (
-        <Notice
-          tone="warning"
-          action={
-            <Button small onClick={refresh}>
-              Retry
-            </Button>
-          }
-        >
-          Showing data from {formatTime(updatedAtMs)}. The refresh failed: {error.message}
-        </Notice>
+        <div class="stale-notice">
+          <Notice
+            tone="warning"
+            action={
+              <Button small onClick={refresh}>
+                Retry
+              </Button>
+            }
+          >
+            Showing data from {formatTime(updatedAtMs)}. The refresh failed: {error.message}
+          </Notice>
+        </div>
       )}
       {children(data)}
     </>
@@ -88,7 +91,8 @@ interface ErrorStateProps {
 }
 
 export function ErrorState({ error, onRetry }: ErrorStateProps): VNode {
-  const [title, icon] = ERROR_KINDS[error.status] ?? ['The request failed', 'alert'];
+  const [title, icon] = ERROR_KINDS[error.code] ??
+    ERROR_KINDS[error.status] ?? ['The request failed', 'alert'];
   const retry = onRetry && error.status !== 501 && (
     <Button icon="refresh" onClick={onRetry}>
       Retry

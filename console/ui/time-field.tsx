@@ -1,7 +1,9 @@
 /**
- * A date and time with a visible UTC offset, because a local time is ambiguous when daylight saving time ends.
+ * A date and time with a visible UTC offset, because a local time is ambiguous when the clocks go back.
  * The value is the ISO 8601 text that the command line takes, or only the offset while the field is empty.
  */
+// Safari has no Temporal.
+import 'temporal-polyfill/global';
 import type { VNode } from 'preact';
 import { InvalidTimeError, parseInstant, parseTimeMs } from '../../src/base/time.ts';
 import { Select, TextField } from './form.tsx';

@@ -28,7 +28,7 @@ test('throughput counts the records of a new topic, and none of a deleted one', 
   await broker.produce('new', records.slice(0, 40));
   const busy = await sampleAt(1);
   const seconds = (busy.timeMs - idle.timeMs) / 1_000;
-  assert.equal(Math.round(busy.recordsPerSecond * seconds), 40);
+  assert.equal(Math.round(Number(busy.recordsPerSecond) * seconds), 40);
   const bytes = (busy.bytesPerSecond ?? 0) * seconds;
   assert.ok(bytes > 40_000 && bytes < 44_000, `${bytes} bytes`);
 });

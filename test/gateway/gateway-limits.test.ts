@@ -161,7 +161,7 @@ test('a malformed body is rejected at its first error, and one with too many val
     NODE,
   );
   assert.equal(status, 400);
-  assert.match(body.error.message, /^Invalid body: records\[0\]\.headers\[0\]\.key: [^;]*$/);
+  assert.match(body.error.message, /^Invalid records\[0\]\.headers\[0\]\.key: [^:]*$/);
   const values = Array<object>(300_000).fill({});
   assert.equal((await api('POST', '/acls', { acls: values }, NODE)).status, 413);
   const registry = jsonClient(broker.schemaRegistryUrl);

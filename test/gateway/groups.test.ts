@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { encodeSubscription } from '../../src/client/consumer-protocol.ts';
+import { Balancer, DrainPreview } from '../../src/gateway/api/balancer/model.ts';
+import { ClusterSummary } from '../../src/gateway/api/cluster/model.ts';
 import { Empty } from '../../src/gateway/api/common.ts';
 import {
   GroupDetail,
@@ -416,7 +418,15 @@ for (const role of ['leader', 'coordinator'] as const) {
   });
 }
 
-// This test comes last because it kills a broker.
+test('a drain does not start if it would copy more replicas than previewed', async () => {
+  const brokers = [2];
+  const previewed = await api.ok(DrainPreview, 'POST /cluster/drain/preview', { brokers });
+  await api.ok(CreatedTopic, 'POST /topics', { name: 'late', partitionCount: 3, replicationFactor: 1 });
+  await api.fails(/^409 PREVIEW_CHANGED/, 'POST /cluster/drain', { brokers, previewed });
+  assert.deepEqual((await api.ok(Balancer, 'GET /cluster/balancer')).draining, []);
+});
+
+// These tests come last because they kill brokers.
 test('with a dead broker, the lag is partial and says so', async () => {
   await api.ok(CreatedTopic, 'POST /topics', { name: 'fragile', partitionCount: 2, replicationFactor: 1 });
   const partitions = [1, 3].map((id, partition) => ({ partition, replicas: [id] }));
@@ -456,4 +466,21 @@ test('with a dead broker, the lag is partial and says so', async () => {
     (await preview('survivor', target, [{ topic: 'fragile', partitions: [0] }])).offsets[0]?.offset,
     '2',
   );
+});
+
+test('without a quorum, a dead broker that is never fenced is not reported as active', async () => {
+  await cluster.nodes[1]?.kill();
+  await retryUntilPasses(async () => {
+    const { brokers } = await api.ok(ClusterSummary, 'GET /cluster');
+    assert.deepEqual(
+      brokers.map(({ isFenced, isResponding }) => [isFenced, isResponding]),
+      [
+        [false, true],
+        [false, false],
+        [true, false],
+      ],
+    );
+  });
+  assert.equal((await api.ok(TopicDetail, 'GET /topics/orders')).unconfirmedPartitions, 2);
+  await api.fails(/^503 BROKER_NOT_AVAILABLE: Broker 2 does not respond/, 'GET /cluster/brokers/2/configs');
 });

@@ -164,6 +164,7 @@ test('a pending transactional commit is named as the cause of a stall, and block
   const pending = async (): Promise<boolean[]> =>
     (await describe('pending')).backlogs.map(({ isCommitPending }) => isCommitPending);
   assert.deepEqual(await pending(), [true, false]);
+  assert.match(await cli.text(['groups', 'describe', 'pending', '--time-lag']), /commit pending/);
   const partition = { topic: 'orders', partition: 0 };
   await api.fails(
     /^409 NOTHING_TO_SKIP.*not for a record/,

@@ -112,3 +112,13 @@ export function ActiveGroupNotice({
     </Notice>
   );
 }
+
+/** The coordinator cannot tell whether such consumers are running. */
+export function UnjoinedConsumersNotice(): VNode {
+  return (
+    <Notice tone="warning">
+      No consumer has joined this group. Stop any that assign their own partitions first, or they will
+      overwrite the new offsets.
+    </Notice>
+  );
+}

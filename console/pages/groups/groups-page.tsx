@@ -1,3 +1,4 @@
+import './groups.css';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { GroupList, GroupSummary } from '../../../src/gateway/api/groups/model.ts';
@@ -39,7 +40,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
       </a>
     ),
   },
-  { id: 'type', header: 'Type', width: '160px', sort: typeLabel, cell: typeLabel },
+  { id: 'type', header: 'Type', width: '140px', sort: typeLabel, cell: typeLabel },
   {
     id: 'state',
     header: 'State',
@@ -47,12 +48,17 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     sort: (g) => g.state,
     cell: (g) => <GroupState state={g.state} />,
   },
-  { id: 'topics', header: 'Topics', cell: ({ topics }) => <LinkList names={topics} linkTo={topicLink} /> },
+  {
+    id: 'topics',
+    header: 'Topics',
+    width: 'var(--groups-topics-width, 22%)',
+    cell: ({ topics }) => <LinkList names={topics} linkTo={topicLink} />,
+  },
   {
     id: 'members',
     header: 'Members',
     align: 'right',
-    width: '110px',
+    width: '100px',
     sort: (g) => g.memberCount,
     cell: (g) => formatInt(g.memberCount),
   },
@@ -60,7 +66,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     id: 'lag',
     header: 'Lag',
     align: 'right',
-    width: '150px',
+    width: '130px',
     sort: (g) => toBigInt(g.maxLag ?? g.lag),
     cell: formatLag,
   },
@@ -95,17 +101,19 @@ function Groups({ list }: { readonly list: GroupList }): VNode {
   return (
     <>
       <Warnings warnings={list.warnings} />
-      <Table
-        label="Groups"
-        rows={rows}
-        columns={COLUMNS}
-        rowKey={(group) => group.groupId}
-        defaultSort="id"
-        filter={FILTER}
-        toolbar={toolbar}
-        empty={empty}
-        fixed
-      />
+      <div class="groups-list">
+        <Table
+          label="Groups"
+          rows={rows}
+          columns={COLUMNS}
+          rowKey={(group) => group.groupId}
+          defaultSort="id"
+          filter={FILTER}
+          toolbar={toolbar}
+          empty={empty}
+          fixed
+        />
+      </div>
     </>
   );
 }

@@ -23,7 +23,12 @@ import { fromTimeText, TimeField, toTimeText } from '../../ui/time-field.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { checkResults } from '../topics/problems.tsx';
 import { parseIds } from '../topics/values.ts';
-import { ActiveGroupNotice, type GroupDialogProps, PartitionsField } from './delete-dialogs.tsx';
+import {
+  ActiveGroupNotice,
+  type GroupDialogProps,
+  PartitionsField,
+  UnjoinedConsumersNotice,
+} from './delete-dialogs.tsx';
 
 interface ResetForm {
   readonly to: ResetTarget['to'];
@@ -124,6 +129,7 @@ export function ResetOffsetsDialog({ group, onChange, onClose }: GroupDialogProp
       onClose={onClose}
     >
       {state !== 'Empty' && <ActiveGroupNotice group={group} action="reset its offsets" />}
+      {group.protocolType === '' && <UnjoinedConsumersNotice />}
       <ResetFields form={form} topics={topics} onChange={(change) => setForm({ ...form, ...change })} />
       {request === null ? (
         <Notice>Complete the fields to see a preview.</Notice>

@@ -14,7 +14,7 @@ import { formatCount, formatInt } from '../../ui/format.ts';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { RecordDetail } from '../records/record-detail.tsx';
-import type { GroupDialogProps } from './delete-dialogs.tsx';
+import { type GroupDialogProps, UnjoinedConsumersNotice } from './delete-dialogs.tsx';
 
 /** How long each request waits for the group to become empty. */
 const WAIT_MS = 5_000;
@@ -87,7 +87,7 @@ export function SkipDialog({
   );
 }
 
-/** Has no data while the user is typing, so that the skip cannot apply to another record than the typed one. */
+/** Has no data while the user is typing, so that the skip cannot apply to an earlier selection. */
 function useSkipPreview(
   groupId: string,
   partition: SkipPartition,
@@ -181,12 +181,7 @@ function Guidance({
   readonly group: GroupDetail;
   readonly isWaiting: boolean;
 }): VNode | null {
-  if (protocolType === '')
-    return (
-      <Notice tone="warning">
-        These consumers do not join the group. Stop them first, or they will overwrite the new offset.
-      </Notice>
-    );
+  if (protocolType === '') return <UnjoinedConsumersNotice />;
   if (state === 'Empty' && !isWaiting) return null;
   if (!isWaiting)
     return (

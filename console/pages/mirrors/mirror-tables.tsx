@@ -61,7 +61,10 @@ const PARTITION_COLUMNS: readonly Column<MirrorPartition>[] = [
     sort: ({ state }) => stateRank(state),
   },
   COPIED,
-  numberColumn('source', 'Source end', (row) => row.sourceEndOffset),
+  {
+    ...numberColumn('source', 'Source end', (row) => row.sourceEndOffset),
+    cell: (row) => <SourceEnd {...row} />,
+  },
   SKIPPED,
   ...LAG_COLUMNS,
 ];
@@ -176,6 +179,16 @@ function Partitions({ path, ...table }: PartitionsProps): VNode {
         </>
       )}
     </QueryView>
+  );
+}
+
+/** The lag is known only while the source confirms its end. */
+function SourceEnd({ sourceEndOffset, lagRecords }: MirrorPartition): VNode {
+  if (sourceEndOffset === null || lagRecords !== null) return <>{formatInt(sourceEndOffset)}</>;
+  return (
+    <span class="muted" title="The end at the last contact with the source">
+      ≥ {formatInt(sourceEndOffset)}
+    </span>
   );
 }
 

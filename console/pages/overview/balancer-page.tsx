@@ -1,7 +1,12 @@
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { Balancer, BalancerMove } from '../../../src/gateway/api/balancer/model.ts';
-import type { BrokerSummary, ClusterSummary } from '../../../src/gateway/api/cluster/model.ts';
+import type {
+  BrokerSummary,
+  ClusterSummary,
+  LogDir,
+  LogDirList,
+} from '../../../src/gateway/api/cluster/model.ts';
 import { topicLink } from '../../shell/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Button } from '../../ui/button.tsx';
@@ -16,7 +21,7 @@ import { Notice, QueryView } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { type DrainAction, DrainDialog, UnmetGoals } from './drain-dialog.tsx';
-import { REFRESH, withMachineColumn } from './node-cards.tsx';
+import { BrokerBadge, REFRESH, usedFraction, withMachineColumn } from './node-cards.tsx';
 
 const STATUS_REFRESH_MS = 2_000;
 const MODES = {
@@ -25,7 +30,16 @@ const MODES = {
   auto: 'Performs its moves',
 } as const;
 
+interface StoredLogs {
+  readonly replicaCount: number;
+  readonly sizeBytes: bigint;
+  readonly diskUsed: string | undefined;
+}
+
 interface BrokerRow extends BrokerSummary {
+  /** What the broker stores now. Undefined if that is unknown. */
+  readonly logs: StoredLogs | undefined;
+  /** The balancer counts each moving replica at its destination. */
   readonly load: Balancer['brokers'][number] | undefined;
   readonly drain: Balancer['draining'][number] | undefined;
   readonly isInMaintenance: boolean;
@@ -36,14 +50,22 @@ const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
   { id: 'id', header: 'Broker', cell: (b) => <BrokerLink nodeId={b.nodeId} /> },
   { id: 'state', header: 'State', cell: (b) => <BrokerState {...b} /> },
   { id: 'rack', header: 'Rack', cell: (b) => b.rack ?? MISSING },
-  { id: 'replicas', header: 'Replicas', align: 'right', cell: (b) => formatInt(b.load?.replicaCount) },
-  { id: 'leaders', header: 'Preferred leaders', align: 'right', cell: (b) => formatInt(b.load?.leaderCount) },
-  { id: 'size', header: 'Size', align: 'right', cell: (b) => formatBytes(b.load?.sizeBytes) },
+  { id: 'replicas', header: 'Replicas', align: 'right', cell: (b) => formatInt(b.logs?.replicaCount) },
+  { id: 'leaders', header: 'Leaders', align: 'right', cell: (b) => formatInt(b.leaders) },
+  { id: 'size', header: 'Size', align: 'right', cell: (b) => formatBytes(b.logs?.sizeBytes) },
+  { id: 'disk', header: 'Disk used', align: 'right', cell: (b) => b.logs?.diskUsed ?? MISSING },
   {
-    id: 'disk',
-    header: 'Disk used',
+    id: 'planned',
+    header: 'After running moves',
     align: 'right',
-    cell: ({ load }) => (typeof load?.diskPercent === 'number' ? `${load.diskPercent}%` : MISSING),
+    cell: ({ load }) =>
+      load === undefined ? (
+        MISSING
+      ) : (
+        <span class="muted">
+          {formatCount(load.replicaCount, 'replica')}, {formatBytes(load.sizeBytes)}
+        </span>
+      ),
   },
   {
     id: 'actions',
@@ -145,6 +167,8 @@ function Summary(status: Balancer): VNode {
 
 function Brokers({ status, onChange }: { readonly status: Balancer; readonly onChange: () => void }): VNode {
   const cluster = useQuery<ClusterSummary>('cluster', REFRESH);
+  const disks = useQuery<LogDirList>('cluster/log-dirs', REFRESH);
+  const logDirs = disks.error ? [] : (disks.data?.logDirs ?? []);
   const [action, setAction] = useState<DrainAction | null>(null);
   const brokers = cluster.data?.brokers ?? [];
   const rows = brokers.map((broker): BrokerRow => {
@@ -154,6 +178,7 @@ function Brokers({ status, onChange }: { readonly status: Balancer; readonly onC
     return {
       ...broker,
       drain,
+      logs: sumLogs(logDirs.filter((logDir) => logDir.nodeId === nodeId)),
       load: status.brokers.find(({ id }) => id === nodeId),
       isInMaintenance: status.maintenance.includes(nodeId),
       openDialog: () => setAction({ kind: drain ? 'stop' : 'start', nodeId, workers }),
@@ -181,10 +206,21 @@ function Brokers({ status, onChange }: { readonly status: Balancer; readonly onC
   );
 }
 
-function BrokerState({ isFenced, isInMaintenance, drain }: BrokerRow): VNode {
+function sumLogs(logDirs: readonly LogDir[]): StoredLogs | undefined {
+  if (logDirs.length === 0 || logDirs.some(({ state }) => state === 'offline')) return undefined;
+  const fractions = logDirs.flatMap((logDir) => usedFraction(logDir) ?? []);
+  return {
+    replicaCount: logDirs.reduce((sum, { replicas }) => sum + replicas, 0),
+    sizeBytes: logDirs.reduce((sum, { sizeBytes }) => sum + BigInt(sizeBytes), 0n),
+    diskUsed: fractions.length === 0 ? undefined : `${Math.ceil(100 * Math.max(...fractions))}%`,
+  };
+}
+
+function BrokerState(broker: BrokerRow): VNode {
+  const { isInMaintenance, drain } = broker;
   return (
     <span class="row">
-      <Badge tone={isFenced ? 'danger' : 'success'}>{isFenced ? 'Fenced' : 'Active'}</Badge>
+      <BrokerBadge {...broker} />
       {isInMaintenance && <Badge tone="warning">Maintenance</Badge>}
       {drain && (
         <Badge tone="info">

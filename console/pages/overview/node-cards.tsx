@@ -31,7 +31,7 @@ const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   {
     id: 'state',
     header: 'State',
-    cell: (b) => <Badge tone={b.isFenced ? 'danger' : 'success'}>{b.isFenced ? 'Fenced' : 'Active'}</Badge>,
+    cell: (b) => <BrokerBadge {...b} />,
   },
   {
     id: 'address',
@@ -121,6 +121,11 @@ export function BrokersCard({ query }: { readonly query: Query<ClusterSummary> }
   );
 }
 
+export function BrokerBadge({ isFenced, isResponding }: BrokerSummary): VNode {
+  if (isResponding) return <Badge tone="success">Active</Badge>;
+  return <Badge tone="danger">{isFenced ? 'Fenced' : 'Not responding'}</Badge>;
+}
+
 export function QuorumCard(): VNode {
   const query = useQuery<Quorum>('cluster/quorum', REFRESH);
   const state = query.data && (
@@ -193,6 +198,6 @@ function Usage({ logDir }: { readonly logDir: LogDir }): VNode {
   );
 }
 
-function usedFraction({ usableBytes, totalBytes }: LogDir): number | null {
+export function usedFraction({ usableBytes, totalBytes }: LogDir): number | null {
   return usableBytes === null || totalBytes === null ? null : 1 - Number(usableBytes) / Number(totalBytes);
 }

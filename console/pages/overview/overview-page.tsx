@@ -42,16 +42,21 @@ export function OverviewPage(): VNode {
   );
   return (
     <Page title="Overview" actions={identity}>
-      <Summary cluster={cluster.data} health={health} disks={disks.data} />
+      <Summary cluster={current(cluster)} health={health} disks={current(disks)} />
       <Findings health={health} />
       <ThroughputCards />
-      <div class={hasWorkers ? 'stack' : 'columns'}>
+      <div class={hasWorkers ? 'stack' : 'columns overview-nodes'}>
         <BrokersCard query={cluster} />
         <QuorumCard />
       </div>
       <DisksCard query={disks} />
     </Page>
   );
+}
+
+/** The figures have no room for the notice that marks old data. */
+function current<T>({ data, error }: Query<T>): T | undefined {
+  return error ? undefined : data;
 }
 
 interface SummaryProps {
@@ -64,10 +69,11 @@ function Summary({ cluster, health, disks }: SummaryProps): VNode {
   // An earlier "Healthy" must not outlive a cluster that has stopped responding.
   const status = health.error ? STATUSES.unknown : health.data && STATUSES[health.data.status];
   const problems = !health.error && health.data && formatCount(health.data.findings.length, 'problem');
-  const active = cluster?.brokers.filter(({ isFenced }) => !isFenced).length;
+  const active = cluster?.brokers.filter(({ isResponding }) => isResponding).length;
   const machines = new Set(cluster?.brokers.flatMap(({ machineId }) => machineId ?? [])).size;
   const replicas = cluster?.brokers.reduce((total, broker) => total + broker.replicas, 0);
   const storedBytes = disks?.logDirs.reduce((total, { sizeBytes }) => total + BigInt(sizeBytes), 0n);
+  const missing = disks?.unavailableBrokers.length ?? 0;
   return (
     <Stats>
       <Stat
@@ -91,7 +97,11 @@ function Summary({ cluster, health, disks }: SummaryProps): VNode {
         value={formatInt(cluster?.partitions)}
         hint={replicas !== undefined && formatCount(replicas, 'replica')}
       />
-      <Stat label="Stored" value={formatBytes(storedBytes)} hint="including replicas" />
+      <Stat
+        label="Stored"
+        value={`${missing > 0 ? '≥ ' : ''}${formatBytes(storedBytes)}`}
+        hint={missing > 0 ? `excluding ${formatCount(missing, 'broker')}` : 'including replicas'}
+      />
     </Stats>
   );
 }
@@ -132,7 +142,9 @@ function ThroughputCharts({ samples }: Throughput): VNode {
   const timesMs = samples.map(({ timeMs }) => timeMs);
   const records = [{ label: 'Records in', values: samples.map((sample) => sample.recordsPerSecond) }];
   const bytes = [{ label: 'Bytes in', values: samples.map((sample) => sample.bytesPerSecond) }];
-  const lacksSizes = samples.length > 0 && samples.every((sample) => sample.bytesPerSecond === null);
+  const lacksSizes =
+    samples.some((sample) => sample.recordsPerSecond !== null) &&
+    samples.every((sample) => sample.bytesPerSecond === null);
   const unavailable = samples.at(-1)?.unavailablePartitions ?? 0;
   const scope = unavailable > 0 && (
     <span class="warning-text">Excludes {formatCount(unavailable, 'unavailable partition')}</span>

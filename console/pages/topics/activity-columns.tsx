@@ -18,7 +18,7 @@ export interface TopicRow extends TopicSummary {
   readonly activity: TopicActivity | undefined;
 }
 
-type Measure = Exclude<keyof TopicActivity, 'name' | 'isEmpty'>;
+type Measure = Exclude<keyof TopicActivity, 'name' | 'isEmpty' | 'isLastWriteObserved'>;
 
 const UNKNOWN = (
   <span class="muted" title="Unknown">
@@ -43,12 +43,18 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
     id: 'written',
     header: 'Last write',
     align: 'right',
-    width: '104px',
+    width: '132px',
     sort: ({ activity }) => activity?.lastWriteMs,
     cell({ activity }) {
       const wallMs = activity?.lastWriteMs ?? null;
-      if (wallMs !== null) return <span title={formatTime(wallMs)}>{formatAge(wallMs)}</span>;
-      return activity?.isEmpty ? <span class="muted">Empty</span> : UNKNOWN;
+      if (wallMs === null) return activity?.isEmpty ? <span class="muted">Empty</span> : UNKNOWN;
+      if (activity?.isLastWriteObserved) return <span title={formatTime(wallMs)}>{formatAge(wallMs)}</span>;
+      const title = `The time of the write is unknown. The largest record timestamp is ${formatTime(wallMs)}.`;
+      return (
+        <span class="muted" title={title}>
+          dated {formatAge(wallMs)}
+        </span>
+      );
     },
   },
 ];

@@ -177,6 +177,7 @@ function needsElection({ leader, replicas, reassignment }: Partition): boolean {
 
 function statusOf(partition: Partition): readonly [string, Tone] {
   if (partition.leader === null) return ['Offline', 'danger'];
+  if (partition.isUnconfirmed) return ['Unknown', 'warning'];
   if (partition.isUnderReplicated) return ['Under-replicated', 'warning'];
   if (partition.tiering?.hasProblem) return ['Tiering problem', 'warning'];
   if (partition.reassignment !== null) return ['Reassigning', 'info'];

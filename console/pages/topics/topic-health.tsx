@@ -6,7 +6,8 @@ import { formatInt } from '../../ui/format.ts';
 /** Orders topics from healthy (0) to offline. */
 export function severity(topic: TopicSummary): number {
   if (topic.offlinePartitions > 0) return 3;
-  if (topic.underReplicatedPartitions > 0 || topic.tiering?.hasProblem) return 2;
+  if (topic.underReplicatedPartitions > 0 || topic.unconfirmedPartitions || topic.tiering?.hasProblem)
+    return 2;
   return topic.reassigningPartitions > 0 ? 1 : 0;
 }
 
@@ -14,6 +15,12 @@ export function severity(topic: TopicSummary): number {
 export function TopicHealth({ topic }: { readonly topic: TopicSummary }): VNode {
   const { offlinePartitions, underReplicatedPartitions, reassigningPartitions } = topic;
   if (offlinePartitions > 0) return <Badge tone="danger">{formatInt(offlinePartitions)} offline</Badge>;
+  if (topic.unconfirmedPartitions)
+    return (
+      <Badge tone="warning" title="A broker that is listed as in sync does not respond">
+        {formatInt(topic.unconfirmedPartitions)} unknown
+      </Badge>
+    );
   if (underReplicatedPartitions > 0)
     return <Badge tone="warning">{formatInt(underReplicatedPartitions)} under-replicated</Badge>;
   if (topic.tiering?.hasProblem) return <Badge tone="warning">Tiering problem</Badge>;

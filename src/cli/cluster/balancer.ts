@@ -94,6 +94,9 @@ function formatStatus(status: BalancerStatus, reassignmentCount: number): string
     sizeBytes === null ? null : formatBytes(sizeBytes),
     diskPercent === null ? null : `${diskPercent}%`,
   ]);
+  // The balancer counts each moving replica at its destination.
+  const prefix = reassignmentCount + running.length > 0 ? 'PLANNED ' : '';
+  const headers = ['REPLICAS', 'LEADERS', 'SIZE', 'DISK'].map((name) => prefix + name);
   const sections = [
     [
       `Mode: ${mode}`,
@@ -109,7 +112,7 @@ function formatStatus(status: BalancerStatus, reassignmentCount: number): string
           : `Broker ${id} is being drained: ${pluralize(replicaCount, 'replica')} remaining.`,
       ),
     ],
-    loads.length === 0 ? [] : formatTable(['BROKER', 'REPLICAS', 'LEADERS', 'SIZE', 'DISK'], loads),
+    loads.length === 0 ? [] : formatTable(['BROKER', ...headers], loads),
     reassignmentCount === 0
       ? []
       : [

@@ -113,13 +113,15 @@ function selectEntries(
     ...(query.groupBy.includes('principal') && { principal }),
     ...(query.groupBy.includes('clientId') && { clientId }),
   };
+  // The console probes for features, permissions and group types, and reports its real failures itself.
+  const counted = (all: TrafficCounts): TrafficCounts => (kind === 'console' ? { ...all, errors: 0 } : all);
   const isByTopic = query.groupBy.includes('topic');
-  if (!isByTopic && query.topic === undefined) return [{ key, counts, topics }];
+  if (!isByTopic && query.topic === undefined) return [{ key, counts: counted(counts), topics }];
   return topics
     .filter(({ name }) => (query.topic ?? name) === name)
     .map((topic) => ({
       key: isByTopic ? { ...key, topic: topic.name } : key,
-      counts: topic.counts,
+      counts: counted(topic.counts),
       topics: [topic],
     }));
 }

@@ -51,8 +51,8 @@ export function validate<T>(part: string, schema: z.ZodType<T>, input: unknown):
   if (result.success) return result.data;
   const problems = result.error.issues
     .slice(0, MAX_REPORTED_ISSUES)
-    .map(({ path, message }) => (path.length === 0 ? message : `${z.core.toDotPath(path)}: ${message}`));
-  throw invalidRequest(`Invalid ${part}: ${problems.join('; ').slice(0, 2_000)}`);
+    .map(({ path, message }) => `Invalid ${z.core.toDotPath(path) || part}: ${message}.`);
+  throw invalidRequest(problems.join(' ').slice(0, 2_000));
 }
 
 /** @throws ApiError 400 */

@@ -96,7 +96,13 @@ describe('mirrors in the HTTP API', { concurrency: true }, () => {
     assert.deepEqual(await metric(adminPort, 'partitions_with_late_transactions_count'), { '': 0 });
 
     await api.fails(/^409 CUTOVER_BLOCKED: .*transaction/, 'POST /mirrors/prod/cutover', PROMOTE);
-    await api.ok(Cutover, 'POST /mirrors/prod/cutover', { mode: 'failover' });
+    const mode = 'failover';
+    const previewed = await api.ok(Cutover, 'POST /mirrors/prod/cutover/preview', { mode });
+    const failsWith = (expected: RegExp, older: Partial<Cutover>): Promise<void> =>
+      api.fails(expected, 'POST /mirrors/prod/cutover', { mode, previewed: { ...previewed, ...older } });
+    await failsWith(/^409 PREVIEW_CHANGED: A new topic \(orders\)/, { topics: [] });
+    await failsWith(/^409 PREVIEW_CHANGED: A new problem/, { problems: [] });
+    await api.ok(Cutover, 'POST /mirrors/prod/cutover', { mode, previewed });
     await awaitPartition(api, {
       state: 'failed-over',
       failover: { missingOffsets: '0', abortedTransactions: [{ sourceProducerId: '77', firstOffset: '0' }] },

@@ -133,16 +133,6 @@ export async function checkGroupInactive(
   );
 }
 
-export function storeOffsets(
-  groups: GroupAdmin,
-  { groupId, type }: Pick<GroupDescription, 'groupId' | 'type'>,
-  offsets: readonly StoredOffset[],
-): Promise<OffsetResult[]> {
-  return type === 'share'
-    ? groups.shareOffsets.alter(groupId, offsets)
-    : groups.commitOffsets(groupId, offsets);
-}
-
 async function allPartitions(admin: Admin, stored: readonly StoredOffset[]): Promise<TopicPartition[]> {
   return (await describeTopicsOf(admin, stored))
     .flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))

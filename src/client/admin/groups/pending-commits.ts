@@ -8,8 +8,8 @@ import { OFFSET_FETCH_MAX_VERSION } from '../group-admin.ts';
 import { groupByTopic } from '../offset-results.ts';
 
 /**
- * Returns the `partitionKey` of each partition whose offset an open transaction is about to commit. A consumer
- * cannot fetch that offset, and so does not start, until the transaction ends (KIP-447).
+ * Returns the `partitionKey` of each partition whose offset an open transaction is about to commit. A
+ * consumer cannot fetch that offset, and so does not start, until the transaction ends (KIP-447).
  * @param coordinator a broker that `admin` knows from an earlier call to `metadata`
  * @throws ClientError
  */

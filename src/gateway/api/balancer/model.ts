@@ -29,15 +29,19 @@ export const Balancer = z.object({
     .number()
     .nullable()
     .describe('The age of `brokers`, `proposed` and `unmet`; null if unchecked'),
-  brokers: z.array(
-    z.object({
-      id: z.int(),
-      replicaCount: z.int(),
-      leaderCount: z.int().describe('Counts preferred leaders'),
-      sizeBytes: Int64.nullable(),
-      diskPercent: z.number().nullable(),
-    }),
-  ),
+  brokers: z
+    .array(
+      z.object({
+        id: z.int(),
+        replicaCount: z.int(),
+        leaderCount: z.int().describe('Counts preferred leaders'),
+        sizeBytes: Int64.nullable(),
+        diskPercent: z.number().nullable(),
+      }),
+    )
+    .describe(
+      'The loads once all reassignments have completed. `GET /cluster/log-dirs` has the current ones',
+    ),
   running: z.array(BalancerMove),
   proposed: z.array(BalancerMove).describe('The first of `proposedCount` moves'),
   proposedCount: z.int(),

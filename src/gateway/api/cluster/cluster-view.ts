@@ -9,6 +9,7 @@ import {
 } from '../../../client/admin/cluster-description.ts';
 import type { HealthSource } from '../../../client/admin/cluster-health.ts';
 import { describeQuorum, type QuorumDescription } from '../../../client/admin/quorum-admin.ts';
+import { DESCRIBE_CLUSTER } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -17,6 +18,7 @@ import type { Caller } from '../../auth/caller.ts';
 /** Short, because an unresponsive broker is something to report, not to wait for. */
 export const VIEW_TIMEOUT_MS = 4_000;
 const MAX_AGE_MS = 1_000;
+const PROBE = { retryForMs: 0, readyWithinMs: VIEW_TIMEOUT_MS, timeoutMs: VIEW_TIMEOUT_MS };
 
 /** Use with `Caller.shared`. */
 export function createClusterView(caller: Caller): ClusterView {
@@ -55,6 +57,15 @@ export class ClusterView implements HealthSource {
 
   logDirs(broker: number): Promise<readonly LogDirDescription[]> {
     return this.#cached(`logDirs ${broker}`, () => describeLogDirs(this.admin, broker));
+  }
+
+  /** The broker's address must be known from `admin.describeCluster`. */
+  isResponding(broker: number): Promise<boolean> {
+    const request = { includeClusterAuthorizedOperations: false };
+    return this.#cached(`probe ${broker}`, async () => {
+      const response = await orClientError(this.admin.contact(broker, DESCRIBE_CLUSTER, request, PROBE));
+      return !(response instanceof ClientError);
+    });
   }
 
   close(): void {

@@ -23,7 +23,13 @@ export async function summarizeCluster(view: ClusterView): Promise<ClusterSummar
     view.brokers(),
     view.topics(),
   ]);
-  const brokers = new Map(described.map((broker) => [broker.nodeId, { ...broker, leaders: 0, replicas: 0 }]));
+  const probed = await Promise.all(
+    described.map(async (broker) => ({
+      ...broker,
+      isResponding: !broker.isFenced && (await view.isResponding(broker.nodeId)),
+    })),
+  );
+  const brokers = new Map(probed.map((broker) => [broker.nodeId, { ...broker, leaders: 0, replicas: 0 }]));
   const partitions = topics.flatMap((topic) => topic.partitions);
   for (const { leader, replicas } of partitions) {
     for (const broker of replicas.flatMap((nodeId) => brokers.get(nodeId) ?? [])) {
@@ -107,6 +113,9 @@ export async function listBrokerConfigs(view: ClusterView, nodeId: number): Prom
   if (broker === undefined)
     throw new ApiError(404, 'BROKER_ID_NOT_REGISTERED', `Broker ${nodeId} is not registered`);
   if (broker.isFenced) throw new ApiError(503, 'BROKER_NOT_AVAILABLE', `Broker ${nodeId} is fenced`);
+  await view.admin.describeCluster();
+  if (!(await view.isResponding(nodeId)))
+    throw new ApiError(503, 'BROKER_NOT_AVAILABLE', `Broker ${nodeId} does not respond`);
   const [result] = await describeConfigs(view.admin, [{ type: ResourceType.BROKER, name: String(nodeId) }]);
   if (result?.error) throw result.error;
   return (result?.configs ?? [])

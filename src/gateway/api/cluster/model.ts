@@ -9,6 +9,7 @@ export const BrokerSummary = z.object({
   machineId: z.int().optional().describe("The node ID of the machine's worker 0, if the cluster has workers"),
   workerIndex: z.int().optional(),
   isFenced: z.boolean(),
+  isResponding: z.boolean().describe('Without a controller quorum, a dead broker is never fenced'),
   leaders: z.int().describe('The number of partitions that the broker leads'),
   replicas: z.int(),
 });
@@ -85,11 +86,18 @@ export type Quorum = z.infer<typeof Quorum>;
 
 export const ThroughputSample = z.object({
   timeMs: z.number(),
-  recordsPerSecond: z.number().describe('The growth of the end offsets, which includes transaction markers'),
+  recordsPerSecond: z
+    .number()
+    .nullable()
+    .describe(
+      'The growth of the end offsets, which includes transaction markers. Null if all are unavailable.',
+    ),
   bytesPerSecond: z
     .number()
     .nullable()
-    .describe("The growth of the leaders' logs. Null if the caller may not describe log directories."),
+    .describe(
+      "The growth of the leaders' logs. Null if all are unavailable, or the caller may not describe log directories.",
+    ),
   unavailablePartitions: z.int().describe('Partitions that are missing from this sample'),
 });
 export type ThroughputSample = z.infer<typeof ThroughputSample>;

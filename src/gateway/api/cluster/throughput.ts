@@ -131,7 +131,8 @@ export class ThroughputSampler {
       round.changes.set(change.key, change);
     }
     this.#previous = round;
-    if (previous !== null) this.#appendTotals(round);
+    // An average over a time when nobody was watching would be drawn as the current rate.
+    if (round.intervalMs <= MAX_RECENT_INTERVAL_MS) this.#appendTotals(round);
     return round;
   }
 
@@ -146,12 +147,13 @@ export class ThroughputSampler {
       recordsPerSecond += growth.recordsPerSecond;
       bytesPerSecond += growth.bytesPerSecond;
     }
-    const hasSizes = pairs.length === 0 || pairs.some(({ after }) => after.sizeBytes !== null);
+    const isKnown = partitions.length === 0 || pairs.length > 0;
+    const hasSizes = partitions.length === 0 || pairs.some(({ after }) => after.sizeBytes !== null);
     this.#samples = [
       ...this.#samples.filter(({ timeMs }) => timeMs > round.wallMs - HISTORY_MS && timeMs < round.wallMs),
       {
         timeMs: round.wallMs,
-        recordsPerSecond,
+        recordsPerSecond: isKnown ? recordsPerSecond : null,
         bytesPerSecond: hasSizes ? bytesPerSecond : null,
         unavailablePartitions: partitions.length - pairs.length,
       },

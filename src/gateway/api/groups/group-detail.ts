@@ -71,7 +71,7 @@ function observe(
   return stalls.observe(lag, findNext, isViewed);
 }
 
-/** A transactional application has a pending commit much of the time, so one matters only without progress. */
+/** A transactional application often has a pending commit, so one matters only without progress. */
 async function pendingCommits(
   caller: Caller,
   { groupId, type, coordinator }: GroupSnapshot['description'],

@@ -31,6 +31,8 @@ interface ReplicaState {
   readonly tiering: TieringReport;
   readonly reassignments: Map<string, OngoingReassignment>;
   readonly failures: ClientError[];
+  /** Without a controller quorum, the metadata keeps listing a dead broker as leader and in sync. */
+  readonly silentBrokers: Set<number>;
 }
 
 type PartitionState = Omit<Partition, 'startOffset' | 'endOffset'>;
@@ -111,6 +113,7 @@ async function fetchReplicaState(
     tiering: new TieringReport(),
     reassignments: new Map(),
     failures: [],
+    silentBrokers: new Set(),
   };
   const partitions = topics.flatMap((topic) => topic.partitions);
   const hosts = new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes));
@@ -119,8 +122,9 @@ async function fetchReplicaState(
       topics: filter,
       includeTiering: true,
     }));
-    if (response instanceof ClientError) state.failures.push(response);
-    else addSizes(state, broker, response);
+    if (!(response instanceof ClientError)) return addSizes(state, broker, response);
+    state.failures.push(response);
+    if (response.retriable) state.silentBrokers.add(broker);
   };
   await Promise.all(
     brokers.filter(({ nodeId }) => hosts.has(nodeId)).map(({ nodeId }) => fetchSizes(nodeId)),
@@ -167,6 +171,7 @@ function describePartitions({ name, partitions }: TopicMetadata, state: ReplicaS
     const tiering = state.tiering.partition(name ?? '', partition.partitionIndex);
     return {
       ...describePartition(partition, state.sizes.get(key), state.reassignments.get(key)),
+      ...(partition.isrNodes.some((id) => state.silentBrokers.has(id)) && { isUnconfirmed: true as const }),
       ...(tiering && {
         tiering: { ...toTiering(tiering), localStartOffset: String(tiering.localStartOffset) },
       }),
@@ -212,6 +217,7 @@ function summarize(
   const tiering = state.tiering.topic(name, partitions);
   const count = (matches: (partition: PartitionState) => boolean): number =>
     partitions.filter(matches).length;
+  const unconfirmedPartitions = count(({ isUnconfirmed }) => isUnconfirmed === true);
   const isSizeKnown = partitions.every(({ sizeBytes }) => sizeBytes !== null);
   return {
     name,
@@ -223,6 +229,7 @@ function summarize(
     ),
     underReplicatedPartitions: count(({ isUnderReplicated }) => isUnderReplicated),
     offlinePartitions: count(({ leader }) => leader === null),
+    ...(unconfirmedPartitions > 0 && { unconfirmedPartitions }),
     reassigningPartitions: count(({ reassignment }) => reassignment !== null),
     sizeBytes: isSizeKnown
       ? String(partitions.reduce((sum, { sizeBytes }) => sum + Number(sizeBytes), 0))

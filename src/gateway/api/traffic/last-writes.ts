@@ -15,10 +15,15 @@ const LOOKUP_BUDGET_MS = 1_000;
 const RETRY_MS = 30_000;
 export const NO_WRITE = -1;
 
-interface LastWrite {
-  readonly endOffset: number;
-  /** Null if the lookup failed. */
+export interface WriteTime {
+  /** Epoch milliseconds, `NO_WRITE` if there is no record to date, or null if the time is unknown. */
   readonly wallMs: number | null;
+  /** False for a record's timestamp, which its producer may have chosen. */
+  readonly isObserved: boolean;
+}
+
+interface LastWrite extends WriteTime {
+  readonly endOffset: number;
   /** On the monotonic clock. */
   readonly expiresMs: number;
 }
@@ -33,9 +38,8 @@ export class LastWrites {
     this.#clock = clock;
   }
 
-  /** Returns epoch milliseconds, `NO_WRITE` if there is no record to date, or null if the time is unknown. */
-  of({ key }: SampledPartition): number | null {
-    return this.#writes.get(key)?.wallMs ?? null;
+  of({ key }: SampledPartition): WriteTime {
+    return this.#writes.get(key) ?? { wallMs: null, isObserved: false };
   }
 
   /** Returns the number of partitions that remain to be looked up. */
@@ -56,7 +60,7 @@ export class LastWrites {
         endOffset > before.endOffset &&
         timeMs - before.timeMs <= MAX_RECENT_INTERVAL_MS
       )
-        this.#set(key, endOffset, round.wallMs);
+        this.#set(key, endOffset, round.wallMs, true);
       else if (startOffset === endOffset) this.#set(key, endOffset, NO_WRITE);
       else undated.push({ ...partition, endOffset });
     }
@@ -78,8 +82,8 @@ export class LastWrites {
     return undated.filter(({ key }) => !this.#writes.has(key)).length;
   }
 
-  #set(key: string, endOffset: number, wallMs: number | null): void {
+  #set(key: string, endOffset: number, wallMs: number | null, isObserved = false): void {
     const expiresMs = wallMs === null ? this.#clock.monotonicMs() + RETRY_MS : Number.POSITIVE_INFINITY;
-    this.#writes.set(key, { endOffset, wallMs, expiresMs });
+    this.#writes.set(key, { endOffset, wallMs, isObserved, expiresMs });
   }
 }

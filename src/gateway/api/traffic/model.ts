@@ -22,7 +22,7 @@ export const TrafficCounts = z.object({
   bytesIn: z.number(),
   bytesOut: z.number(),
   requests: z.number(),
-  errors: z.number().describe('Requests with at least one error'),
+  errors: z.number().describe("Requests with at least one error, except the console's own"),
   throttleMs: z.number(),
 });
 export type TrafficCounts = z.infer<typeof TrafficCounts>;
@@ -67,6 +67,9 @@ export const TopicActivity = z.object({
     .number()
     .nullable()
     .describe('When an end offset was last seen to advance, or else the largest record timestamp'),
+  isLastWriteObserved: z
+    .boolean()
+    .describe('False for a record timestamp, which the producer may have chosen'),
   isEmpty: z.boolean().describe('Whether the topic is known to have no records'),
 });
 export type TopicActivity = z.infer<typeof TopicActivity>;

@@ -74,7 +74,7 @@ export class TopicActivityTracker {
         ...writeRates(round, partitions),
         bytesOutPerSecond: reads.of(name, partitions),
         ...this.#growth(round, partitions),
-        lastWriteMs: this.#lastWriteMs(partitions),
+        ...this.#lastWrite(round, partitions),
         isEmpty: partitions.every(({ key }) => {
           const reading = round.changes.get(key)?.after;
           return reading !== undefined && reading.startOffset === reading.endOffset;
@@ -90,14 +90,20 @@ export class TopicActivityTracker {
     return { topics, pendingPartitions, warnings };
   }
 
-  #lastWriteMs(partitions: readonly SampledPartition[]): number | null {
-    let latestMs = NO_WRITE;
-    for (const partition of partitions) {
-      const wallMs = this.#lastWrites.of(partition);
-      if (wallMs === null) return null;
-      latestMs = Math.max(latestMs, wallMs);
+  #lastWrite(
+    round: Round,
+    partitions: readonly SampledPartition[],
+  ): Pick<TopicActivity, 'lastWriteMs' | 'isLastWriteObserved'> {
+    const writes = partitions.map((partition) => this.#lastWrites.of(partition));
+    const hasObserved = writes.some(({ isObserved }) => isObserved);
+    let latest = { lastWriteMs: NO_WRITE, isLastWriteObserved: false };
+    for (const { wallMs, isObserved } of writes) {
+      if (wallMs === null) return { lastWriteMs: null, isLastWriteObserved: false };
+      // A timestamp in the future must not hide the writes to the other partitions.
+      if (wallMs > latest.lastWriteMs && !(hasObserved && wallMs > round.wallMs))
+        latest = { lastWriteMs: wallMs, isLastWriteObserved: isObserved };
     }
-    return latestMs === NO_WRITE ? null : latestMs;
+    return latest.lastWriteMs === NO_WRITE ? { ...latest, lastWriteMs: null } : latest;
   }
 
   #growth(

@@ -54,7 +54,10 @@ async function activeGroup({ t, page, goto, checkPage, api, cluster }: ConsoleFi
   const leave = await members.joinStreams('clicks-counter', 'clicks');
   await goto('groups?q=clicks');
   await page.getByRole('row', { name: /clicks-indexer Consumer/ }).waitFor();
+  await page.setViewportSize({ width: 1024, height: 768 });
   await checkPage('groups');
+  const name = await page.getByRole('cell', { name: 'clicks-counter' }).boundingBox();
+  assert.ok((name?.width ?? 0) >= 180, 'a group name is readable in a narrow window');
   await page.getByRole('link', { name: 'clicks-counter' }).click();
   await page.getByRole('tab', { name: 'Members' }).click();
   await page.getByText('0_0, 0_1, 0_2').waitFor();

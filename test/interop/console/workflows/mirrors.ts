@@ -44,6 +44,7 @@ async function cutOver(fixture: ConsoleFixture): Promise<void> {
   await click('Pause');
   await submit('Pause');
   await stateIs('Paused');
+  await page.getByRole('cell', { name: '≥ 0' }).waitFor();
   await source.produce(ORDERS, [{ value: 'a' }, { value: 'b' }]);
   await source.advanceRetention(30 * 86_400_000);
   await click('Resume');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Throughput } from '../../../../src/gateway/api/cluster/model.ts';
+import type { LogDirList, Throughput } from '../../../../src/gateway/api/cluster/model.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 import { eventually } from '../../../harness/wait.ts';
 
@@ -17,7 +17,8 @@ export const OVERVIEW_WORKFLOWS: readonly Workflow[] = [
 export const KILLED_NODE_WORKFLOW: Workflow = {
   name: 'overview: a killed node is reported with its reason',
   only: 'plain',
-  async run({ page, goto, checkPage, cluster }) {
+  async run({ page, goto, checkPage, cluster, api }) {
+    await api('POST', 'topics', { name: 'stranded', partitionCount: 1, replicationFactor: 3 });
     await goto('');
     await page.getByText('3 of 3').waitFor();
     cluster.killNode(3);
@@ -32,7 +33,18 @@ export const KILLED_NODE_WORKFLOW: Workflow = {
       await findings.getByRole('link', { name }).first().click();
       await page.getByRole('heading', { name, level: 1 }).waitFor();
       await findings.getByText('with out-of-sync replicas').waitFor();
+      if (name === 'Broker 3') await page.getByText('The broker is unavailable').waitFor();
     }
+
+    // The move cannot complete, so broker 1 keeps a replica that the balancer no longer counts there.
+    await api('POST', 'topics/stranded/reassignment', { partitions: [{ partition: 0, replicas: [3] }] });
+    const { logDirs } = await api<LogDirList>('GET', 'cluster/log-dirs');
+    const stored = logDirs.find(({ nodeId }) => nodeId === 1)?.replicas ?? assert.fail();
+    await goto('balancer');
+    const row = page.getByRole('table', { name: 'Broker loads' }).getByRole('row', { name: /Broker 1/ });
+    await row.getByText(`${stored - 1} replicas`).waitFor();
+    await row.getByRole('cell', { name: String(stored), exact: true }).waitFor();
+    await checkPage('balancer-moving');
   },
 };
 
@@ -43,13 +55,17 @@ async function healthyCluster({ page, goto, checkPage, cli, api }: ConsoleFixtur
   const hasRates = async (): Promise<boolean> => {
     await cli(['produce', 'overview-load'], { input: 'a record\n'.repeat(500) });
     const { samples } = await api<Throughput>('GET', 'cluster/throughput');
-    return samples.some((sample) => sample.recordsPerSecond > 0 && (sample.bytesPerSecond ?? 0) > 0);
+    return samples.some((sample) => (sample.recordsPerSecond ?? 0) > 0 && (sample.bytesPerSecond ?? 0) > 0);
   };
   await eventually('a sample shows the produced records', hasRates, { timeoutMs: 15_000, intervalMs: 500 });
   await page.getByText('Collecting samples').first().waitFor({ state: 'hidden' });
   // A nearly full disk on the test machine is a warning.
   await page.getByText(/^(Healthy|Warning)$/).waitFor();
+  await page.setViewportSize({ width: 1280, height: 800 });
   await checkPage('overview');
+  const scroller = page.locator('.table-scroll', { has: page.getByRole('table', { name: 'Brokers' }) });
+  const [table, visible] = [await scroller.locator('table').boundingBox(), await scroller.boundingBox()];
+  assert.ok(table && visible && table.width <= visible.width + 1, 'the broker table is not cut off');
   const rows = (table: string, text: string): Promise<number> =>
     page.getByRole('table', { name: table }).getByRole('row').filter({ hasText: text }).count();
   assert.equal(await rows('Brokers', 'Active'), 3);
