@@ -20,6 +20,11 @@ function deadLetterConfig(name: string, copies = true) {
   };
 }
 
+async function setTopicConfig(topic: string, name: string, value: string): Promise<void> {
+  const change = { name, operation: ConfigOperation.SET, value };
+  await brokers.wait(alterConfigs(brokers.admin, [{ type: ResourceType.TOPIC, name: topic }], [change]));
+}
+
 /** Returns the value and the header values of each record. */
 async function deadLetters(name: string): Promise<(string | undefined)[][]> {
   await brokers.runFor(5000);
@@ -78,23 +83,24 @@ test('batches fit the dead-letter topic, and a record that cannot fit loses only
   );
 });
 
-test('a compacted dead-letter topic loses only the records that have no key', async () => {
+test('a record that the dead-letter topic rejects waits until the topic accepts it', async () => {
   await brokers.createTopic('dlq.keyed', [[2]], { ...ENABLED, 'cleanup.policy': 'compact' });
   await cluster.createQueue('keyed', { group: deadLetterConfig('keyed') });
   const records = Array.from({ length: 100 }, (_, i) => ({
     value: `v${i}`,
-    ...(i % 33 > 0 && { key: `k${i}` }),
+    ...(i !== 33 && { key: `k${i}` }),
   }));
   await cluster.produceBatch('keyed', records);
   const a = await cluster.member('keyed');
   await a.fetch();
   await a.acknowledge('reject 0-99');
+  assert.equal((await deadLetters('keyed')).length, 33);
+  await setTopicConfig('dlq.keyed', 'cleanup.policy', 'delete');
   assert.deepEqual(
     (await deadLetters('keyed')).map(([value]) => value),
-    records.filter((record) => 'key' in record).map(({ value }) => value),
+    records.map(({ value }) => value),
   );
   assert.deepEqual(await cluster.offsets('keyed'), [[100, 0]]);
-  assert.match(await brokers.metrics(1), /dead_letter.*dropped.* 4$/m);
 });
 
 test('a dead letter waits for its topic, also across a leader change', async () => {
@@ -118,7 +124,7 @@ test('a dead letter waits for its topic, also across a leader change', async () 
   assert.deepEqual(await cluster.offsets('late'), [[1, 0]]);
 });
 
-test('a topic that has not opted in gets nothing, and the record is archived with a warning', async () => {
+test('a dead letter waits, with a warning, until its topic has opted in', async () => {
   await brokers.runFor(60_000);
   await brokers.createTopic('dlq.closed', [[2]]);
   await cluster.createQueue('closed', { group: deadLetterConfig('closed') });
@@ -126,21 +132,29 @@ test('a topic that has not opted in gets nothing, and the record is archived wit
   const a = await cluster.member('closed');
   await a.fetch();
   await a.acknowledge('reject 0');
+  await brokers.runFor(15_000);
   assert.deepEqual(await deadLetters('closed'), []);
-  assert.deepEqual(await cluster.offsets('closed'), [[1, 0]]);
+  assert.deepEqual(await cluster.offsets('closed'), [[0, 1]]);
   assert.ok(
     brokers.lines.filter(isEvent('share.dead_letter_failed')).some((line) => line.includes('dlq.closed')),
   );
+  await setTopicConfig('dlq.closed', 'errors.deadletterqueue.group.enable', 'true');
+  assert.equal((await deadLetters('closed')).length, 1);
+  assert.deepEqual(await cluster.offsets('closed'), [[1, 0]]);
 });
 
-test('a dead-letter topic that can never be created does not block the queue', async () => {
+test('unsetting a dead-letter topic that can never be created gives up the waiting copies', async () => {
   await cluster.createQueue('illegal', { group: deadLetterConfig('not a name') });
   await cluster.produce('illegal', 1);
   const a = await cluster.member('illegal');
   await a.fetch();
   await a.acknowledge('reject 0');
   await brokers.runFor(1000);
+  assert.deepEqual(await cluster.offsets('illegal'), [[0, 1]]);
+  await cluster.configureGroup('illegal', { 'errors.deadletterqueue.topic.name': '' });
+  await brokers.runFor(5000);
   assert.deepEqual(await cluster.offsets('illegal'), [[1, 0]]);
+  assert.match(await brokers.metrics(1), /dead_letter.*dropped.* 1$/m);
 });
 
 test('below share.version 2, the dead-letter config has no effect', async () => {

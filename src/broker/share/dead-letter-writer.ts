@@ -1,5 +1,5 @@
 import { backoffMsFor } from '../../base/backoff.ts';
-import { ErrorCode, errorName, isRetriable } from '../../base/errors.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import { runStepsDeferred, type Steps } from '../../base/steps.ts';
@@ -33,16 +33,10 @@ export interface DeadLetterWriterOptions {
 }
 
 /** Why an attempt failed. */
-interface Failure {
-  readonly why: string;
-  readonly isRetriable: boolean;
-}
+type Failure = string;
 
-const LEADER_CHANGED: Failure = { why: 'the leader has changed', isRetriable: true };
-const NOT_PROMOTED: Failure = {
-  why: 'the topic is read-only until its mirror promotes it',
-  isRetriable: true,
-};
+const LEADER_CHANGED = 'the leader has changed';
+const NOT_PROMOTED = 'the topic is read-only until its mirror promotes it';
 const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
 const PRODUCE_TIMEOUT_MS = 5000;
 const MIN_BACKOFF_MS = 100;
@@ -59,8 +53,8 @@ const WARNING_LIMIT = { maxPerInterval: 1, intervalMs: 60_000 };
 
 /**
  * Produces discarded records to their group's dead-letter topic, at least once. While that topic is
- * unavailable, the records wait and keep their place in the share partition's window. If it is misconfigured,
- * they are dropped with a warning, as in Kafka.
+ * unavailable or misconfigured, the records wait and keep their place in the share partition's window. They are
+ * dropped only if the group no longer has a dead-letter topic.
  */
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions;
@@ -92,15 +86,15 @@ export class DeadLetterWriter {
   }
 
   *#writeWithRetries(source: DeadLetterSource, letters: readonly DeadLetters[]): Steps<number> {
-    const { clock, counters } = this.#options;
+    const { clock, counters, settings } = this.#options;
     for (let attempt = 0; source.isCurrent(); attempt++) {
-      const result = yield* this.#attempt(source, letters);
-      if (typeof result === 'number') return result;
-      if (!result.isRetriable || attempt >= QUIET_ATTEMPTS) this.#warn(source, result);
-      if (!result.isRetriable) {
+      if (settings.of(source.groupId).deadLetterTopic === '') {
         for (const { first, end } of letters) counters.deadLettersDropped += end - first;
         break;
       }
+      const result = yield* this.#attempt(source, letters);
+      if (typeof result === 'number') return result;
+      if (attempt >= QUIET_ATTEMPTS) this.#warn(source, result);
       const backoffMs = backoffMsFor(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
       yield (resume) => void clock.schedule(clock.monotonicMs() + backoffMs, resume);
     }
@@ -111,7 +105,7 @@ export class DeadLetterWriter {
     const { settings, metadataCache, compute, clock } = this.#options;
     const { deadLetterTopic: name, copiesDeadLetters: copiesRecords } = settings.of(source.groupId);
     const topic = yield* this.#findTopic(name);
-    if ('why' in topic) return topic;
+    if (typeof topic === 'string') return topic;
     const configured = metadataCache.image.configs
       .of(ConfigResourceType.TOPIC, name)
       .get('max.message.bytes');
@@ -124,12 +118,12 @@ export class DeadLetterWriter {
     });
     // A former leader cannot read the originals.
     if (source.replica.checkLeader(-1) !== ErrorCode.NONE) return LEADER_CHANGED;
-    if (batch.length === 0) return { why: 'the original record is corrupt or unreadable', isRetriable: true };
+    if (batch.length === 0) return 'the original record is corrupt or unreadable';
     return yield* this.#produceInParts(source, topic, batch);
   }
 
   /**
-   * Splits a rejected batch until only the invalid records are dropped. Returns the source offset up to which
+   * Splits a rejected batch, so that the records before an invalid one are written. Returns the source offset up to which
    * the batch has been handled, or a failure if none of it has.
    */
   *#produceInParts(
@@ -138,17 +132,13 @@ export class DeadLetterWriter {
     batch: readonly DeadLetter[],
   ): Steps<number | Failure> {
     if (!source.isCurrent()) return LEADER_CHANGED;
-    const { compute, counters } = this.#options;
+    const { compute } = this.#options;
     const records = buildBatch({ records: batch.map(({ record }) => record) }, compute);
     const errorCode = yield* this.#produce(topic, source.replica.partition % topic.partitionCount, records);
     if (errorCode === READ_ONLY_ERROR) return NOT_PROMOTED;
-    const failure = { why: errorName(errorCode), isRetriable: isRetriable(errorCode) };
     if (errorCode === ErrorCode.NONE) this.#onWritten(source, batch);
-    else if (!RECORD_ERRORS.has(errorCode)) return failure;
-    else if (batch.length === 1) {
-      counters.deadLettersDropped++;
-      this.#warn(source, failure);
-    } else {
+    else if (!RECORD_ERRORS.has(errorCode) || batch.length === 1) return errorName(errorCode);
+    else {
       const head = batch.slice(0, batch.length >> 1);
       const headResult = yield* this.#produceInParts(source, topic, head);
       if (headResult !== endOffsetOf(head)) return headResult;
@@ -176,26 +166,25 @@ export class DeadLetterWriter {
     }
   }
 
-  #warn({ groupId }: DeadLetterSource, failure: Failure): void {
+  #warn({ groupId }: DeadLetterSource, why: Failure): void {
     this.#logger.warn('Failed to write to the dead-letter topic', {
       event: 'share.dead_letter_failed',
       groupId,
       topic: this.#options.settings.of(groupId).deadLetterTopic,
-      why: failure.why,
-      retrying: failure.isRetriable,
+      why,
+      remedy:
+        'the records wait until this is fixed, or errors.deadletterqueue.topic.name is deleted from the group',
     });
   }
 
   *#findTopic(name: string): Steps<TopicImage | Failure> {
     const { settings, metadataCache, createTopic } = this.#options;
-    const misconfigured = (why: string): Failure => ({ why, isRetriable: false });
     const prefix = settings.broker.get('errors.deadletterqueue.topic.name.prefix');
-    if (name === '') return misconfigured('the group no longer has a dead-letter topic');
     if (name.startsWith('__') || !name.startsWith(prefix))
-      return misconfigured(`the name must begin with "${prefix}", and not with "__"`);
+      return `the name must begin with "${prefix}", and not with "__"`;
     if (metadataCache.image.topics.byName(name) === undefined) {
       if (!settings.broker.get('errors.deadletterqueue.auto.create.topics.enable'))
-        return misconfigured('the topic does not exist');
+        return 'the topic does not exist';
       const configs = { [ENABLE_CONFIG]: 'true', 'message.timestamp.type': 'CreateTime' };
       let rejection: ErrorCode = ErrorCode.NONE;
       yield (resume) =>
@@ -203,15 +192,14 @@ export class DeadLetterWriter {
           rejection = errorCode;
           resume();
         });
-      if (rejection !== ErrorCode.NONE)
-        return { why: errorName(rejection), isRetriable: isTemporary(rejection) };
+      if (rejection !== ErrorCode.NONE) return errorName(rejection);
     }
     const { topics, configs } = metadataCache.image;
     const topic = topics.byName(name);
-    if (topic === undefined) return { why: 'the topic has not been created', isRetriable: true };
+    if (topic === undefined) return 'the topic has not been created';
     const isEnabled =
       configs.of(ConfigResourceType.TOPIC, name).get(ENABLE_CONFIG)?.trim().toLowerCase() === 'true';
-    return isEnabled ? topic : misconfigured(`the topic does not have ${ENABLE_CONFIG}=true`);
+    return isEnabled ? topic : `the topic does not have ${ENABLE_CONFIG}=true`;
   }
 
   *#produce({ name, id: topicId }: TopicImage, index: number, records: Buffer): Steps<ErrorCode> {
@@ -237,16 +225,4 @@ export class DeadLetterWriter {
 
 function endOffsetOf(batch: readonly DeadLetter[]): number {
   return (batch.at(-1) as DeadLetter).offset + 1;
-}
-
-/**
- * Brokers that are being restarted do not count toward the replication factor, and setting a topic policy
- * must not cause records to be dropped.
- */
-function isTemporary(rejection: ErrorCode): boolean {
-  return (
-    rejection === ErrorCode.INVALID_REPLICATION_FACTOR ||
-    rejection === ErrorCode.POLICY_VIOLATION ||
-    isRetriable(rejection)
-  );
 }

@@ -46,7 +46,7 @@ export const GROUP_FAMILIES: readonly ScrapeFamily[] = [
   shareCounter('dead_letters_written', 'Records written to dead-letter topics.', 'deadLettersWritten'),
   shareCounter(
     'dead_letters_dropped',
-    'Records archived without a copy because the dead-letter topic is misconfigured or rejects them.',
+    'Records archived without a copy because the dead-letter topic of their group was unset while they waited for it.',
     'deadLettersDropped',
   ),
 ];
