@@ -3,6 +3,7 @@ import type { PartFormat, Payload } from '../../../../src/gateway/api/records/pa
 import type { PayloadInput } from '../../../../src/gateway/api/records/produce/model.ts';
 import type { PLAIN_FORMATS } from '../../../../src/topic-data/codec/format-names.ts';
 import { formatJson } from '../text/json-document.ts';
+import { fromBase64, toBase64 } from './exact-text.ts';
 
 type PlainFormat = (typeof PLAIN_FORMATS)[number];
 
@@ -22,6 +23,7 @@ export const FIXED_WIDTH_ENCODINGS = [
 
 export interface PayloadDraft {
   readonly encoding: PlainFormat | 'schema' | 'null';
+  /** Exact text; see `applyEdit`. */
   readonly data: string;
   readonly subject: string;
   readonly version: string;
@@ -47,9 +49,11 @@ export function newDraft(defaultSubject: string, format: PartFormat | undefined)
   return { ...BLANK, encoding: 'schema', subject, data: formatJson(sample ?? '') ?? sample ?? '' };
 }
 
-export function draftOf(payload: Payload | null): PayloadDraft {
+/** @param isText whether to edit a payload in base64 as text */
+export function draftOf(payload: Payload | null, isText = false): PayloadDraft {
   if (payload === null) return { ...BLANK, encoding: 'null' };
   const { encoding, data, schemaId, schemaContext = '.', messageName = '' } = payload;
+  if (isText && encoding === 'base64') return { ...BLANK, data: fromBase64(data) };
   if (encoding !== 'avro' && encoding !== 'protobuf' && encoding !== 'json-schema')
     return { ...BLANK, encoding, data };
   const original = { schemaId: schemaId as number, schemaContext };
@@ -65,6 +69,7 @@ export function toPayloadInput({
   original,
 }: PayloadDraft): PayloadInput {
   if (encoding === 'null') return null;
+  if (encoding === 'text' && !data.isWellFormed()) return { encoding: 'base64', data: toBase64(data) };
   if (encoding !== 'schema') return { encoding, data };
   const schema = (subject === '' && original) || {
     subject: subject || undefined,

@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { Button, IconButton } from '../../../ui/button.tsx';
 import { Select, TextField } from '../../../ui/form.tsx';
 import { FIXED_WIDTH_ENCODINGS, type HeaderDraft, PLAIN_ENCODINGS } from './drafts.ts';
+import { applyEdit, shownText } from './exact-text.ts';
 
 interface HeadersEditorProps {
   readonly headers: readonly HeaderDraft[];
@@ -43,8 +44,8 @@ export function HeadersEditor({ headers, onChange }: HeadersEditorProps): VNode 
               mono
               placeholder="Value"
               disabled={header.encoding === 'null'}
-              value={header.data}
-              onChange={(data) => change({ data })}
+              value={shownText(header.data, '↵')}
+              onChange={(shown) => change({ data: applyEdit(header.data, shown, '↵') })}
             />
             <Select
               label={`${label} encoding`}

@@ -4,6 +4,7 @@ import { useSession } from '../../../shell/session.ts';
 import { useQuery } from '../../../ui/data/query.ts';
 import { Segmented, TextArea, TextField } from '../../../ui/form.tsx';
 import { FIXED_WIDTH_ENCODINGS, type PayloadDraft, PLAIN_ENCODINGS } from './drafts.ts';
+import { applyEdit, shownText } from './exact-text.ts';
 
 const MAX_KEY_ROWS = 5;
 
@@ -55,8 +56,8 @@ export function PayloadEditor({ name, draft, placeholder, onChange }: PayloadEdi
           hideLabel
           rows={isKey ? Math.min(draft.data.split('\n').length, MAX_KEY_ROWS) : 8}
           placeholder={placeholders[draft.encoding]}
-          value={draft.data}
-          onChange={(data) => change({ data })}
+          value={shownText(draft.data, '\n')}
+          onChange={(shown) => change({ data: applyEdit(draft.data, shown, '\n') })}
         />
       )}
     </div>
