@@ -7,22 +7,29 @@ import process from 'node:process';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { Random } from '../../src/base/random.ts';
 import { closePorts } from '../../src/embedded/node-ports.ts';
+import { ReplayReport } from '../../src/gateway/api/replay/model.ts';
 import { Broker } from '../../src/index.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
 import { openReplay } from '../../src/topic-data/write/replay.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
-import { springHeaders } from '../harness/dead-letters.ts';
+import { springHeaders, textHeaders } from '../harness/dead-letters.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
 import { RecordsFixture, WAIT } from '../harness/gateway/records.ts';
+import { rounds, SEED } from '../harness/rounds.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const broker = await Broker.start({
   topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified', 'forced'],
-  settings: { 'odradek.schema.registry.topic': 'registry' },
+  settings: {
+    'odradek.schema.registry.topic': 'registry',
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+  },
 });
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
 const directory = temporaryDirectory('replay');
@@ -61,15 +68,58 @@ test('an import validates its file first, and resumes after an interruption', as
   const [report, [exitCode]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
   assert.equal(exitCode, 130);
   assert.match(report, new RegExp(`Canceled after writing ${(await valuesIn('imported')).length} record`));
-  await replay(`${command} ${/--resume \S+/.exec(report)?.[0]}`);
+  await replay(command);
+  assert.match((await replay(command)).stderr, /already written 500 records.*--again/s);
   assert.deepEqual(await valuesIn('imported'), values);
 });
 
-test('a second Ctrl-C prints a cursor that includes the unacknowledged records', async (t) => {
+for (const kind of ['copy', 'dead-letters', 'import'] as const) {
+  test(`"replay ${kind}" writes each record once, although it is killed at random points`, async (t) => {
+    const random = new Random(SEED + kind.length);
+    const [source, to] = [`${kind}-source`, `${kind}-destination`];
+    const path = join(directory.path, 'killed.csv');
+    const records = Array.from({ length: 2000 }, (_, i) => ({ partition: i % 3, value: `v${i}` }));
+    for (const topic of [source, to]) await fixture.createTopic(topic, 3);
+    await fixture.write(
+      source,
+      records.map((each) => ({
+        ...each,
+        headers: textHeaders('__connect.errors.', { topic: to, partition: each.partition }),
+      })),
+    );
+    writeFileSync(
+      path,
+      ['partition,value', ...records.map((each) => `${each.partition},${each.value}`)].join('\n'),
+    );
+    const command = `${kind} ${kind === 'import' ? path : `${source} --since 1h`} --to ${to} --yes`;
+    for (let round = 0; round < rounds(9); round++) {
+      // The process dies while one of its requests is on the way, and the broker may apply that later.
+      const api = (['Produce', 'EndTxn', 'TxnOffsetCommit'] as const)[round % 3] ?? assert.fail();
+      broker.failNext(api, { delayMs: 1, times: 1 + random.below(3) });
+      const held = broker.failNext(api, { delayMs: 1 + random.below(500) });
+      const args = argumentsOf(`${command} --rate 100`);
+      const child = spawn(process.execPath, args, { env, signal: t.signal, stdio: 'ignore' });
+      const exited = once(child, 'exit');
+      await eventually(`a ${api} request is held`, () => held.struck > 0 || child.exitCode !== null, WAIT);
+      child.kill('SIGKILL');
+      assert.deepEqual(await exited, [null, 'SIGKILL']);
+    }
+    const report = ReplayReport.pick({ written: true, writtenEarlier: true }).parse(
+      JSON.parse((await replay(`${command} --json`)).stdout),
+    );
+    assert.ok(report.writtenEarlier > 0 && report.written + report.writtenEarlier === records.length);
+    assert.deepEqual(
+      (await broker.records(to)).map(({ partition, value }) => ({ partition, value: String(value) })),
+      records.toSorted((a, b) => a.partition - b.partition),
+    );
+  });
+}
+
+test('without transactions, a second Ctrl-C prints a cursor that includes the unacknowledged records', async (t) => {
   const path = join(directory.path, 'forced.csv');
   const values = Array.from({ length: 500 }, (_, i) => `v${i}`);
   writeFileSync(path, ['value', ...values].join('\n'));
-  const command = `import ${path} --to forced --yes`;
+  const command = `import ${path} --to forced --yes --at-least-once`;
   const child = spawn(process.execPath, argumentsOf(`${command} --rate 20`), { env, signal: t.signal });
   await eventually('a checkpoint has passed', async () => (await valuesIn('forced')).length > 8, WAIT);
   const fault = broker.failNext('Produce', { topic: 'forced', error: 'NOT_ENOUGH_REPLICAS', times: 1000 });
@@ -78,7 +128,7 @@ test('a second Ctrl-C prints a cursor that includes the unacknowledged records',
   const [output, [exitCode]] = await Promise.all([text(child.stderr), once(child, 'exit')]);
   clearInterval(signals);
   fault.clear();
-  const [, count, resume] = /at least (\d+) record.*duplicating.*(--resume \S+)/s.exec(output) ?? [];
+  const [, count, resume] = /at least (\d+) record.*(--resume \S+).*may duplicate/s.exec(output) ?? [];
   const writtenCount = (await valuesIn('forced')).length;
   assert.equal(exitCode, 130);
   assert.ok(Number(count) > 0 && Number(count) <= writtenCount, output);
@@ -128,7 +178,14 @@ test('an import writes nothing of a file that was modified after its validation'
   t.after(() => closePorts(ports));
   let content = 'value\nold\n';
   const opened = await openReplay(
-    { kind: 'file', to: 'modified', textEncoding: null, encodings: {}, read: () => [Buffer.from(content)] },
+    {
+      kind: 'file',
+      to: 'modified',
+      name: '',
+      textEncoding: null,
+      encodings: {},
+      read: () => [Buffer.from(content)],
+    },
     { compression: 0 },
     {
       ports,

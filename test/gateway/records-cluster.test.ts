@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
+import { z } from 'zod';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { Empty } from '../../src/gateway/api/common.ts';
 import { SkipPreview } from '../../src/gateway/api/groups/model.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
+import { ReplayReport } from '../../src/gateway/api/replay/model.ts';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { operationByName } from '../../src/security/acl/acl-names.ts';
 import { RangeScan } from '../../src/topic-data/scan/range-scan.ts';
@@ -20,7 +22,10 @@ let cluster: Cluster;
 let fixture: RecordsFixture;
 
 before(async () => {
-  cluster = await Broker.startCluster({ nodes: 3, settings: { 'offsets.topic.num.partitions': 1 } });
+  cluster = await Broker.startCluster({
+    nodes: 3,
+    settings: { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 },
+  });
   fixture = await RecordsFixture.start(cluster.bootstrapServers);
 });
 
@@ -149,6 +154,45 @@ test('reads continue after a leader change, and report an offline partition unti
   ]);
 });
 
+test('a copy writes each record once while its leaders and both of its coordinators change', async () => {
+  for (const topic of ['moving', 'moved']) await fixture.createTopic(topic, 3, {}, 3);
+  const records = Array.from({ length: 900 }, (_, i) => ({ partition: i % 3, value: String(i) }));
+  await fixture.write('moving', records);
+  const copy = async (options = {}): Promise<ReplayReport> => {
+    const request = { range: { topic: 'moving' }, to: 'moved', ...options };
+    const lines = await fixture.api.ok(z.string(), 'POST /replays', request);
+    return ReplayReport.parse(JSON.parse(lines.trimEnd().split('\n').at(-1) ?? ''));
+  };
+  // Each node leads a partition of both topics. It is killed while a request to it is on the way.
+  for (const [api, topic] of [
+    ['EndTxn', '__transaction_state'],
+    ['TxnOffsetCommit', '__consumer_offsets'],
+  ] as const) {
+    cluster.failNext(api, { includeInternal: true, delayMs: 1 });
+    const held = cluster.failNext(api, { includeInternal: true, delayMs: 500 });
+    const report = copy({ recordsPerSecond: 600, again: true });
+    await eventually(`a ${api} request is held`, () => held.struck > 0, WAIT);
+    const leader = (await fixture.admin.describeTopics([topic]))[0]?.partitions[0]?.leader;
+    const node = cluster.nodes.find(({ nodeId }) => nodeId === leader) ?? assert.fail();
+    await node.kill();
+    assert.partialDeepStrictEqual(await report, { outcome: 'complete', written: 900 });
+    await node.start();
+    await eventually(
+      'the node is in sync again',
+      async () =>
+        (await fixture.admin.describeTopics([topic, '__consumer_offsets', 'moved'])).every(({ partitions }) =>
+          partitions.every(({ isr }) => isr.length === 3),
+        ),
+      WAIT,
+    );
+  }
+  assert.partialDeepStrictEqual(await copy(), { written: 0, writtenEarlier: 900 });
+  assert.deepEqual(
+    (await cluster.records('moved')).map(({ partition, value }) => ({ partition, value: String(value) })),
+    [...records, ...records].sort((a, b) => a.partition - b.partition),
+  );
+});
+
 /** Returns a check to run after offset 1 was truncated and offset 0 was kept. */
 async function previewReplaysAndSkips(topic: string) {
   const preview = async (source: object): Promise<object> => {
@@ -191,7 +235,7 @@ async function checkDeadLetters(topic: string) {
   await fixture.write('truncated-dlq', letters, fixture.producer());
   const deadLetters = { topic: 'truncated-dlq' };
   assert.match(
-    (await fixture.gateway.api('POST', '/replays/preview', { deadLetters })).body,
+    (await fixture.gateway.api('POST', '/replays/preview', { deadLetters, to: topic })).body,
     /"preview","records":1,.*was truncated, and another record has its offset/,
   );
 }

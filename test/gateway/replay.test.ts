@@ -2,22 +2,32 @@ import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
+import { z } from 'zod';
+import { AclPattern, createAcls } from '../../src/client/admin/acls.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { ShareConsumer } from '../../src/client/consumer/share/share-consumer.ts';
+import { Empty } from '../../src/gateway/api/common.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import {
+  MAX_INLINE_FILE_BYTES,
+  MAX_UPLOAD_PART_BYTES,
   ReplayEvent,
   ReplayPreview,
   ReplayReport,
   type ReplayRequestInput,
+  Upload,
 } from '../../src/gateway/api/replay/model.ts';
 import { createProducerPool, MAX_PRODUCERS } from '../../src/gateway/api/records/produce/producer-pool.ts';
 import { Caller } from '../../src/gateway/auth/caller.ts';
 import { Broker } from '../../src/index.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { closePorts } from '../../src/embedded/node-ports.ts';
+import { AclOperation, ResourceType as AclResource } from '../../src/security/authorizer.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { springHeaders, textHeaders } from '../harness/dead-letters.ts';
 import { startRestricted } from '../harness/gateway/api-calls.ts';
+import { GroupMembers } from '../harness/gateway/group-members.ts';
 import { jsonClient } from '../harness/gateway/in-process.ts';
 import { RecordsFixture, valuesOf, WAIT } from '../harness/gateway/records.ts';
 import { eventually } from '../harness/wait.ts';
@@ -25,6 +35,7 @@ import { eventually } from '../harness/wait.ts';
 const broker = await Broker.start({
   settings: {
     'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
     'group.share.min.heartbeat.interval.ms': 50,
     'group.share.heartbeat.interval.ms': 50,
@@ -83,9 +94,32 @@ async function exportOf(topic: string, query = ''): Promise<Buffer> {
   return Buffer.from(await (await fetch(fixture.url(topic, `/export?${query}`))).arrayBuffer());
 }
 
-/** The partitions, offsets, timestamps and bytes of a topic. */
+/** The partitions, timestamps and bytes of a topic. */
 async function contentOf(topic: string): Promise<string> {
-  return (await exportOf(topic)).toString().replaceAll(`"topic":"${topic}",`, '');
+  return (await exportOf(topic)).toString().replaceAll(/"topic":"[^"]+",|"offset":"?\d+"?,/g, '');
+}
+
+/** Starts a slow run and returns when it has written something. `rest` resolves to its report. */
+async function startSlowly(request: ReplayRequestInput) {
+  const { body } = await post('replays', { ...request, recordsPerSecond: 20 });
+  const stream = Readable.from(body ?? []);
+  const lines = createInterface(stream)[Symbol.asyncIterator]();
+  const next = async (): Promise<ReplayEvent> =>
+    ReplayEvent.parse(JSON.parse(String((await lines.next()).value)));
+  const started = await next();
+  assert.ok(started.type === 'started');
+  let progress = await next();
+  while (progress.type === 'progress' && progress.records === 0) progress = await next();
+  assert.ok(progress.type === 'progress', JSON.stringify(progress));
+  const rest = async (): Promise<ReplayReport> => {
+    const event = await next();
+    return event.type === 'report' ? event : await rest();
+  };
+  const stop = async (): Promise<ReplayReport> => {
+    await post(`streams/${started.streamId}/stop`, {});
+    return await rest();
+  };
+  return { progress, rest, stop, disconnect: () => stream.destroy() };
 }
 
 function problemsOf({ problems }: Pick<ReplayReport, 'problems'>): string[] {
@@ -122,22 +156,18 @@ test('a filtered copy into the same topic writes the committed records of its pr
 test('a stopped copy reports what it wrote, and resumes without gaps or duplicates', async () => {
   await createWith('long', numbers(3000));
   await fixture.createTopic('long-copy', 1);
-  const request = { range: { topic: 'long', since: '1' }, to: 'long-copy' };
-  const { body } = await post('replays', { ...request, recordsPerSecond: 20 });
-  let streamId = '';
-  let event: ReplayEvent | undefined;
-  for await (const line of createInterface(Readable.from(body ?? []))) {
-    event = ReplayEvent.parse(JSON.parse(line));
-    if (event.type === 'started') streamId = event.streamId;
-    if (event.type === 'progress' && event.records > 0) await post(`streams/${streamId}/stop`, {});
-  }
-  const report = ReplayReport.parse(event);
+  const request = { range: { topic: 'long', since: '1970-01-01T00:00:00.001' }, to: 'long-copy' };
+  const report = await (await startSlowly(request)).stop();
   assert.equal(report.outcome, 'canceled');
   assert.deepEqual(await valuesIn('long-copy'), numbers(report.written));
   // A relative start time has moved on by now.
   await resume({ ...request, range: { topic: 'long', since: String(Date.now()) } }, report);
   assert.equal(await contentOf('long-copy'), await contentOf('long'));
-  await fixture.api.fails(/^409 .*truncated/, 'POST /replays', { ...request, cursor: `${report.cursor}0` });
+  await fixture.api.fails(/^409 .*truncated/, 'POST /replays', {
+    ...request,
+    cursor: `${report.cursor}0`,
+    atLeastOnce: true,
+  });
   await fixture.api.fails(/^409 SOURCE_CHANGED/, 'POST /replays', {
     range: { topic: 'long-copy' },
     to: 'long',
@@ -145,61 +175,183 @@ test('a stopped copy reports what it wrote, and resumes without gaps or duplicat
   });
 });
 
-test('after a lost connection, the last progress event has the written offsets and a cursor', async () => {
-  await createWith('dropped', ['x'.repeat(1000), ...numbers(500)]);
-  await fixture.createTopic('dropped-head', 1, { 'max.message.bytes': '500' });
-  await fixture.createTopic('dropped-tail', 1);
-  const range = { topic: 'dropped' };
-  const { body } = await post('replays', { range, to: 'dropped-head', recordsPerSecond: 20 });
-  const stream = Readable.from(body ?? []);
-  let last: ReplayEvent | undefined;
-  for await (const line of createInterface(stream)) {
-    last = ReplayEvent.parse(JSON.parse(line));
-    if (last.type === 'progress' && last.records > 0) break;
-  }
-  stream.destroy();
-  assert.ok(last?.type === 'progress');
-  const { records, ranges, failed } = last;
-  assert.deepEqual([failed, ranges.length, ranges[0]?.endOffset], [1, 1, String(records)]);
-  await resume({ range, to: 'dropped-tail' }, last);
-  assert.deepEqual((await valuesIn('dropped-head')).slice(0, records), numbers(records));
-  assert.deepEqual(await valuesIn('dropped-tail'), ['x'.repeat(1000), ...numbers(500).slice(records)]);
+test('resuming from an outdated progress event repeats nothing, and neither does a finished request', async () => {
+  await createWith('dropped', numbers(500));
+  await fixture.createTopic('dropped-copy', 1);
+  const request = { range: { topic: 'dropped' }, to: 'dropped-copy' };
+  const { progress, disconnect } = await startSlowly(request);
+  await eventually(
+    'more is written',
+    async () => (await valuesIn(request.to)).length > progress.records,
+    WAIT,
+  );
+  disconnect();
+  const { written, writtenEarlier } = await resume(request, progress);
+  assert.equal(written + writtenEarlier, 500);
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 500 });
+  await fixture.write('dropped', [{ value: '500' }]);
+  assert.partialDeepStrictEqual(await preview(request), { records: 1, writtenEarlier: 500 });
+  await run(request);
+  assert.deepEqual(await valuesIn(request.to), numbers(501));
+
+  // Writing again is itself written once, however it is continued.
+  const again = { ...request, again: true };
+  const stopped = await (await startSlowly(again)).stop();
+  await run(again);
+  await resume(again, stopped);
+  assert.deepEqual(await valuesIn(request.to), [...numbers(501), ...numbers(501)]);
+  await fixture.api.fails(/^409 REPLAY_CHANGED/, 'POST /replays', { ...request, cursor: progress.cursor });
+
+  await fixture.admin.deleteTopics([request.to]);
+  await fixture.createTopic(request.to, 1);
+  assert.equal((await run(request)).written, 501);
 });
 
-test('a progress event follows every window of writes', async () => {
-  await createWith('fast', numbers(9000));
-  const lines = await (await post('replays', { range: { topic: 'fast' }, to: 'fast' })).text();
-  let reported = 0;
-  for (const line of lines.trimEnd().split('\n')) {
-    const event = ReplayEvent.parse(JSON.parse(line));
-    if (event.type === 'started') continue;
-    const written = event.type === 'report' ? event.written : event.records;
-    assert.ok(written - reported <= 2000, `${written} follows ${reported}`);
-    reported = written;
-  }
-  assert.equal(reported, 9000);
+test('a second run takes over, and counts what the first one skipped', async () => {
+  await fixture.createTopic('raced', 1);
+  await fixture.createTopic('raced-dlq', 1);
+  const headers = textHeaders('__connect.errors.', { topic: 'raced', partition: 0 });
+  await fixture.write('raced-dlq', [
+    { value: 'no source' },
+    ...numbers(500).map((value) => ({ value, headers })),
+  ]);
+  const request = { deadLetters: { topic: 'raced-dlq' } };
+  const previewed = await preview(request);
+  const first = await startSlowly(request);
+  assert.partialDeepStrictEqual(await resume(request, previewed), { outcome: 'complete', skipped: 1 });
+  assert.equal((await first.rest()).error?.code, 'REPLAY_FENCED');
+  assert.deepEqual(await valuesIn('raced'), numbers(500));
 });
 
-test('resuming retries the failed records and not those with an unknown outcome', async () => {
+test('an unfinished replay keeps its relative time, and blocks a changed selection or file', async () => {
+  await createWith('changing', numbers(500));
+  await fixture.createTopic('changing-copy', 1);
+  const to = 'changing-copy';
+  const lastHour = (since: number) => ({
+    range: { topic: 'changing', since: String(since), sinceAgeMs: 3_600_000 },
+    to,
+  });
+  const { groupId } = await (await startSlowly(lastHour(Date.now() - 3_600_000))).stop();
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY.* 3600s ago.*again=true/, 'POST /replays', {
+    range: { topic: 'changing' },
+    to,
+  });
+  assert.equal((await preview({ range: { topic: 'changing', offset: '499' }, to })).records, 1);
+  await run(lastHour(Date.now() + 1));
+  assert.deepEqual(await valuesIn(to), numbers(500));
+
+  const groups = new GroupMembers(broker.bootstrapServers);
+  await groups.commit(groupId ?? '', 'changing', [0]).finally(() => groups.close());
+  await fixture.api.fails(/^409 POSITION_MODIFIED/, 'POST /replays', lastHour(Date.now()));
+
+  const file = (name: string, count: number) => ({
+    file: { name, base64: btoa(['value', ...numbers(count)].join('\n')) },
+    to,
+  });
+  await (await startSlowly(file('a.csv', 500))).stop();
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY.*a\.csv/, 'POST /replays', file('a.csv', 501));
+  assert.equal((await preview(file('b.csv', 501))).records, 501);
+  assert.ok((await preview(file('renamed.csv', 500))).writtenEarlier > 0);
+});
+
+test('the next run retries the failed records, and finds out whether a lost commit succeeded', async () => {
   // The first is rejected before it is sent, and the second by the broker.
   const large = ['x'.repeat(1000), 'y'.repeat(432)] as const;
   await createWith('mixed', ['a', large[0], 'b', large[1], 'c']);
   await fixture.createTopic('narrow', 1, { 'max.message.bytes': '500' });
-  await fixture.createTopic('wide', 1);
   const request = { range: { topic: 'mixed' }, to: 'narrow' };
-  const first = await run(request);
-  assert.deepEqual(
-    [first.outcome, first.written, ...problemsOf(first)],
-    ['failed', 3, 'failed 1-2', 'failed 3-4'],
+  for (const written of [3, 0]) {
+    const report = await run(request);
+    assert.deepEqual(
+      [report.outcome, report.written, ...problemsOf(report)],
+      ['failed', written, 'failed 1-2', 'failed 3-4'],
+    );
+  }
+  await alterConfigs(
+    fixture.admin,
+    [{ type: ResourceType.TOPIC, name: 'narrow' }],
+    [{ name: 'max.message.bytes', value: '5000', operation: ConfigOperation.SET }],
   );
-  await resume({ ...request, to: 'wide' }, await resume(request, first));
-  assert.deepEqual([await valuesIn('narrow'), await valuesIn('wide')], [['a', 'b', 'c'], large]);
+  await eventually('the limit is raised', async () => (await preview(request)).failed === 0, WAIT);
+  broker.failNext('EndTxn', { disconnect: 'after' });
+  broker.failNext('EndTxn', { error: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED' });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'failed', written: 0, unknown: 2 });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 5 });
+  assert.deepEqual(await valuesIn('narrow'), ['a', 'b', 'c', ...large]);
+});
 
-  broker.failNext('Produce', { topic: 'wide', disconnect: 'after' });
-  broker.failNext('Produce', { topic: 'wide', error: 'TOPIC_AUTHORIZATION_FAILED' });
-  const lost = await run({ range: { topic: 'mixed', endOffset: '1' }, to: 'wide' });
+test('without a transaction, a record whose response is lost is unknown and is not retried', async () => {
+  await createWith('unanswered', ['a']);
+  broker.failNext('Produce', { topic: 'unanswered', disconnect: 'after' });
+  broker.failNext('Produce', { topic: 'unanswered', error: 'TOPIC_AUTHORIZATION_FAILED' });
+  const lost = await run({ record: { topic: 'unanswered', partition: 0, offset: '0' } });
   assert.deepEqual([lost.outcome, lost.cursor, ...problemsOf(lost)], ['failed', null, 'unknown 0-1']);
-  assert.deepEqual(await valuesIn('wide'), [...large, 'a']);
+  assert.deepEqual(await valuesIn('unanswered'), ['a', 'a']);
+});
+
+test('nothing is copied or imported if retention would delete a record at once, until the user chooses', async () => {
+  await createWith('aged', numbers(10_001));
+  const timestampMs = Date.now() - 10 * 86_400_000;
+  await fixture.write('aged', [{ value: 'old', timestampMs }]);
+  await fixture.createTopic('weekly', 1, { 'retention.ms': String(7 * 86_400_000) });
+  const copy = { range: { topic: 'aged' }, to: 'weekly' };
+  const file = {
+    file: { base64: (await exportOf('aged', 'offset=10000')).toString('base64') },
+    to: 'weekly',
+  };
+  assert.partialDeepStrictEqual(await run(copy), { written: 0, error: { code: 'TIMESTAMPS_REQUIRED' } });
+  await fixture.api.fails(/^422 TIMESTAMPS_REQUIRED: Line 2: .*timestamps=now/, 'POST /replays', file);
+  assert.deepEqual(await valuesIn('weekly'), []);
+  assert.equal((await preview({ ...copy, timestamps: 'keep' })).records, 10_002);
+  await run({ ...file, timestamps: 'now' });
+  assert.ok(Number((await fixture.readAll('weekly'))[1]?.timestamp) > timestampMs);
+});
+
+test('a file that is too large for a request is uploaded in parts', async () => {
+  await fixture.createTopic('uploaded', 1);
+  const lines = numbers(200).map((key) => `${JSON.stringify({ key, value: 'x'.repeat(90_000) })}\n`);
+  const bytes = Buffer.from(lines.join(''));
+  assert.ok(bytes.length > MAX_INLINE_FILE_BYTES);
+  const { uploadId } = await fixture.api.ok(Upload, 'POST /topics/uploaded/uploads', {
+    sizeBytes: bytes.length,
+  });
+  const request = { file: { uploadId }, to: 'uploaded' };
+  await fixture.api.fails(/^404 UPLOAD_NOT_FOUND/, 'POST /replays', request);
+  for (let position = 0; position < bytes.length; position += MAX_UPLOAD_PART_BYTES) {
+    const base64 = bytes.toString('base64', position, position + MAX_UPLOAD_PART_BYTES);
+    await fixture.api.ok(Empty, `POST /uploads/${uploadId}`, { position, base64 });
+  }
+  await fixture.api.fails(/^409 UPLOAD_OUT_OF_ORDER/, `POST /uploads/${uploadId}`, {
+    position: 0,
+    base64: 'AA==',
+  });
+  await run(request);
+  const records = await broker.records('uploaded');
+  assert.deepEqual(
+    records.map(({ key }) => String(key)),
+    numbers(200),
+  );
+  await fixture.api.ok(Empty, `DELETE /uploads/${uploadId}`);
+  await fixture.api.fails(/^404 UPLOAD_NOT_FOUND/, 'POST /replays', request);
+  await fixture.api.fails(/^413 UPLOAD_TOO_LARGE/, 'POST /topics/uploaded/uploads', { sizeBytes: 2 ** 52 });
+});
+
+test('a corrected dead letter returns to its source partition without its dead-letter headers', async () => {
+  await fixture.createTopic('invoices', 3);
+  await fixture.createTopic('invoices-dlt', 1);
+  const headers = [TRACE, ...springHeaders('kafka_dlt-', 'invoices', 2, 0)];
+  await fixture.write('invoices-dlt', [{ key: 'k', value: 'broken', headers }]);
+  const record = { topic: 'invoices-dlt', partition: 0, offset: '0', value: 'corrected' };
+  await run({ record });
+  await run({ record: { ...record, headers: [{ index: 0 }, { index: 2 }] }, to: 'invoices' });
+  assert.deepEqual(
+    (await fixture.readAll('invoices')).map(({ partition, value, headers: kept }) =>
+      [partition, value?.data, ...kept.map(({ key }) => key)].join(),
+    ),
+    ['2,corrected,trace', '2,corrected,trace'],
+  );
+  assert.deepEqual(await valuesIn('invoices-dlt'), ['broken']);
+  assert.equal((await preview({ record, to: 'invoices-dlt' })).samples[0]?.headers.length, headers.length);
 });
 
 test('a resend keeps the bytes of the parts that are not edited', async () => {
@@ -260,15 +412,14 @@ test('every export format imports with the original bytes', async () => {
         logicalTypes: false,
       },
       to,
+      partitioning: 'keep',
     });
     assert.equal(report.written, 13);
     assert.equal(await contentOf(to), await contentOf('exported'), format);
   }
-  const { warnings } = await preview({
-    file: { base64: btoa('value,timestamp\n1,1767225600') },
-    to: 'exported',
-  });
-  assert.match(JSON.stringify(warnings), /in seconds.*has a value schema/);
+  const schemaless = { file: { base64: btoa('value\n1') }, to: 'exported' };
+  await fixture.api.fails(/^422 SCHEMA_MISMATCH: Line 2: .*force=true/, 'POST /replays', schemaless);
+  assert.equal((await preview({ ...schemaless, force: true })).records, 1);
 });
 
 test('an edit or import rejects an ambiguous decimal, and an edit warns if it changes other bytes', async () => {
@@ -278,7 +429,9 @@ test('an edit or import rejects an ambiguous decimal, and an edit warns if it ch
   });
   const value = (data: string) => ({ encoding: 'schema', data }) as const;
   await fixture.api.ok(ProduceResponse, 'POST /topics/prices/records', {
-    records: ['\x01', '\0\x01'].map((bytes) => ({ value: value(JSON.stringify(bytes)) })),
+    records: ['\x01', '\0\x01'].map((bytes) => ({
+      value: { ...value(JSON.stringify(bytes)), logicalTypes: false },
+    })),
   });
   const edit = (offset: string, data: string): ReplayRequestInput => ({
     record: { topic: 'prices', partition: 0, offset, value: value(data) },
@@ -298,7 +451,7 @@ test('an invalid file, filter or cursor writes nothing', async () => {
   for (const [source, error] of [
     [file('{"value":oops}'), /^400 INVALID_FILE: Line 2, column 10: /],
     [file('{"valueSchemaId":999,"value":1}'), /^400 INVALID_FILE: Line 2, column 22: /],
-    [file('{"value":"b","partition":1}'), /^400 INVALID_FILE: Line 2, .*no partition 1/],
+    [file('{"value":"b","partition":1}'), /^422 PARTITIONING_REQUIRED: Line 2: .*no partition 1/],
     [file(`{"value":"b","timestampMs":${Date.now() * 1000}}`), /^400 INVALID_FILE: Line 2, .*after.max.ms/],
     [{ ...file(''), cursor: 'file-0,0:1-2' }, /^409 SOURCE_CHANGED/],
     [{ range: { topic: 'untouched', filter: 'value ==' } }, /^400 INVALID_FILTER/],
@@ -347,10 +500,12 @@ test('dead letters return to their source partition without their dead-letter he
   ]);
   const request = { deadLetters: { topic: 'dlq' } };
   const previewed = await preview(request);
-  assert.match(JSON.stringify(previewed.warnings), /no topic ID.*without headers.*same source offset/);
+  assert.match(JSON.stringify(previewed.warnings), /without headers/);
   const report = await resume(request, previewed);
   assert.deepEqual(problemsOf(report), [
     'failed 10-11',
+    'skipped 0-1',
+    'skipped 4-6',
     'skipped 6-7',
     'skipped 7-8',
     'skipped 8-9',
@@ -361,11 +516,14 @@ test('dead letters return to their source partition without their dead-letter he
   await fixture.createTopic('created-later', 1);
   await resume(request, report);
   assert.deepEqual(await valuesIn('created-later'), ['late']);
+  // Nothing confirms the headers of these, so the user has to.
+  for (const filter of ['offset == 0', 'offset in [4, 5]'])
+    await run({ deadLetters: { topic: 'dlq', filter }, to: 'jobs' });
   assert.deepEqual(
     (await fixture.readAll('jobs', 'partition=2&offset=2')).map(({ value, headers }) =>
       [value?.data, ...headers.map(({ key }) => key)].join(),
     ),
-    ['referenced,trace', 'copied,trace', 'only the copy', 'connect,trace', 'spring,trace', 'retried'],
+    ['copied,trace', 'only the copy', 'connect,trace', 'referenced,trace', 'spring,trace', 'retried'],
   );
 });
 
@@ -393,7 +551,7 @@ test('a dead letter that names unrelated source topics needs a destination', asy
   await fixture.createTopic('second-dlq', 1);
   const headers = textHeaders('__dlq.errors.', { topic: 'payments-dlt', partition: 0, offset: 3 });
   await fixture.write('second-dlq', [{ value: null, headers }]);
-  const { samples } = await preview({ deadLetters: { topic: 'second-dlq' } });
+  const { samples } = await preview({ deadLetters: { topic: 'second-dlq' }, to: 'payments-dlt' });
   assert.equal(samples[0]?.headers.length, forwarded.length);
 });
 
@@ -408,14 +566,13 @@ test('a Spring header in a shared dead-letter topic is checked against the recor
   const report = await run({ deadLetters: { topic: 'failures' } });
   assert.deepEqual(await valuesIn('upstream'), ['order', 'order']);
   assert.deepEqual(problemsOf(report), ['skipped 0-1']);
-  assert.match(JSON.stringify(report.warnings), /Check that upstream is the source/);
   await fixture.createTopic('upstream.DLT', 1);
   await fixture.write('upstream.DLT', [
     { value: 'invoice', headers },
     { value: 'order', headers },
   ]);
   const { warnings } = await preview({ deadLetters: { topic: 'upstream.DLT' } });
-  assert.match(JSON.stringify(warnings[0]), /original in upstream differs.*"records":1/);
+  assert.match(JSON.stringify(warnings[0]), /differs from its original in upstream.*"records":1/);
 });
 
 test("a share group's dead letter without a copy is not restored from a recreated topic", async (t) => {
@@ -446,8 +603,8 @@ test("a share group's dead letter without a copy is not restored from a recreate
   assert.match(JSON.stringify(problems), /queue was recreated/);
 });
 
-test('a preview requires Read on the source and Write on the destination, and nothing else', async (t) => {
-  const { api } = await startRestricted(
+test('a replay names the permission that it lacks before it writes anything', async (t) => {
+  const restricted = await startRestricted(
     t,
     ['in', 'out'],
     [
@@ -455,12 +612,45 @@ test('a preview requires Read on the source and Write on the destination, and no
       ['topic', 'out', 'write'],
     ],
   );
+  const { api } = restricted;
   await api.fails(/^403 .*write to topic in/, 'POST /replays/preview', { range: { topic: 'in' }, to: 'in' });
-  await api.fails(/^403 .*read topic out/, 'POST /replays/preview', { range: { topic: 'out' }, to: 'out' });
+  await api.fails(/^403 .*read topic out/, 'POST /replays/preview', {
+    range: { topic: 'out' },
+    to: 'out',
+    atLeastOnce: true,
+  });
   await api.fails(/^404 RECORD_NOT_FOUND/, 'POST /replays/preview', {
     record: { topic: 'in', partition: 0, offset: '0' },
     to: 'out',
   });
+  await restricted.broker.produce('in', 'a');
+  const request = { range: { topic: 'in' }, to: 'out' };
+  const { ports, close } = realPorts();
+  const admin = new Admin(ports, { bootstrap: [restricted.bootstrap] });
+  t.after(async () => {
+    admin.close();
+    await close();
+  });
+  const grant = async (resourceType: number, operation: number): Promise<void> => {
+    const pattern = { resourceType, resourceName: 'odradek-replay-', patternType: AclPattern.PREFIXED };
+    const entry = { principal: 'User:limited', host: '*', operation, permission: 'allow' } as const;
+    assert.ifError((await createAcls(admin, [{ ...pattern, ...entry }]))[0]);
+  };
+  const lines = (options = {}): Promise<string> =>
+    api.ok(z.string(), 'POST /replays', { ...request, ...options });
+  await api.fails(/^403 TRANSACTIONAL_ID_AUTHORIZATION_FAILED.*atLeastOnce=true/, 'POST /replays', request);
+  assert.match(await lines({ atLeastOnce: true }), /"outcome":"complete"/);
+  await grant(AclResource.TRANSACTIONAL_ID, AclOperation.WRITE);
+  await api.fails(/^403 GROUP_AUTHORIZATION_FAILED.*atLeastOnce=true/, 'POST /replays', request);
+  await grant(AclResource.GROUP, AclOperation.DESCRIBE);
+  assert.match(await lines(), /GROUP_AUTHORIZATION_FAILED.*atLeastOnce=true/);
+  await grant(AclResource.GROUP, AclOperation.READ);
+  assert.match(await lines(), /"outcome":"complete"/);
+  // The refused run appended nothing, not even to abort it.
+  assert.deepEqual(
+    (await restricted.broker.records('out')).map(({ offset }) => offset),
+    [0, 1],
+  );
 });
 
 test('a produce request splits its batches to fit max.message.bytes', async () => {

@@ -1,5 +1,5 @@
 /** Dead-letter headers as their writers encode them. */
-import type { Header } from '../../src/topic-data/write/replay/source.ts';
+import type { Header } from '../../src/topic-data/write/destination.ts';
 
 export function textHeaders(prefix: string, fields: Readonly<Record<string, string | number>>): Header[] {
   return Object.entries(fields).map(([name, value]) => ({

@@ -73,9 +73,7 @@ export function DeadLetterNotice({
 }: RangeProps & { readonly records: readonly TopicRecord[] }): VNode {
   const [isOpen, setOpen] = useState(false);
   const isReadOnly = useReadOnly();
-  const names = new Set(records.flatMap(({ headers }) => headers.map(({ key }) => key)));
-  const [, writer] =
-    Object.entries(DEAD_LETTER_WRITERS).find(([prefix]) => names.has(`${prefix}topic`)) ?? [];
+  const writer = deadLetterWriterOf(records);
   const button = (
     <Button small icon="refresh" onClick={() => setOpen(true)}>
       Replay dead letters
@@ -91,13 +89,26 @@ export function DeadLetterNotice({
   );
 }
 
+function deadLetterWriterOf(records: readonly TopicRecord[]): string | undefined {
+  const names = new Set(records.flatMap(({ headers }) => headers.map(({ key }) => key)));
+  return Object.entries(DEAD_LETTER_WRITERS).find(([prefix]) => names.has(`${prefix}topic`))?.[1];
+}
+
 export function ResendButton({
   small = false,
   onWritten,
   ...address
 }: RecordAddress & { readonly small?: boolean; readonly onWritten?: (() => void) | undefined }): VNode {
   const [isOpen, setOpen] = useState(false);
-  const path = withQuery(recordPath(address), { ...formatParams(useRecordView()), logicalTypes: true });
+  const view = useRecordView();
+  const isText = { key: view.keyFormat === 'text', value: view.valueFormat === 'text' };
+  // The text format would replace invalid UTF-8.
+  const path = withQuery(recordPath(address), {
+    ...formatParams(view),
+    keyFormat: isText.key ? 'base64' : view.keyFormat,
+    valueFormat: isText.value ? 'base64' : view.valueFormat,
+    logicalTypes: true,
+  });
   const { data, error, isLoading } = useQuery<TopicRecord>(isOpen ? path : null);
   const close = (hasWritten: boolean): void => {
     setOpen(false);
@@ -116,7 +127,15 @@ export function ResendButton({
       >
         Resend
       </Button>
-      {data && <ResendDialog topic={address.topic} record={data} onClose={close} />}
+      {data && (
+        <ResendDialog
+          topic={address.topic}
+          record={data}
+          isText={isText}
+          isDeadLetter={deadLetterWriterOf([data]) !== undefined}
+          onClose={close}
+        />
+      )}
       {error && !data && (
         <Dialog title="Resend" onClose={() => close(false)}>
           <ErrorState error={error} />

@@ -8,6 +8,7 @@ import { Table } from '../../ui/table/table.tsx';
 import { PayloadPreview } from '../records/payload-preview.tsx';
 import { ProblemsView } from './problems-view.tsx';
 import type { PreviewState } from './use-preview.ts';
+import { CHOICES, type WriteOptions } from './write-options.tsx';
 
 const COLUMNS: readonly Column<ReplaySample>[] = [
   { id: 'topic', header: 'Destination', width: '20%', cell: ({ topic }) => topic },
@@ -29,31 +30,46 @@ const COLUMNS: readonly Column<ReplaySample>[] = [
 
 interface PreviewViewProps extends PreviewState {
   readonly isFile: boolean;
-  readonly onRetry: () => void;
+  /** Previews again, even without changes. */
+  readonly onChange: (changes: WriteOptions) => void;
 }
 
-export function PreviewView({ preview, progress, error, isFile, onRetry }: PreviewViewProps): VNode {
-  if (error !== undefined)
-    return (
-      <Notice
-        tone="danger"
-        action={
-          <Button small onClick={onRetry}>
-            Retry
-          </Button>
-        }
-      >
-        {error}
+/** An error, with a button for each choice that would override it. */
+export function Refusal({
+  message,
+  onChange,
+}: { readonly message: string } & Pick<PreviewViewProps, 'onChange'>): VNode {
+  const choices = CHOICES.filter(({ field }) => message.includes(field));
+  const buttons = [...choices, { label: 'Retry', options: {} }].map(({ label, options }) => (
+    <Button key={label} small onClick={() => onChange(options)}>
+      {label}
+    </Button>
+  ));
+  return (
+    <div class="stack">
+      <Notice tone="danger">
+        {choices.reduce((text, { field, label }) => text.replace(field, `“${label}”`), message)}
       </Notice>
-    );
+      <div class="row">{buttons}</div>
+    </div>
+  );
+}
+
+export function PreviewView({ preview, progress, error, isFile, onChange }: PreviewViewProps): VNode {
+  if (error !== undefined) return <Refusal message={error} onChange={onChange} />;
   if (preview === undefined) {
     const status =
       progress && ` ${Math.floor(100 * progress.fractionRead)}%, ${formatCount(progress.records, 'record')}`;
     return <Loading label={`Preparing the preview…${status ?? ''}`} />;
   }
-  const { records, sizeBytes, destinations, failed, skipped, warnings, samples } = preview;
+  const { records, writtenEarlier, sizeBytes, destinations, failed, skipped, warnings, samples } = preview;
   const topics = destinations.map((each) =>
     destinations.length === 1 ? each.topic : `${each.topic} (${formatInt(each.records)})`,
+  );
+  const again = (
+    <Button small onClick={() => onChange({ again: true })}>
+      Write again
+    </Button>
   );
   return (
     <div class="stack replay-preview">
@@ -67,6 +83,11 @@ export function PreviewView({ preview, progress, error, isFile, onRetry }: Previ
           {skipped > 0 && ` ${formatInt(skipped)} will be skipped.`}
         </p>
       </div>
+      {writtenEarlier > 0 && (
+        <Notice action={records === 0 ? again : undefined}>
+          This replay has already written {formatCount(writtenEarlier, 'record')}, which it leaves out.
+        </Notice>
+      )}
       {warnings.map((warning) => (
         <Notice key={warning.message} tone="warning">
           {warning.message} ({formatCount(warning.records, 'record')}).

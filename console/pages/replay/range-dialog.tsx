@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Properties } from '../../ui/card.tsx';
 import { formatTime } from '../../ui/format.ts';
+import { lookbackMsOf } from '../records/query/time-range.ts';
 import { type RecordView, selectionParams } from '../records/view-state.ts';
 import { ReplayDialog } from './replay-dialog.tsx';
 
@@ -17,7 +18,9 @@ interface RangeDialogProps extends RangeProps {
 
 /** Copies the records that the view selects, or replays them as dead letters. */
 export function RangeDialog({ kind, topic, view, onClose }: RangeDialogProps): VNode {
-  const [source] = useState({ [kind]: { ...selectionParams(view), isolation: undefined, topic } });
+  const [source] = useState({
+    [kind]: { ...selectionParams(view), isolation: undefined, topic, sinceAgeMs: lookbackMsOf(view.range) },
+  });
   const isCopy = kind === 'range';
   const conditions = conditionsOf(view);
   return (
@@ -25,7 +28,7 @@ export function RangeDialog({ kind, topic, view, onClose }: RangeDialogProps): V
       title={isCopy ? `Copy records from ${topic}` : `Replay dead letters from ${topic}`}
       verb={isCopy ? 'Copy' : 'Replay'}
       source={source}
-      defaults={{ timestamps: isCopy ? 'keep' : 'now' }}
+      defaultTopic={isCopy ? '' : null}
       onClose={onClose}
     >
       <p class="muted">

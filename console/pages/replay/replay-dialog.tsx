@@ -7,9 +7,9 @@ import { Button } from '../../ui/button.tsx';
 import { Dialog } from '../../ui/dialog.tsx';
 import { formatCount, formatInt } from '../../ui/format.ts';
 import { Notice } from '../../ui/states.tsx';
-import { PreviewView } from './preview-view.tsx';
+import { PreviewView, Refusal } from './preview-view.tsx';
 import { ReportView } from './report-view.tsx';
-import { type RunState, useRun } from './run.ts';
+import { countWritten, type RunState, useRun } from './run.ts';
 import { usePreview } from './use-preview.ts';
 import { type WriteOptions, WriteOptionFields } from './write-options.tsx';
 import './replay.css';
@@ -20,32 +20,42 @@ interface ReplayDialogProps {
   readonly verb: string;
   /** Memoized. Null while the form is incomplete. */
   readonly source: Pick<ReplayRequestInput, 'record' | 'range' | 'deadLetters' | 'file'> | null;
-  readonly defaults: WriteOptions;
+  /** The initial destination. Null returns dead letters to their source. */
+  readonly defaultTopic: string | null;
   readonly onClose: (hasWritten: boolean) => void;
   readonly children: ComponentChildren;
 }
 
-export function ReplayDialog({ title, verb, source, defaults, onClose, children }: ReplayDialogProps): VNode {
-  const [options, setOptions] = useState(defaults);
+export function ReplayDialog({
+  title,
+  verb,
+  source,
+  defaultTopic,
+  onClose,
+  children,
+}: ReplayDialogProps): VNode {
+  const [options, setOptions] = useState<WriteOptions>({ to: defaultTopic || undefined });
+  const isRouted = defaultTopic === null;
   const [generation, setGeneration] = useState(0);
   const request = useMemo(
-    () => (source && (options.to || source.deadLetters) ? { ...source, ...options } : null),
+    () => (source && (options.to || isRouted) ? { ...source, ...options } : null),
     [source, options],
   );
-  const run = useRun(`${title}/${defaults.to}`);
+  const run = useRun();
   const state = run.state.value;
   const { isRunning, isStopping, reports, error } = state;
   const hasStarted = isRunning === true || reports.length > 0;
   const previewState = usePreview(hasStarted ? null : request);
-  const count = hasStarted ? state.total : (previewState.preview?.records ?? 0);
+  const { records = 0, writtenEarlier = 0 } = previewState.preview ?? {};
+  const total = hasStarted ? state.total : writtenEarlier + records;
   const body = hasStarted ? state.request : request;
   const isFile = body?.file !== undefined;
   const cursor = (reports.at(-1) ?? previewState.preview)?.cursor;
+  const change = (changes: WriteOptions): void => setOptions({ ...options, ...changes });
   const start = (): void => {
-    if (body && cursor) void run.start({ ...body, cursor }, count);
+    if (body && cursor) void run.start({ ...body, cursor }, total);
   };
   const close = (): void => {
-    run.isDismissed = !isRunning;
     if (!isRunning) return onClose(hasStarted);
     run.stop();
     // The browser has closed the dialog, so a new one shows the report.
@@ -58,8 +68,12 @@ export function ReplayDialog({ title, verb, source, defaults, onClose, children 
         {isRunning ? 'Stop' : hasStarted ? 'Done' : 'Cancel'}
       </Button>
       {cursor !== null && (
-        <Button variant="primary" busy={isRunning} disabled={count === 0} onClick={start}>
-          {reports.length > 0 ? 'Resume' : count === 0 ? verb : `${verb} ${formatCount(count, 'record')}`}
+        <Button variant="primary" busy={isRunning} disabled={!hasStarted && records === 0} onClick={start}>
+          {reports.length > 0 && !body?.record
+            ? 'Resume'
+            : records === 0
+              ? verb
+              : `${verb} ${formatCount(records, 'record')}`}
         </Button>
       )}
     </>
@@ -67,29 +81,34 @@ export function ReplayDialog({ title, verb, source, defaults, onClose, children 
   return (
     <Dialog key={generation} title={title} wide footer={footer} onClose={close}>
       {hasStarted ? (
-        <RunView {...state} isFile={isFile} />
+        <RunView
+          {...state}
+          onChange={(changes) => {
+            run.reset();
+            change(changes);
+          }}
+        />
       ) : (
         <>
           {children}
-          <WriteOptionFields source={source} options={options} onChange={setOptions} />
-          {request && (
-            <PreviewView {...previewState} isFile={isFile} onRetry={() => setOptions({ ...options })} />
-          )}
+          <WriteOptionFields source={source} isRouted={isRouted} options={options} onChange={setOptions} />
+          {request && <PreviewView {...previewState} isFile={isFile} onChange={change} />}
         </>
       )}
     </Dialog>
   );
 }
 
-function RunView({
-  reports,
-  checkpoint,
-  total,
-  isRunning,
-  isFile,
-}: RunState & { readonly isFile: boolean }): VNode {
-  if (!isRunning) return <ReportView reports={reports} isFile={isFile} />;
-  const written = reports.reduce((sum, report) => sum + report.written, checkpoint?.records ?? 0);
+function RunView(props: RunState & { readonly onChange: (changes: WriteOptions) => void }): VNode {
+  const { request, reports, checkpoint, total, isRunning, onChange } = props;
+  const { error, written: lastWritten } = reports.at(-1) ?? {};
+  // Some permissions can be checked only by the first write.
+  if (!isRunning && lastWritten === 0 && error?.message.includes('atLeastOnce=true'))
+    return <Refusal message={error.message} onChange={onChange} />;
+  if (!isRunning) return <ReportView reports={reports} request={request} />;
+  const written = countWritten(
+    checkpoint ? [...reports, { ...checkpoint, written: checkpoint.records }] : reports,
+  );
   return (
     <>
       <p>

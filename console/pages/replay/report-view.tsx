@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { WrittenRange } from '../../../src/gateway/api/replay/model.ts';
+import type { ReplayRequestInput, WrittenRange } from '../../../src/gateway/api/replay/model.ts';
 import { Button } from '../../ui/button.tsx';
 import { Stat, Stats } from '../../ui/card.tsx';
 import { formatCount, formatInt } from '../../ui/format.ts';
@@ -8,7 +8,7 @@ import type { Column } from '../../ui/table/column.ts';
 import { Table } from '../../ui/table/table.tsx';
 import { recordInContextPath } from '../records/links.ts';
 import { formatOffsets, ProblemsView } from './problems-view.tsx';
-import type { RunReport } from './run.ts';
+import { countWritten, type RunReport, storesPosition } from './run.ts';
 
 const COLUMNS: readonly Column<WrittenRange>[] = [
   { id: 'topic', header: 'Topic', cell: ({ topic }) => topic },
@@ -42,33 +42,26 @@ const COLUMNS: readonly Column<WrittenRange>[] = [
 interface ReportViewProps {
   /** Of a run and its resumptions. */
   readonly reports: readonly RunReport[];
-  readonly isFile: boolean;
+  readonly request: ReplayRequestInput | undefined;
 }
 
-export function ReportView({ reports, isFile }: ReportViewProps): VNode {
+export function ReportView({ reports, request }: ReportViewProps): VNode {
   const last = reports.at(-1) as RunReport;
-  const total = (count: 'written' | 'unknown' | 'skipped'): number =>
-    reports.reduce((sum, report) => sum + report[count], 0);
+  const isExact = storesPosition(request);
+  // With a stored position, a run settles the unknown records of earlier ones and counts what they skipped.
+  const unsettled = isExact ? [last] : reports;
+  const sum = (name: 'unknown' | 'skipped'): number =>
+    unsettled.reduce((total, each) => total + each[name], 0);
+  const skipped = Math.max(sum('skipped'), ...reports.map((report) => report.skipped));
   const ranges = reports.flatMap((report) => report.ranges);
-  // Resuming retries the failed records, so only the last run's are current.
   const problems = reports.flatMap((report) =>
-    report.problems.filter(({ kind }) => kind !== 'failed' || report === last),
+    report.problems.filter(
+      ({ kind }) => report === last || kind === 'skipped' || (kind === 'unknown' && !isExact),
+    ),
   );
-  const written = formatCount(total('written'), 'record');
-  const hasUnknown = total('unknown') > 0;
-  const wasInterrupted = reports.some(({ outcome }) => outcome === 'interrupted');
-  const isInterrupted = last.outcome === 'interrupted';
-  const [tone, summary] = (
-    {
-      complete: [hasUnknown || wasInterrupted ? 'warning' : 'success', `Wrote ${written}.`],
-      canceled: ['warning', `Stopped after writing ${written}.`],
-      interrupted: [
-        'danger',
-        `Interrupted after writing at least ${written}. ${last.error?.message.replace(/\.?$/, '.')}`,
-      ],
-      failed: ['danger', `Wrote only ${written}${last.error ? `: ${last.error.message}` : ''}.`],
-    } as const
-  )[last.outcome];
+  const wasInterrupted = unsettled.some(({ outcome }) => outcome === 'interrupted');
+  const isUncertain = wasInterrupted || sum('unknown') > 0;
+  const [tone, summary] = summarize(last, countWritten(reports), isUncertain, request);
   const download = (
     <Button small icon="download" onClick={() => saveReports(reports)}>
       Download report
@@ -78,26 +71,28 @@ export function ReportView({ reports, isFile }: ReportViewProps): VNode {
     <>
       <Notice tone={tone} action={download}>
         {summary}
-        {last.cursor !== null &&
-          (wasInterrupted
-            ? ' Later records may also have been written, and Resume would duplicate them; check the destination.'
-            : ' Resume writes the remaining records without duplicates.')}
-        {wasInterrupted &&
-          !isInterrupted &&
-          ' The interruption may have left duplicates that are not listed.'}
-        {hasUnknown && ' Unknown records may have been written and are not retried; check the destination.'}
+        {isExact &&
+          last.cursor !== null &&
+          ' Resume writes the remaining records without duplicates. You can also start the same replay later.'}
+        {!isExact &&
+          isUncertain &&
+          ' Check the destination first, because another attempt could write duplicates.'}
       </Notice>
       <Stats>
-        <Stat label="Written" value={formatInt(total('written'))} />
+        <Stat label="Written" value={formatInt(countWritten(reports))} />
         <Stat label="Failed" value={formatInt(last.failed)} tone={last.failed > 0 ? 'danger' : undefined} />
         <Stat
           label="Unknown"
-          value={wasInterrupted ? '?' : formatInt(total('unknown'))}
-          tone={hasUnknown || wasInterrupted ? 'warning' : undefined}
+          value={wasInterrupted ? '?' : formatInt(sum('unknown'))}
+          tone={isUncertain ? 'warning' : undefined}
         />
-        <Stat label="Skipped" value={formatInt(total('skipped'))} />
+        <Stat label="Skipped" value={formatInt(skipped)} />
       </Stats>
-      <ProblemsView problems={problems} omitted={reports.flatMap(({ omitted }) => omitted)} isFile={isFile} />
+      <ProblemsView
+        problems={problems}
+        omitted={reports.flatMap(({ omitted }) => omitted)}
+        isFile={request?.file !== undefined}
+      />
       {ranges.length > 0 && (
         <Table
           label="Written offsets"
@@ -108,6 +103,21 @@ export function ReportView({ reports, isFile }: ReportViewProps): VNode {
       )}
     </>
   );
+}
+
+function summarize(
+  { outcome, error, unknown }: RunReport,
+  count: number,
+  isUncertain: boolean,
+  request: ReplayRequestInput | undefined,
+): readonly ['success' | 'warning' | 'danger', string] {
+  const written = formatCount(count, 'record');
+  const cause = error?.message.replace(/\.?$/, '.') ?? '';
+  if (outcome === 'complete') return [isUncertain ? 'warning' : 'success', `Wrote ${written}.`];
+  if (outcome === 'canceled') return ['warning', `Stopped after writing ${written}.`];
+  if (outcome === 'failed' && unknown === 0) return ['danger', `Wrote only ${written}. ${cause}`];
+  if (request?.record) return ['warning', `The record may have been written. ${cause}`];
+  return ['danger', `Interrupted after writing at least ${written}. ${cause}`];
 }
 
 function saveReports(reports: readonly RunReport[]): void {

@@ -22,14 +22,17 @@ interface ResendDialogProps {
   readonly topic: string;
   /** In the logical view. */
   readonly record: TopicRecord;
+  /** The parts that are given in base64 and edited as text. */
+  readonly isText: Readonly<Record<'key' | 'value', boolean>>;
+  readonly isDeadLetter: boolean;
   readonly onClose: (hasWritten: boolean) => void;
 }
 
-export function ResendDialog({ topic, record, onClose }: ResendDialogProps): VNode {
+export function ResendDialog({ topic, record, isText, isDeadLetter, onClose }: ResendDialogProps): VNode {
   const { partition, offset } = record;
   const [original] = useState(() => ({
-    key: draftOf(record.key),
-    value: draftOf(record.value),
+    key: draftOf(record.key, isText.key),
+    value: draftOf(record.value, isText.value),
     headers: record.headers.map(headerDraftOf) as readonly HeaderDraft[],
   }));
   const [draft, setDraft] = useState(original);
@@ -57,9 +60,12 @@ export function ResendDialog({ topic, record, onClose }: ResendDialogProps): VNo
       title={`Resend partition ${partition}, offset ${offset}`}
       verb="Resend"
       source={source}
-      defaults={{ to: topic, timestamps: 'now' }}
+      defaultTopic={isDeadLetter ? null : topic}
       onClose={onClose}
     >
+      {isDeadLetter && (
+        <p class="muted">This dead letter returns to its source without the dead-letter headers.</p>
+      )}
       {editor('key', 'Key')}
       {editor('value', 'Value')}
       {record.areHeadersTruncated || record.headers.length > MAX_EDITABLE_HEADERS ? (

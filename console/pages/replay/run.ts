@@ -1,4 +1,4 @@
-/** A replay and its resumptions. It outlives its dialog, so that leaving the page keeps the report. */
+/** A replay and its resumptions. */
 import { useEffect, useState } from 'preact/hooks';
 import type {
   ReplayCheckpoint,
@@ -6,7 +6,6 @@ import type {
   ReplayReport,
   ReplayRequestInput,
 } from '../../../src/gateway/api/replay/model.ts';
-import { useSession } from '../../shell/session.ts';
 import { Store, useStore } from '../../shell/store.ts';
 import { api, asApiError } from '../../ui/data/api.ts';
 import { streamJsonLines } from '../../ui/data/stream.ts';
@@ -14,13 +13,13 @@ import { toast } from '../../ui/toast.tsx';
 import { INTERRUPTED } from './use-preview.ts';
 
 /** `interrupted` is built from the last checkpoint, after which more records may have been written. */
-export interface RunReport extends Omit<ReplayReport, 'outcome' | 'warnings'> {
+export interface RunReport extends Omit<ReplayReport, 'outcome' | 'warnings' | 'groupId'> {
   readonly outcome: ReplayReport['outcome'] | 'interrupted';
 }
 
 export interface RunState {
   readonly request?: ReplayRequestInput;
-  /** The number of previewed records. */
+  /** The previewed records, and those that earlier runs have written. */
   readonly total: number;
   /** One for the first run and one for each resumption. */
   readonly reports: readonly RunReport[];
@@ -33,32 +32,41 @@ export interface RunState {
   readonly error?: string;
 }
 
-/** The unfinished runs whose dialog disappeared without being closed, by user and dialog. */
-const abandoned = new Map<string, Run>();
-
-/** Takes over the run that a dialog with the same ID abandoned, if any. */
-export function useRun(dialogId: string): Run {
-  const key = JSON.stringify([useSession().user, dialogId]);
-  const [run] = useState(() => abandoned.get(key) ?? new Run());
+/** Stops the run when its dialog disappears. The cluster keeps its position. */
+export function useRun(): Run {
+  const [run] = useState(() => new Run());
   useStore(run.state);
-  useEffect(() => {
-    abandoned.delete(key);
-    return () => {
-      const { isRunning, reports } = run.state.value;
-      if (run.isDismissed || !(isRunning || reports.at(-1)?.cursor)) return;
+  useEffect(
+    () => () => {
+      const { isRunning, request } = run.state.value;
+      if (!isRunning) return;
       run.stop();
-      abandoned.set(key, run);
-      toast('The replay is stopped. Open its dialog again for the report, or to resume.', 'danger');
-    };
-  }, []);
+      toast(
+        `The replay was stopped.${storesPosition(request) ? ' Start it again to continue.' : ''}`,
+        'danger',
+      );
+    },
+    [],
+  );
   return run;
+}
+
+/** Whether a run continues exactly where the last one ended. */
+export function storesPosition(request: ReplayRequestInput | undefined): boolean {
+  return request?.record === undefined && request?.atLeastOnce !== true;
+}
+
+/** A stored position also counts the records of a run whose report was lost. */
+export function countWritten(reports: readonly Pick<RunReport, 'written' | 'writtenEarlier'>[]): number {
+  return reports.reduce((sum, { written, writtenEarlier }) => Math.max(sum, writtenEarlier) + written, 0);
 }
 
 export class Run {
   readonly state = new Store<RunState>({ total: 0, reports: [] });
-  isDismissed = false;
-  /** The last run that lost its connection. It may still be writing if the network was down for its stop. */
-  #lostStreamId: string | undefined;
+
+  reset(): void {
+    this.state.set({ total: 0, reports: [] });
+  }
 
   async start(request: ReplayRequestInput, total: number): Promise<void> {
     const { isRunning, reports } = this.state.value;
@@ -76,7 +84,6 @@ export class Run {
         return this.state.set({ ...idle, error: message });
       // The gateway may not have noticed that the connection is gone.
       this.stop();
-      this.#lostStreamId = this.state.value.streamId ?? this.#lostStreamId;
       this.state.set({
         ...idle,
         reports: [...reports, interruptedReport(this.state.value, { code, message })],
@@ -95,9 +102,6 @@ export class Run {
   }
 
   async #follow(body: ReplayRequestInput): Promise<ReplayReport> {
-    // This fails if that run has already ended.
-    if (this.#lostStreamId !== undefined)
-      await api.post(`streams/${this.#lostStreamId}/stop`).catch(() => undefined);
     for await (const event of streamJsonLines<ReplayEvent>('replays', { body })) {
       if (event.type === 'report') return event;
       if (event.type === 'progress') this.#update({ checkpoint: event });
@@ -116,12 +120,13 @@ export class Run {
 function interruptedReport({ request, checkpoint }: RunState, error: RunReport['error']): RunReport {
   const {
     records: written = 0,
+    writtenEarlier = 0,
     failed = 0,
     skipped = 0,
     ranges = [],
     omitted = [],
     cursor = request?.cursor ?? null,
   } = checkpoint ?? {};
-  const counts = { written, failed, skipped, unknown: 0 };
+  const counts = { written, writtenEarlier, failed, skipped, unknown: 0 };
   return { type: 'report', outcome: 'interrupted', error, ...counts, ranges, problems: [], omitted, cursor };
 }

@@ -2,12 +2,37 @@ import type { VNode } from 'preact';
 import type { ReplayRequestInput } from '../../../src/gateway/api/replay/model.ts';
 import type { TopicList } from '../../../src/gateway/api/topics/model.ts';
 import { useQuery } from '../../ui/data/query.ts';
-import { Select, TextField } from '../../ui/form.tsx';
+import { Checkbox, Select, TextField } from '../../ui/form.tsx';
 
-export type WriteOptions = Pick<
-  ReplayRequestInput,
-  'to' | 'partitioning' | 'timestamps' | 'compression' | 'recordsPerSecond'
->;
+export type WriteOptions = Omit<ReplayRequestInput, 'record' | 'range' | 'deadLetters' | 'file' | 'cursor'>;
+
+/** These appear only after a refusal has offered them. */
+const OVERRIDES = {
+  again: 'Write again',
+  atLeastOnce: 'Write without transactions',
+  allowInternal: 'Allow an internal topic',
+  force: 'Skip this check',
+} as const;
+const OVERRIDE_NAMES = Object.keys(OVERRIDES) as (keyof typeof OVERRIDES)[];
+
+export interface Choice {
+  /** As the gateway's refusals name it. */
+  readonly field: string;
+  readonly label: string;
+  readonly options: WriteOptions;
+}
+
+export const CHOICES: readonly Choice[] = [
+  { field: 'timestamps=now', label: 'Write the current time', options: { timestamps: 'now' } },
+  { field: 'timestamps=keep', label: 'Keep timestamps', options: { timestamps: 'keep' } },
+  { field: 'partitioning=key', label: 'Partition by key', options: { partitioning: 'key' } },
+  { field: 'partitioning=keep', label: 'Keep partitions', options: { partitioning: 'keep' } },
+  ...OVERRIDE_NAMES.map((name) => ({
+    field: `${name}=true`,
+    label: OVERRIDES[name],
+    options: { [name]: true },
+  })),
+];
 
 const PARTITIONINGS = [
   { value: '', label: 'Automatic' },
@@ -15,6 +40,7 @@ const PARTITIONINGS = [
   { value: 'key', label: 'By key' },
 ] as const;
 const TIMESTAMPS = [
+  { value: '', label: 'Automatic' },
   { value: 'keep', label: 'Keep' },
   { value: 'now', label: 'Now' },
 ] as const;
@@ -22,21 +48,24 @@ const COMPRESSIONS = [{ value: 'none', label: 'None' }, 'gzip', 'snappy', 'lz4',
 
 interface WriteOptionFieldsProps {
   readonly source: ReplayRequestInput | null;
+  /** Whether an empty destination means the source of each dead letter. */
+  readonly isRouted: boolean;
   readonly options: WriteOptions;
   readonly onChange: (options: WriteOptions) => void;
 }
 
-export function WriteOptionFields({ source, options, onChange }: WriteOptionFieldsProps): VNode {
+export function WriteOptionFields({ source, isRouted, options, onChange }: WriteOptionFieldsProps): VNode {
   const topics = useQuery<TopicList>('topics').data?.topics;
   const change = (changes: WriteOptions): void => onChange({ ...options, ...changes });
+  const noOverrides = Object.fromEntries(OVERRIDE_NAMES.map((name) => [name, undefined]));
   return (
     <div class="replay-options">
       <TextField
         label="Destination topic"
-        placeholder={source?.deadLetters && 'The source of each record'}
+        placeholder={isRouted ? "The dead letter's source" : undefined}
         value={options.to ?? ''}
         suggestions={topics?.map(({ name }) => name)}
-        onChange={(to) => change({ to: to.trim() || undefined })}
+        onChange={(to) => change({ ...noOverrides, to: to.trim() || undefined })}
       />
       <Select
         label="Partitions"
@@ -46,9 +75,9 @@ export function WriteOptionFields({ source, options, onChange }: WriteOptionFiel
       />
       <Select
         label="Timestamps"
-        value={options.timestamps ?? 'keep'}
+        value={options.timestamps ?? ''}
         options={TIMESTAMPS}
-        onChange={(timestamps) => change({ timestamps })}
+        onChange={(timestamps) => change({ timestamps: timestamps || undefined })}
       />
       <Select
         label="Compression"
@@ -66,6 +95,14 @@ export function WriteOptionFields({ source, options, onChange }: WriteOptionFiel
           onChange={(rate) => change({ recordsPerSecond: Number(rate) || undefined })}
         />
       )}
+      {OVERRIDE_NAMES.filter((name) => options[name] !== undefined).map((name) => (
+        <Checkbox
+          key={name}
+          label={OVERRIDES[name]}
+          checked={options[name] === true}
+          onChange={(isChecked) => change({ [name]: isChecked })}
+        />
+      ))}
     </div>
   );
 }

@@ -10,6 +10,7 @@ import { withFilterOptions } from '../consume/filter-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 import { withDecodingOptions } from '../schemas/codec-options.ts';
 import { withRegistryOptions } from '../schemas/registry-options.ts';
+import { withWritePolicyOptions } from '../write-options.ts';
 import { copy, importFile, replayDeadLetters, resend } from './jobs.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -24,12 +25,19 @@ export function replayCommand(): Command {
     .helpCommand(false)
     .description(
       'Resend, copy or import records, or replay dead letters. Each subcommand shows a preview, asks for ' +
-        'confirmation and reports the offsets that it wrote, also when it is interrupted.',
+        'confirmation and reports the offsets that it wrote. To continue an interrupted copy, import or ' +
+        'dead-letter replay, repeat the command: it writes each record once.',
     );
-  command.addCommand(withWriteOptions(recordCommand(), 'now'));
-  command.addCommand(withWriteOptions(copyCommand(), 'keep'));
-  command.addCommand(withWriteOptions(importCommand(), 'keep'));
-  command.addCommand(withWriteOptions(deadLettersCommand(), 'now'));
+  const partitioning = 'keep, unless the key or the partition count changes';
+  command.addCommand(withWriteOptions(recordCommand(), { partitioning, timestamps: 'now' }));
+  command.addCommand(withWriteOptions(withPositionOptions(copyCommand()), { partitioning }));
+  command.addCommand(withWriteOptions(withPositionOptions(importCommand())));
+  command.addCommand(
+    withWriteOptions(withPositionOptions(deadLettersCommand()), {
+      partitioning: "the source's partition",
+      timestamps: 'now',
+    }),
+  );
   return withExamples(command, EXAMPLES);
 }
 
@@ -39,7 +47,10 @@ function recordCommand(): Command {
     .argument('<topic>', 'topic of the record')
     .requiredOption('-p, --partition <partition>', 'partition of the record')
     .requiredOption('-o, --offset <offset>', 'offset of the record')
-    .option('--to <topic>', 'destination topic (default: the same topic)')
+    .option(
+      '--to <topic>',
+      'destination topic (default: the source of a dead letter, or else the same topic)',
+    )
     .option('--set-key <text>', "new key, encoded with the original's schema or with --key-format")
     .option(
       '--set-value <text>',
@@ -47,7 +58,8 @@ function recordCommand(): Command {
     )
     .addOption(new Option('--tombstone', 'replace the value with null').conflicts('setValue'))
     .option('--set-header <name=value>', 'add or replace a header (repeatable)', collectValues)
-    .option('--remove-header <name>', 'remove a header (repeatable)', collectValues);
+    .option('--remove-header <name>', 'remove a header (repeatable)', collectValues)
+    .option('--force', 'write an edit that loses data of the original');
   return withDecodingOptions(command).action(resend);
 }
 
@@ -67,11 +79,9 @@ function importCommand(): Command {
     .option('--encoding <name>', 'file encoding, e.g. windows-1252 (default: the byte order mark, or UTF-8)')
     .option('--schema', "encode values with the destination's latest schema instead of the file's schema IDs")
     .option('--key-schema', 'the same for keys')
-    .option('--logical-types', 'read Avro decimals, dates and times in their logical form')
-    .option(
-      '--no-logical-types',
-      'read them in their underlying types, even if a decimal looks like a number',
-    )
+    .option('--logical-types', 'read a string for an Avro decimal as a number, such as "12.50"')
+    .option('--no-logical-types', "read Avro's JSON encoding, in which such a string holds bytes")
+    .option('--force', "write keys and values that do not use the destination's schema")
     .action(importFile);
 }
 
@@ -94,17 +104,20 @@ function withRangeOptions(command: Command): Command {
   return withDecodingOptions(withFilterOptions(command));
 }
 
-function withWriteOptions(command: Command, timestamps: 'keep' | 'now'): Command {
-  const partitioning =
-    'keep partition numbers or partition by key (default: keep, unless the key or the partition count changes)';
-  command
-    .addOption(new Option('--partitioning <mode>', partitioning).choices(['keep', 'key']))
-    .addOption(
-      new Option('--timestamps <mode>', 'timestamps to write').choices(['keep', 'now']).default(timestamps),
-    )
+function withPositionOptions(command: Command): Command {
+  return command
+    .option('--again', 'write the records although an earlier replay has')
+    .option('--at-least-once', 'write without transactions, and neither read nor store a position');
+}
+
+function withWriteOptions(
+  command: Command,
+  defaults?: Parameters<typeof withWritePolicyOptions>[1],
+): Command {
+  withWritePolicyOptions(command, defaults)
     .option('-z, --compression <codec>', 'compression codec: none, gzip, snappy, lz4 or zstd', 'none')
     .option('--rate <count>', 'maximum records per second')
-    .option('--resume <cursor>', 'write only the records that an earlier run left over')
+    .option('--resume <cursor>', 'write only the records that the cursor of a preview or a report selects')
     .option('--dry-run', 'show the preview without writing anything');
   return withRegistryOptions(withConnectionOptions(withConfirmationOption(command)));
 }

@@ -27,8 +27,7 @@ export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<Sour
 
 export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise<void> {
   const options = {
-    partitioning: flags.partitioning,
-    timestamps: flags.timestamps,
+    ...flags,
     cursor: flags.resume,
     compression: parseChoice('--compression', flags.compression, CODECS),
     recordsPerSecond: flags.rate === undefined ? undefined : parseInteger('--rate', flags.rate, 1),
@@ -49,14 +48,15 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
           printProgress(preview, 'found');
           continue;
         }
-        const text = formatPreview(preview, isFile).join('\n');
-        if (flags.dryRun === true) return session.out(session.json ? JSON.stringify(preview) : text);
-        session.note(`${text}\n`);
-        if (!(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`))) return;
+        const lines = formatPreview(preview, isFile);
+        if (flags.dryRun === true) return print(session, preview, lines);
+        for (const line of [...lines, '']) session.note(line);
+        if (preview.records > 0 && !(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`)))
+          return;
       }
       await runReplay(session, replay, stop, isFile);
     } finally {
-      replay.close();
+      await replay.close();
     }
   });
 }
@@ -69,7 +69,7 @@ async function runReplay(
 ): Promise<void> {
   let checkpoint: ReplayCheckpoint | null = null;
   const shutdown = new ShutdownSignal(() => {
-    if (checkpoint !== null) session.note(formatCheckpoint(checkpoint).join('\n'));
+    for (const line of checkpoint === null ? [] : formatCheckpoint(checkpoint)) session.note(line);
   });
   shutdown.abortSignal.addEventListener('abort', () => stop.abort());
   for await (const event of replay.run()) {
@@ -83,13 +83,17 @@ async function runReplay(
   }
 }
 
+function print(session: Session, event: object, lines: readonly string[]): void {
+  for (const line of session.json ? [JSON.stringify(event)] : lines) session.out(line);
+}
+
 function printProgress({ records, fractionRead }: ReplayProgress, verb: string): void {
   showProgress(`${records} records ${verb} (${Math.floor(100 * fractionRead)} %)`);
 }
 
 function printReport(session: Session, report: ReplayReport, isFile: boolean): void {
   const { error, failed, skipped, omitted } = report;
-  session.out(session.json ? JSON.stringify(report) : formatReport(report, isFile).join('\n'));
+  print(session, report, formatReport(report, isFile));
   // A record without the filter's field simply does not match, and an open transaction is outside the range.
   const isIncomplete = omitted.some(
     ({ reason }) => reason !== 'missing-field' && reason !== 'open-transaction',

@@ -1,8 +1,10 @@
 /** Converts the options of each subcommand to a replay job. */
+import { basename } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
+import { parsePointInTime } from '../../base/time.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { inputSource } from '../../io/process/streams.ts';
-import type { Header } from '../../topic-data/write/replay/source.ts';
+import type { Header } from '../../topic-data/write/destination.ts';
 import type { Selection } from '../../topic-data/write/sources/range-source.ts';
 import { parseInteger, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { type FilterFlags, parseFilterQuery } from '../consume/filter-options.ts';
@@ -80,7 +82,14 @@ export function importFile(path: string, flags: ImportFlags): Promise<void> {
   );
   const textEncoding = encoding === undefined ? null : parseEncoding('--encoding', encoding);
   return executeReplay(
-    { kind: 'file', to, textEncoding, encodings: { key, value }, read: () => readFile(path) },
+    {
+      kind: 'file',
+      to,
+      name: basename(path),
+      textEncoding,
+      encodings: { key, value },
+      read: () => readFile(path),
+    },
     flags,
   );
 }
@@ -101,10 +110,17 @@ function parseSelection(flags: RangeFlags): Selection {
   const { partition, offset, endOffset } = flags;
   return {
     ...parseFilterQuery(flags, new NodeClock().wallMs()),
+    sinceAgeMs: ageOf('--since', flags.since),
+    untilAgeMs: ageOf('--until', flags.until),
     partition: partition?.split(',').map((text) => parseInteger('--partition', text)),
     offset: offset === undefined ? undefined : String(parseOffset('--offset', offset)),
     endOffset: endOffset === undefined ? undefined : String(parseOffset('--end-offset', endOffset)),
   };
+}
+
+function ageOf(option: string, text: string | undefined): number | undefined {
+  const point = text === undefined ? undefined : parsePointInTime(option, text);
+  return point?.kind === 'relative' ? point.ms : undefined;
 }
 
 function parseOffset(option: string, text: string): number {

@@ -4,9 +4,10 @@ import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Part } from '../../topic-data/codec/formats.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import { describeOmission } from '../../topic-data/scan/omissions.ts';
+import type { OutgoingRecord } from '../../topic-data/write/destination.ts';
 import type { ReplayPreview } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
-import type { OutgoingRecord, SourceRange } from '../../topic-data/write/replay/source.ts';
+import type { SourceRange } from '../../topic-data/write/replay/source.ts';
 import { formatTable } from '../output/table.ts';
 
 const MAX_SAMPLE_LENGTH = 60;
@@ -42,33 +43,52 @@ export function formatPreview(preview: ReplayPreview<Sample>, isFile: boolean): 
     formatUnwritten({ problems: problems.slice(0, MAX_PREVIEW_PROBLEMS), omitted }, isFile),
     [
       ...warnings.map((warning) => `Warning: ${warning.message} (${pluralize(warning.records, 'record')}).`),
+      ...formatEarlier(preview),
       `${pluralize(records, 'record')} (${formatBytes(sizeBytes)}) to write${formatCounts({ rejected: failed, skipped })}.`,
     ],
   ]);
 }
 
 export function formatReport(report: ReplayReport, isFile: boolean): string[] {
-  const { outcome, written, failed, unknown, skipped, ranges, cursor } = report;
+  const { outcome, written, failed, unknown, skipped, ranges, groupId } = report;
   const summary = [
     `${outcome === 'canceled' ? 'Canceled after writing' : 'Wrote'} ${pluralize(written, 'record')}${formatCounts({ failed, unknown, skipped })}.`,
   ];
   if (unknown > 0)
-    summary.push('Unknown records may have been written and are not retried; check the destination.');
-  if (cursor !== null)
-    summary.push(`To write the remaining records, repeat the command with --resume ${cursor}`);
-  return joinSections([formatRanges(ranges), formatUnwritten(report, isFile), summary]);
+    summary.push(
+      `Unknown records may have been written${groupId === null ? ' and are not retried; check the destination' : '; the next run finds out'}.`,
+    );
+  return joinSections([
+    formatRanges(ranges),
+    formatUnwritten(report, isFile),
+    [...summary, ...formatRemedy(report)],
+  ]);
 }
 
 export function formatCheckpoint(checkpoint: ReplayCheckpoint): string[] {
-  const { records, failed, skipped, ranges, omitted, cursor } = checkpoint;
+  const { records, failed, skipped, ranges, omitted, cursor, groupId } = checkpoint;
   const summary = [
     `Exited after writing at least ${pluralize(records, 'record')}${formatCounts({ failed, skipped })}.`,
+    ...formatRemedy(checkpoint),
   ];
-  if (cursor !== null)
-    summary.push(
-      `To continue, possibly duplicating later records, repeat the command with --resume ${cursor}`,
-    );
+  if (cursor !== null && groupId === null)
+    summary.push('That may duplicate the records that were in flight.');
   return joinSections([formatRanges(ranges), formatUnwritten({ problems: [], omitted }, false), summary]);
+}
+
+function formatEarlier({ writtenEarlier, groupId }: ReplayPreview<Sample>): string[] {
+  if (writtenEarlier === 0) return [];
+  return [
+    `This replay has already written ${pluralize(writtenEarlier, 'record')}, which it leaves out (group ${groupId}).`,
+    'Once it has finished, --again writes them a second time.',
+  ];
+}
+
+function formatRemedy({ cursor, groupId }: Pick<ReplayReport, 'cursor' | 'groupId'>): string[] {
+  if (cursor === null) return [];
+  return [
+    `To write the remaining records, repeat the command${groupId === null ? ` with --resume ${cursor}` : '.'}`,
+  ];
 }
 
 function formatRanges(ranges: ReplayReport['ranges']): string[] {

@@ -23,6 +23,8 @@ export interface RouteContext<Params = unknown, Query = unknown, Body = unknown>
   readonly checkpoint?: unknown;
   /** See `isBoundedByRecordSize`. */
   readonly onLargeBatch?: () => void;
+  /** Lets a worker read a file that the caller has uploaded to the gateway. See `Uploads.read`. */
+  readonly readUpload?: (id: string, position: number, maxBytes: number) => Promise<Uint8Array | null>;
   readonly config: GatewayConfig;
   readonly logger: Logger;
 }

@@ -43,6 +43,7 @@ export type RouteCall =
   | { readonly type: 'bounded-by-record-size' }
   | { readonly type: 'large-batch' }
   | { readonly type: 'body'; readonly position: number }
+  | { readonly type: 'upload'; readonly id: string; readonly position: number; readonly maxBytes: number }
   /** Returns when the user stops the stream. */
   | { readonly type: 'await-stop' }
   | { readonly type: 'open'; readonly head: Omit<StreamBody, 'chunks' | 'close'> }

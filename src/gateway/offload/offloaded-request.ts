@@ -1,6 +1,7 @@
 /** The gateway's side of a request that runs in a worker. */
 import type { RegistryClient } from '../../schema/registry-client.ts';
 import { formatCsvRow } from '../../topic-data/export/csv.ts';
+import { uploadsOf } from '../api/replay/uploads.ts';
 import type { Credentials } from '../api/session-model.ts';
 import type { GatewayConfig } from '../config.ts';
 import { ApiError } from '../http/api-error.ts';
@@ -188,6 +189,8 @@ export class OffloadedRequest {
         return undefined;
       case 'body':
         return body.subarray(call.position, call.position + SLICE_BYTES);
+      case 'upload':
+        return await uploadsOf(context.caller).read(call.id, call.position, call.maxBytes);
       case 'registry':
         return await serveRegistryCall(context.registry as RegistryClient, call);
       case 'await-stop':

@@ -80,6 +80,8 @@ async function createContext(
     signal: scope.signal,
     stop: { id: request.stopId, signal: stop.signal },
     checkpoint: request.checkpoint,
+    readUpload: (id, position, maxBytes) =>
+      call({ type: 'upload', id, position, maxBytes }) as Promise<Uint8Array | null>,
     onLargeBatch: () => void call({ type: 'large-batch' }),
     config,
     logger,

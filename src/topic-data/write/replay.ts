@@ -3,8 +3,11 @@ import type { Admin } from '../../client/admin/admin.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from '../../client/cluster.ts';
 import { Producer } from '../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import { describeTopic, TopicReader } from '../scan/topic-reader.ts';
+import { placeRecord } from './destination.ts';
 import { Destinations } from './replay/destinations.ts';
+import { Positions } from './replay/positions.ts';
 import {
   previewReplay,
   type ReplayPreview,
@@ -13,6 +16,7 @@ import {
 } from './replay/preview.ts';
 import { type ReplayCheckpoint, type ReplayReport, ReplayRun } from './replay/run.ts';
 import type { ReplaySource } from './replay/source.ts';
+import { IdempotentWriter, TransactionalWriter } from './replay/writers.ts';
 import type { SourceContext, SourceOptions } from './sources/context.ts';
 import { type DeadLetterReplay, openDeadLetters } from './sources/dead-letter-source.ts';
 import { type FileImport, openFile } from './sources/file-source.ts';
@@ -27,22 +31,22 @@ export interface ReplayOptions extends SourceOptions {
 }
 
 export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
-  readonly ports: ClientPorts;
+  readonly ports: ClientPorts & Pick<SecurityPorts, 'secrets'>;
   readonly clientOptions: ClientOptions;
   readonly admin: Admin;
   /** Defaults to the brokers' setting. */
   readonly registryTopic?: string | undefined;
   /** How long a read or a write is retried. */
   readonly timeoutMs: number;
-  /** Stops reading. A run still awaits the records that it has sent, and reports. */
+  /** Stops reading. A run still completes the window that it is writing, and reports. */
   readonly stopSignal: AbortSignal;
 }
 
 export interface Replay {
   preview<Sample>(render: SampleRenderer<Sample>): AsyncIterable<ReplayProgress | ReplayPreview<Sample>>;
   run(): AsyncIterable<ReplayCheckpoint | ReplayReport>;
-  /** Drops the records that have not been sent. */
-  close(): void;
+  /** Completes the window that is being written, because an open transaction would block consumers. */
+  close(): Promise<void>;
 }
 
 /** Validates the job and fixes the ranges that it reads. Nothing is written yet. */
@@ -51,16 +55,32 @@ export async function openReplay(
   options: ReplayOptions,
   clients: ReplayClients,
 ): Promise<Replay> {
-  const { ports, clientOptions, admin, timeoutMs, stopSignal: signal } = clients;
+  const { ports, clientOptions, admin, timeoutMs } = clients;
+  const closing = new AbortController();
+  const signal = AbortSignal.any([clients.stopSignal, closing.signal]);
   const { compression, recordsPerSecond = Number.POSITIVE_INFINITY } = options;
   const { clock } = ports;
   const cluster = new Cluster(ports, clientOptions);
   const destinations = new Destinations(cluster, admin, compression !== 0, clients.registryTopic);
+  const positions = new Positions({ cluster, secrets: ports.secrets, timeoutMs }, options);
   const context: SourceContext = {
     options,
     ports,
     destinations,
+    positions,
     signal,
+    place: (record, destination, defaults) =>
+      placeRecord(
+        record,
+        destination,
+        {
+          partitioning: options.partitioning ?? defaults.partitioning,
+          timestamps: options.timestamps ?? defaults.timestamps,
+          allowInternal: options.allowInternal,
+          optionStyle: options.optionStyle,
+        },
+        clock.wallMs(),
+      ),
     codecOf: (topic, formats) => clients.codecOf(topic, formats),
     async openReader(topic) {
       const info = await describeTopic(cluster, topic, timeoutMs);
@@ -76,25 +96,52 @@ export async function openReplay(
     cluster.close();
     throw error;
   });
+  const { position } = source;
   const producer = new Producer(ports, {
     ...clientOptions,
+    ...(position && { transactionalId: position.groupId }),
     compression,
     deliveryTimeoutMs: timeoutMs,
     allowAutoCreateTopics: false,
   });
+  const writer =
+    position === null
+      ? new IdempotentWriter(producer, source)
+      : new TransactionalWriter(producer, source, position, positions);
+  let isPreviewed = options.cursor !== undefined;
+  let run: ReplayRun | undefined;
   return {
-    preview: (render) => previewReplay(source, destinations, clock, render),
-    run: () =>
-      new ReplayRun({ source, destinations, producer, clock, stopSignal: signal, recordsPerSecond }).events(),
-    close() {
+    async *preview(render) {
+      yield* previewReplay(source, destinations, clock, render);
+      isPreviewed = true;
+    },
+    run() {
+      run = new ReplayRun({
+        source,
+        destinations,
+        writer,
+        clock,
+        stopSignal: signal,
+        recordsPerSecond,
+        isPreviewed,
+      });
+      return run.events();
+    },
+    async close() {
+      closing.abort();
+      await run?.settled();
       producer.close();
       cluster.close();
     },
   };
 }
 
-function openSource(job: ReplayJob, context: SourceContext): Promise<ReplaySource> {
-  if (job.kind === 'record') return openResend(job, context);
-  if (job.kind === 'range') return openCopy(job, context);
-  return job.kind === 'file' ? openFile(job, context) : openDeadLetters(job, context);
+async function openSource(job: ReplayJob, context: SourceContext): Promise<ReplaySource> {
+  if (job.kind === 'record') return await openResend(job, context);
+  const source =
+    job.kind === 'file'
+      ? await openFile(job, context)
+      : await (job.kind === 'range' ? openCopy(job, context) : openDeadLetters(job, context));
+  await context.positions.requireNoUnfinished(source);
+  return source;
 }

@@ -23,6 +23,11 @@ export function presetBounds(range: Exclude<TimeRange, 'custom'>, now: Date): Ti
   return { since: String(now.getTime() - LOOKBACK_MS[range]), until: '' };
 }
 
+/** Undefined unless the range ends now. */
+export function lookbackMsOf(range: TimeRange): number | undefined {
+  return (LOOKBACK_MS as Partial<Record<TimeRange, number>>)[range];
+}
+
 /** Such as `Europe/Prague`. */
 export function timeZoneName(): string {
   return new Intl.DateTimeFormat().resolvedOptions().timeZone;

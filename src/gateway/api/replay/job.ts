@@ -1,19 +1,26 @@
 /** Converts a request to a replay job. */
-import { EXPECTED_ENCODING, findEncoding } from '../../../topic-data/write/file/text-encoding.ts';
+import { EXPECTED_ENCODING, findEncoding } from '../../../base/text.ts';
+import type { Header } from '../../../topic-data/write/destination.ts';
 import type { ReplayJob } from '../../../topic-data/write/replay.ts';
-import type { Header } from '../../../topic-data/write/replay/source.ts';
 import type { FileImport } from '../../../topic-data/write/sources/file-source.ts';
 import type { PayloadEdit, Resend } from '../../../topic-data/write/sources/resend-source.ts';
 import { toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
 import { ApiError } from '../../http/api-error.ts';
+import type { RouteContext } from '../../http/route.ts';
 import type { PayloadInput } from '../records/produce/model.ts';
 import { encodePlain, invalidRecord } from '../records/produce/payload-encoder.ts';
 import type { FileSource, ReplayRequest, ResendHeader, ResendSource } from './model.ts';
+import { uploadNotFound } from './uploads.ts';
 
 const CHUNK_BYTES = 64 * 1024;
 
+type ReadUpload = RouteContext['readUpload'];
+
 /** @throws ApiError */
-export function jobOf({ record, range, deadLetters, file, to }: ReplayRequest): ReplayJob {
+export function jobOf(
+  { record, range, deadLetters, file, to }: ReplayRequest,
+  readUpload: ReadUpload,
+): ReplayJob {
   if ([record, range, deadLetters, file].filter(Boolean).length !== 1)
     throw invalidBody('specify exactly one of record, range, deadLetters and file');
   if (record) return resendOf(record, to);
@@ -21,7 +28,7 @@ export function jobOf({ record, range, deadLetters, file, to }: ReplayRequest): 
   if (to === undefined) throw invalidBody('to: a range or a file needs a destination topic');
   return range
     ? { kind: 'range', topic: range.topic, selection: range, to }
-    : importOf(file as FileSource, to);
+    : importOf(file as FileSource, to, readUpload);
 }
 
 function resendOf(
@@ -57,21 +64,37 @@ function headerOf(header: ResendHeader, originals: readonly Header[], path: stri
   return { key: String(encodePlain(key, `${path}.key`)), value };
 }
 
-function importOf({ base64, encoding, useLatestSchema = [] }: FileSource, to: string): FileImport {
-  const bytes = encodePlain({ encoding: 'base64', data: base64 }, 'file.base64') as Buffer;
+function importOf(file: FileSource, to: string, readUpload: ReadUpload): FileImport {
+  const { base64, uploadId, name = '', encoding, useLatestSchema = [] } = file;
+  if ((base64 === undefined) === (uploadId === undefined))
+    throw invalidBody('file: specify exactly one of base64 and uploadId');
+  const bytes = decodeBase64(base64 ?? '', 'file.base64');
   const textEncoding = encoding === undefined ? null : findEncoding(encoding);
   if (encoding !== undefined && textEncoding === null)
     throw invalidBody(`file.encoding: ${EXPECTED_ENCODING}`);
   return {
     kind: 'file',
     to,
+    name,
     textEncoding,
     encodings: Object.fromEntries(useLatestSchema.map((part) => [part, { encoding: 'schema' }])),
-    *read() {
-      for (let start = 0; start < bytes.length; start += CHUNK_BYTES)
-        yield bytes.subarray(start, start + CHUNK_BYTES);
+    async *read() {
+      for (let position = 0; ; position += CHUNK_BYTES) {
+        const chunk =
+          uploadId === undefined
+            ? bytes.subarray(position, position + CHUNK_BYTES)
+            : await readUpload?.(uploadId, position, CHUNK_BYTES);
+        if (!chunk) throw uploadNotFound();
+        if (chunk.length === 0) return;
+        yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+      }
     },
   };
+}
+
+/** @throws ApiError */
+export function decodeBase64(data: string, path: string): Buffer {
+  return encodePlain({ encoding: 'base64', data }, path) as Buffer;
 }
 
 function invalidBody(problem: string): ApiError {

@@ -5,10 +5,26 @@ import { Int64 } from '../common.ts';
 import { Omission, Problem, RecordParams, selection, TopicParams, TopicRecord } from '../records/model.ts';
 import { MAX_PRODUCE_HEADERS, PayloadInput, PlainInput, ProduceRequest } from '../records/produce/model.ts';
 
-export const MAX_IMPORT_BYTES = 16_777_216;
+/** In one request, as `file.base64`. */
+export const MAX_INLINE_FILE_BYTES = 16_777_216;
+export const MAX_UPLOAD_PART_BYTES = 2_097_152;
+/** For each user. */
+export const MAX_UPLOADS = 8;
+export const UPLOAD_IDLE_MS = 30 * 60_000;
 const MAX_CURSOR_LENGTH = 512 * 1024;
 
 const { topic } = TopicParams.shape;
+const uploadId = z.string().max(100);
+const base64Of = (maxBytes: number): z.ZodString => z.string().max(4 * Math.ceil(maxBytes / 3));
+
+export const UploadRequest = z.strictObject({ sizeBytes: z.int().min(0) });
+export const Upload = z.object({ uploadId });
+export type Upload = z.infer<typeof Upload>;
+
+export const UploadPart = z.strictObject({
+  position: z.int().min(0).describe('The number of bytes that were sent before'),
+  base64: base64Of(MAX_UPLOAD_PART_BYTES),
+});
 
 export const ResendHeader = z.strictObject({
   index: z.int().min(0).optional().describe('An original header, which supplies the fields that are omitted'),
@@ -28,15 +44,28 @@ export const ResendSource = z
 export type ResendSource = z.infer<typeof ResendSource>;
 
 export const RangeSource = z
-  .strictObject({ topic, ...selection })
+  .strictObject({
+    topic,
+    ...selection,
+    sinceAgeMs: z
+      .int()
+      .min(0)
+      .optional()
+      .describe(
+        'If `since` is this long ago, the age identifies the replay, and an unfinished one keeps its time',
+      ),
+  })
   .omit({ cursor: true, isolation: true })
   .describe('The committed records that an export with these parameters contains');
 
 export const FileSource = z.strictObject({
-  base64: z
+  base64: base64Of(MAX_INLINE_FILE_BYTES).optional().describe('The bytes of a JSON Lines or CSV file'),
+  uploadId: uploadId.optional().describe('Replaces `base64` for a file of any size'),
+  name: z
     .string()
-    .max(4 * Math.ceil(MAX_IMPORT_BYTES / 3))
-    .describe('The bytes of a JSON Lines or CSV file'),
+    .max(1000)
+    .optional()
+    .describe('An unfinished import of other contents under the same name is a conflict'),
   encoding: z
     .string()
     .max(100)
@@ -59,15 +88,31 @@ export const ReplayRequest = z
     file: FileSource.optional(),
     to: topic
       .optional()
-      .describe('Required for a range or a file. Defaults to the source topic of each record.'),
+      .describe("Required for a range or a file. Defaults to a dead letter's source, or the record's topic."),
     partitioning: z
       .enum(['keep', 'key'])
       .optional()
-      .describe('Defaults to `keep`, unless the key is edited or the partition counts differ'),
+      .describe(
+        'Defaults to `keep`, unless the key is edited or the partition counts differ. A file needs a choice ' +
+          'if a key hashes to another partition.',
+      ),
     timestamps: z
       .enum(['keep', 'now'])
       .optional()
-      .describe('Defaults to `keep` for a range or a file, and otherwise to `now`'),
+      .describe(
+        'Defaults to `now` for a record and for dead letters. A range or a file keeps its timestamps, but ' +
+          'needs a choice if retention would delete a record at once.',
+      ),
+    allowInternal: z.boolean().optional().describe('Allows an internal topic as the destination'),
+    force: z
+      .boolean()
+      .optional()
+      .describe("Writes an edit that loses data, or a file that does not use the destination's schema"),
+    again: z.boolean().optional().describe('Writes the records although an earlier replay has'),
+    atLeastOnce: z
+      .boolean()
+      .optional()
+      .describe('Writes without transactions, and neither reads nor stores a position'),
     compression: ProduceRequest.shape.compression,
     recordsPerSecond: z.int().min(1).optional().describe('Defaults to no limit'),
     cursor: z
@@ -92,8 +137,13 @@ const unwritten = {
   skipped: z.int().describe('Records that cannot be replayed, such as dead letters without a source'),
   problems: z
     .array(ReplayProblem)
-    .describe(`Up to ${MAX_LISTED_PROBLEMS} of each kind. A report lists every failed and unknown record.`),
+    .describe(`Up to ${MAX_LISTED_PROBLEMS} of each kind. A report lists every failed record.`),
   omitted: z.array(Omission).describe('What the scan of the source left out'),
+};
+
+const position = {
+  writtenEarlier: z.int().describe('Records that earlier runs have written, and that this one leaves out'),
+  groupId: z.string().nullable().describe('Holds the position. Null for one record, and with `atLeastOnce`.'),
 };
 
 export const ReplayProgress = z.object({
@@ -124,6 +174,7 @@ export const ReplayPreview = z.object({
   samples: z.array(ReplaySample).describe('The first records, as they would be written'),
   warnings: z.array(z.object({ message: z.string(), records: z.int() })),
   ...unwritten,
+  ...position,
   cursor: z.string().describe('Limits a run to the previewed offsets'),
 });
 export type ReplayPreview = z.infer<typeof ReplayPreview>;
@@ -140,10 +191,15 @@ export const ReplayReport = z.object({
   outcome: z.enum(['complete', 'canceled', 'failed']),
   error: Problem.nullable().describe('The error that stopped the run'),
   written: z.int(),
-  unknown: z.int().describe('Records that were sent but not acknowledged. `cursor` excludes them.'),
+  unknown: z
+    .int()
+    .describe(
+      'Records that may have been written. With a `groupId`, the next run finds out; otherwise `cursor` excludes them.',
+    ),
   ranges: z.array(WrittenRange),
   warnings: ReplayPreview.shape.warnings,
   ...unwritten,
+  ...position,
   cursor: z
     .string()
     .nullable()
@@ -159,9 +215,12 @@ export const ReplayCheckpoint = ReplayReport.pick({
 })
   .extend({
     ...ReplayProgress.shape,
+    ...position,
     ranges: z.array(WrittenRange).describe("One for each partition, which may span other producers' records"),
   })
-  .describe('Replaces a lost report. Resuming from it repeats any records that were written after it.');
+  .describe(
+    'Replaces a lost report. Without a `groupId`, resuming from it repeats the records written after it.',
+  );
 export type ReplayCheckpoint = z.infer<typeof ReplayCheckpoint>;
 
 export const ReplayStarted = z.object({

@@ -1,8 +1,9 @@
 /** Streams the preview or the run of a replay. */
 import type { CompressionCodec } from '../../../io/compute.ts';
+import type { OutgoingRecord } from '../../../topic-data/write/destination.ts';
 import { openReplay, type Replay } from '../../../topic-data/write/replay.ts';
 import type { ReplayReport } from '../../../topic-data/write/replay/run.ts';
-import type { OutgoingRecord, SourcePosition, SourceRange } from '../../../topic-data/write/replay/source.ts';
+import type { SourcePosition, SourceRange } from '../../../topic-data/write/replay/source.ts';
 import { CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import type { RouteContext, StreamBody } from '../../http/route.ts';
 import { codecOf } from '../records/codec.ts';
@@ -23,8 +24,8 @@ export async function openReplayStream(
   const { body, caller, signal, stop } = context;
   const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
   const replay = await openReplay(
-    jobOf(body),
-    { ...body, compression },
+    jobOf(body, context.readUpload),
+    { ...body, compression, optionStyle: 'field' },
     {
       ports: caller.ports,
       clientOptions: { ...caller.clientOptions, requestTimeoutMs: CLUSTER_TIMEOUT_MS },
@@ -36,7 +37,7 @@ export async function openReplayStream(
         codecOf(context, topic, options ?? { logicalTypes: body.file?.logicalTypes }),
     },
   );
-  return { chunks: linesOf(replay, context), close: () => replay.close() };
+  return { chunks: linesOf(replay, context), close: () => void replay.close() };
 }
 
 export async function* previewLines(replay: Replay, context: ReplayContext): Lines {

@@ -4,3 +4,7 @@ export const MAX_DESTINATIONS = 100;
 export const MAX_LISTED_PROBLEMS = 1000;
 /** Other producers split a replay's offsets into ranges. Past this many, the ranges span their records. */
 export const MAX_WRITTEN_RANGES = 10_000;
+/** A position lists each run of failed records, and has to fit in `offset.metadata.max.bytes`. */
+export const MAX_FAILED_RANGES = 200;
+/** Of the group that holds a replay's position, and of its transactional ID. */
+export const REPLAY_GROUP_PREFIX = 'odradek-replay-';

@@ -1,10 +1,11 @@
 /** Reads a replay's source without writing anything. */
 import type { Clock } from '../../../io/clock.ts';
 import type { Omission } from '../../scan/omissions.ts';
+import type { OutgoingRecord } from '../destination.ts';
 import { encodeReplayCursor } from './cursor.ts';
 import type { Destinations } from './destinations.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
-import type { OutgoingRecord, ReplaySource, SourcePosition } from './source.ts';
+import type { ReplaySource, SourcePosition } from './source.ts';
 import { type ReplayWarning, WarningCounts } from './warnings.ts';
 
 export const PROGRESS_INTERVAL_MS = 250;
@@ -21,6 +22,8 @@ export interface ReplayPreview<Sample> {
   readonly type: 'preview';
   /** The number of records that a run would write. */
   readonly records: number;
+  /** By earlier runs of the same replay. A run leaves them out. */
+  readonly writtenEarlier: number;
   /** Of their keys and values. */
   readonly sizeBytes: number;
   readonly failed: number;
@@ -32,6 +35,8 @@ export interface ReplayPreview<Sample> {
   readonly omitted: Omission[];
   /** Limits a run to the previewed ranges. */
   readonly cursor: string;
+  /** The group that holds the position. Null if the records are written without transactions. */
+  readonly groupId: string | null;
 }
 
 export type SampleRenderer<Sample> = (record: OutgoingRecord, source: SourcePosition) => Promise<Sample>;
@@ -76,6 +81,7 @@ export async function* previewReplay<Sample>(
   yield {
     type: 'preview',
     records,
+    writtenEarlier: source.position?.stored?.written ?? 0,
     sizeBytes,
     failed: failed.count,
     skipped: skipped.count,
@@ -85,5 +91,6 @@ export async function* previewReplay<Sample>(
     problems: [...failed.listed, ...skipped.listed],
     omitted: pass.omitted(),
     cursor: encodeReplayCursor(source, source.ranges),
+    groupId: source.position?.groupId ?? null,
   };
 }

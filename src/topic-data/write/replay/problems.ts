@@ -4,7 +4,7 @@ import type { SourcePosition, SourceRange } from './source.ts';
 
 export type ProblemKind =
   | 'failed' // not written; resuming retries it
-  | 'unknown' // sent but not acknowledged; resuming leaves it out
+  | 'unknown' // sent but not acknowledged
   | 'skipped'; // cannot be replayed
 
 /** Consecutive source records with the same problem. */

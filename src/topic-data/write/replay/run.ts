@@ -1,35 +1,30 @@
 /**
- * Writes a replay's records. They are sent in windows, and each window is acknowledged before the next one
- * starts. This bounds memory, and gives every record that was read an outcome when the run stops. A
- * checkpoint follows each window.
+ * Writes a replay's records. They are collected in windows, and each window is written before the next one is
+ * read. This bounds memory, and keeps a transaction from staying open while the source is searched or the
+ * rate is limited. A checkpoint follows each window.
  */
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import { isOperationalError } from '../../../base/printable.ts';
-import { ClientError, UnknownOutcomeError } from '../../../client/client-error.ts';
-import type { Producer } from '../../../client/producer/producer.ts';
+import { ClientError } from '../../../client/client-error.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { sleep } from '../../../io/sleep.ts';
-import type { Omission } from '../../scan/omissions.ts';
+import { isFailure, type Omission } from '../../scan/omissions.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
-import { minBatchBytes } from '../file/record-template.ts';
+import { minBatchBytes } from '../destination.ts';
 import { encodeReplayCursor } from './cursor.ts';
 import type { Destinations } from './destinations.ts';
+import { MAX_FAILED_RANGES } from './limits.ts';
+import { unreportedSkips } from './positions.ts';
 import { PROGRESS_INTERVAL_MS, type ReplayProgress } from './preview.ts';
-import { MAX_LISTED_PROBLEMS } from './limits.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
-import type { OutgoingRecord, ReplaySource, SourceItem, SourcePass, SourcePosition } from './source.ts';
+import { rangeMatcher, subtractRanges } from './ranges.ts';
+import type { ReplaySource, SourceItem, SourcePass, SourceRange } from './source.ts';
 import { type ReplayWarning, WarningCounts } from './warnings.ts';
-import { type WrittenRange, WrittenRanges } from './written-ranges.ts';
+import type { PendingRecord, Writer } from './writers.ts';
+import type { WrittenRange } from './written-ranges.ts';
 
-const MAX_WINDOW_RECORDS = 2000;
+const MAX_WINDOW_RECORDS = 10_000;
 const MAX_WINDOW_BYTES = 4 * 1024 * 1024;
-
-/** After these errors, other records can still succeed. */
-const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
-  ErrorCode.MESSAGE_TOO_LARGE,
-  ErrorCode.INVALID_RECORD,
-  ErrorCode.INVALID_TIMESTAMP,
-]);
 
 export interface ReplayReport {
   readonly type: 'report';
@@ -38,6 +33,8 @@ export interface ReplayReport {
   /** The error that stopped the run. */
   readonly error: { readonly code: string; readonly message: string } | null;
   readonly written: number;
+  /** By earlier runs of the same replay. */
+  readonly writtenEarlier: number;
   readonly failed: number;
   readonly unknown: number;
   readonly skipped: number;
@@ -48,168 +45,176 @@ export interface ReplayReport {
   readonly omitted: Omission[];
   /** Selects the failed and the unread records. Null if there are none. */
   readonly cursor: string | null;
+  /** The group that holds the position. Null if the records are written without transactions. */
+  readonly groupId: string | null;
 }
 
-/**
- * Stands in for a report that is lost. It is exact when it is created, but the run continues, so its cursor
- * can select records that were written later. Each of its ranges spans all writes to one partition.
- */
+/** Stands in for a report that is lost. Each of its ranges spans all writes to one partition. */
 export type ReplayCheckpoint = ReplayProgress &
-  Pick<ReplayReport, 'failed' | 'skipped' | 'ranges' | 'omitted' | 'cursor'>;
+  Pick<ReplayReport, 'writtenEarlier' | 'failed' | 'skipped' | 'ranges' | 'omitted' | 'cursor' | 'groupId'>;
 
 export interface RunOptions {
   readonly source: ReplaySource;
   readonly destinations: Destinations;
-  readonly producer: Producer;
+  readonly writer: Writer;
   readonly clock: Clock;
   readonly stopSignal: AbortSignal;
   readonly recordsPerSecond: number;
-}
-
-interface Delivery extends SourcePosition {
-  error: ClientError | null;
+  /** Whether a preview has found that no record is refused. */
+  readonly isPreviewed: boolean;
 }
 
 export class ReplayRun {
   readonly #options: RunOptions;
-  readonly #written = new WrittenRanges();
-  /** The cursor needs every failure, so the run stops instead of leaving one unlisted. */
-  readonly #failed = new ProblemList('failed', Number.POSITIVE_INFINITY);
-  readonly #unknown = new ProblemList('unknown', MAX_WINDOW_RECORDS);
   readonly #skipped = new ProblemList('skipped');
   readonly #warnings: WarningCounts;
-  /** By source partition, the offset after the last record that was sent, rejected or skipped. */
+  /** The part of the source that earlier runs have not written. */
+  #ranges: readonly SourceRange[];
+  /** By source partition, the offset after the last record that was collected, rejected or skipped. */
   readonly #positions = new Map<number, number>();
-  readonly #window: Delivery[] = [];
+  readonly #window: PendingRecord[] = [];
   #windowBytes = 0;
-  #nextSendMs: number;
-  #isSourceRead = false;
-  #error: Error | null = null;
+  #nextSendMs = 0;
+  #writing: Promise<unknown> = Promise.resolve();
 
   constructor(options: RunOptions) {
     this.#options = options;
     this.#warnings = new WarningCounts(options.destinations);
-    this.#nextSendMs = options.clock.monotonicMs();
+    this.#ranges = options.source.ranges;
+  }
+
+  /** Resolves when the window that is being written has an outcome. */
+  async settled(): Promise<void> {
+    await Promise.allSettled([this.#writing]);
   }
 
   /** Always ends with a report. A programming error is thrown after it. */
   async *events(): AsyncGenerator<ReplayCheckpoint | ReplayReport, void, void> {
-    const pass = this.#options.source.read();
+    const { source, writer, stopSignal, isPreviewed } = this.#options;
+    const pass = source.read();
+    let failure: Error | null = null;
     try {
-      yield* this.#writeAll(pass);
+      if (source.mayRefuse === true && !isPreviewed) yield* this.#checkAll(pass);
+      // A request that is already canceled must not fence another run.
+      if (!stopSignal.aborted) yield* this.#writeAll(pass);
     } catch (error) {
-      const isCancellation =
-        this.#options.stopSignal.aborted && error instanceof ClientError && error.reason === 'CLOSED';
-      if (!isCancellation) this.#error ??= error as Error;
+      const isCancellation = stopSignal.aborted && error instanceof ClientError && error.reason === 'CLOSED';
+      if (!isCancellation) failure = error as Error;
     }
-    await this.#settleWindow();
-    yield this.#report(pass);
-    if (this.#error !== null && !isOperationalError(this.#error)) throw this.#error;
+    await writer.finish();
+    yield this.#report(pass, failure);
+    if (failure !== null && !isOperationalError(failure)) throw failure;
+  }
+
+  /** Reads the source once, so that a refusal comes before the first write. */
+  async *#checkAll(unstarted: SourcePass): AsyncGenerator<ReplayCheckpoint, void, void> {
+    const { source, clock } = this.#options;
+    let progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    for await (const _ of source.read().items) {
+      if (clock.monotonicMs() < progressAtMs) continue;
+      yield this.#checkpoint(unstarted);
+      progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    }
   }
 
   async *#writeAll(pass: SourcePass): AsyncGenerator<ReplayCheckpoint, void, void> {
-    const { clock, stopSignal } = this.#options;
+    const { writer, clock, stopSignal } = this.#options;
+    await writer.start();
+    this.#ranges = writer.remaining;
+    const isUnwritten = rangeMatcher(this.#ranges);
     let progressAtMs = clock.monotonicMs();
+    this.#nextSendMs = progressAtMs;
     for await (const item of pass.items) {
+      if (stopSignal.aborted) return;
       const isFull = this.#window.length >= MAX_WINDOW_RECORDS || this.#windowBytes >= MAX_WINDOW_BYTES;
-      if (isFull || clock.monotonicMs() >= progressAtMs) {
-        await this.#settleWindow();
-        if (this.#error !== null) return;
+      const hasTooManyFailures = writer.failed.listed.length >= MAX_FAILED_RANGES;
+      if (isFull || hasTooManyFailures || clock.monotonicMs() >= progressAtMs) {
+        await this.#writeWindow(pass, this.#unread());
         yield this.#checkpoint(pass);
         progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
       }
-      const nowMs = clock.monotonicMs();
-      if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
-      if (stopSignal.aborted || this.#error !== null) return;
-      if (this.#failed.listed.length > MAX_LISTED_PROBLEMS) {
-        const message = 'Too many records failed; fix the cause, or exclude them with a filter';
+      if (hasTooManyFailures) {
+        const message = 'Too many records failed; fix the cause, and then repeat the replay';
         throw new TopicDataError('unprocessable', 'TOO_MANY_FAILURES', message);
       }
-      if (item !== null) await this.#handle(item);
+      if (item === null || !isUnwritten(item)) continue;
+      const nowMs = clock.monotonicMs();
+      if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
+      await this.#collect(item);
     }
-    this.#isSourceRead = true;
+    await this.#writeWindow(pass, []);
   }
 
-  async #handle(item: SourceItem): Promise<void> {
-    if ('skipReason' in item) {
-      this.#skipped.add(item, item.skipReason);
-    } else {
-      const rejection = await this.#options.destinations.rejectionOf(item.record);
-      if (rejection === null) {
-        await this.#warnings.add(item.record, item.warnings);
-        this.#send(item.record, item);
-      } else this.#failed.add(item, rejection);
-    }
+  async #collect(item: SourceItem): Promise<void> {
+    const { destinations, writer, clock, recordsPerSecond } = this.#options;
     this.#positions.set(item.partition, item.offset + 1);
-  }
-
-  #send(record: OutgoingRecord, source: SourcePosition): void {
-    const { producer, clock, recordsPerSecond } = this.#options;
-    const delivery: Delivery = { partition: source.partition, offset: source.offset, error: null };
-    this.#window.push(delivery);
-    this.#windowBytes += minBatchBytes(record);
+    if ('skipReason' in item) return this.#skipped.add(item, item.skipReason);
+    const rejection = await destinations.rejectionOf(item.record);
+    if (rejection !== null) return writer.failed.add(item, rejection);
+    await this.#warnings.add(item.record, item.warnings);
+    this.#window.push(item);
+    this.#windowBytes += minBatchBytes(item.record);
     // A late timer is made up for, but a long pause does not allow a burst.
     const earliestMs = clock.monotonicMs() - PROGRESS_INTERVAL_MS;
     this.#nextSendMs = Math.max(this.#nextSendMs, earliestMs) + 1000 / recordsPerSecond;
-    producer.produce(record, (error, offset, _timestampMs, partition) => {
-      delivery.error = error;
-      if (error === null) this.#written.add(record.topic, partition, offset);
-      else if (error instanceof UnknownOutcomeError || !RECORD_ERRORS.has(error.errorCode))
-        this.#error ??= error;
-    });
   }
 
-  /** Lists the window's failures in source order, so that consecutive ones merge. */
-  async #settleWindow(): Promise<void> {
-    await this.#options.producer.flushed();
-    for (const delivery of this.#window.splice(0)) {
-      const { error } = delivery;
-      if (error instanceof UnknownOutcomeError) this.#unknown.add(delivery, error.message);
-      else if (error !== null) this.#failed.add(delivery, error.message);
-    }
+  /** After a stop, the window is left to the next run. */
+  async #writeWindow(pass: SourcePass, unread: readonly SourceRange[]): Promise<void> {
+    const { writer, stopSignal } = this.#options;
+    if (stopSignal.aborted) return;
+    let skipped = this.#skipped.count + unreportedSkips(writer.earlier);
+    for (const omission of pass.omitted()) if (isFailure(omission)) skipped += omission.count;
     this.#windowBytes = 0;
+    this.#writing = writer.write({ records: this.#window.splice(0), unread, skipped });
+    await this.#writing;
+  }
+
+  #unread(): SourceRange[] {
+    const read = Array.from(this.#positions, ([partition, endOffset]) => ({
+      partition,
+      startOffset: 0,
+      endOffset,
+    }));
+    return subtractRanges(this.#ranges, read);
   }
 
   #checkpoint(pass: SourcePass): ReplayCheckpoint {
+    const { written } = this.#options.writer;
     return {
       type: 'progress',
-      records: this.#written.count,
+      records: written.count,
       fractionRead: pass.fractionRead(),
-      failed: this.#failed.count,
-      skipped: this.#skipped.count,
-      ranges: this.#written.spans(),
-      omitted: pass.omitted(),
-      cursor: this.#cursor(),
+      ranges: written.spans(),
+      ...this.#status(pass),
     };
   }
 
-  /** The window must be settled. */
-  #cursor(): string | null {
-    const { source } = this.#options;
-    const unread = (this.#isSourceRead ? [] : source.ranges).flatMap((range) => {
-      const startOffset = Math.max(range.startOffset, this.#positions.get(range.partition) ?? 0);
-      return startOffset < range.endOffset ? [{ ...range, startOffset }] : [];
-    });
-    const remaining = [...this.#failed.listed, ...unread];
-    return remaining.length === 0 ? null : encodeReplayCursor(source, remaining);
-  }
-
-  #report(pass: SourcePass): ReplayReport {
-    const cursor = this.#cursor();
-    const hasFailed = this.#error !== null || this.#failed.count > 0;
+  #report(pass: SourcePass, error: Error | null): ReplayReport {
+    const { written, failed, unknown, remaining } = this.#options.writer;
+    const hasFailed = error !== null || failed.count > 0;
     return {
       type: 'report',
-      outcome: hasFailed ? 'failed' : cursor === null ? 'complete' : 'canceled',
-      error: this.#error && describeError(this.#error),
-      written: this.#written.count,
-      failed: this.#failed.count,
-      unknown: this.#unknown.count,
-      skipped: this.#skipped.count,
-      ranges: this.#written.list(),
+      outcome: hasFailed ? 'failed' : remaining.length === 0 ? 'complete' : 'canceled',
+      error: error && describeError(error),
+      written: written.count,
+      unknown: unknown.count,
+      ranges: written.list(),
       warnings: this.#warnings.list(),
-      problems: [...this.#unknown.listed, ...this.#failed.listed, ...this.#skipped.listed],
+      problems: [...unknown.listed, ...failed.listed, ...this.#skipped.listed],
+      ...this.#status(pass),
+    };
+  }
+
+  #status(pass: SourcePass): Omit<ReplayCheckpoint, keyof ReplayProgress | 'ranges'> {
+    const { source, writer } = this.#options;
+    return {
+      writtenEarlier: writer.earlier?.written ?? 0,
+      failed: writer.failed.count,
+      skipped: this.#skipped.count + unreportedSkips(writer.earlier),
       omitted: pass.omitted(),
-      cursor,
+      cursor: writer.remaining.length === 0 ? null : encodeReplayCursor(source, writer.remaining),
+      groupId: source.position?.groupId ?? null,
     };
   }
 }

@@ -1,5 +1,8 @@
 /** What a replay reads from: a range of a topic, one record or a file. */
 import type { Omission } from '../../scan/omissions.ts';
+import type { OutgoingRecord } from '../destination.ts';
+
+export type { OutgoingRecord };
 
 /** A file has only partition 0, and its offsets are line numbers. */
 export interface SourcePosition {
@@ -13,20 +16,15 @@ export interface SourceRange {
   readonly endOffset: number;
 }
 
-export interface Header {
-  readonly key: string;
-  readonly value: Buffer | null;
+export interface EpochRange extends SourceRange {
+  /** A leader epoch in which the log contained the range, or -1 if unknown. */
+  readonly epoch: number;
 }
 
-export interface OutgoingRecord {
-  readonly topic: string;
-  /** If omitted, the partitioner chooses. */
-  readonly partition?: number | undefined;
-  readonly key: Buffer | null;
-  readonly value: Buffer | null;
-  readonly headers: readonly Header[];
-  /** If omitted, the time of the write. */
-  readonly timestampMs?: number | undefined;
+/** Milliseconds since the epoch, as decimal strings. */
+export interface TimeRange {
+  readonly since?: string | undefined;
+  readonly until?: string | undefined;
 }
 
 /** What to write for a source record, or why nothing can be. Warnings are counted by their text. */
@@ -36,6 +34,50 @@ export type Conversion =
 
 export type SourceItem = SourcePosition & Conversion;
 
+/** What the committed transactions of a replay have done. */
+export interface StoredPosition {
+  /** How often the user has asked to write the same records again. */
+  readonly generation: number;
+  /** The number of records, by all runs of this generation. */
+  readonly written: number;
+  /** The records that were skipped or could not be evaluated since `isRead` was last set. */
+  readonly skipped: number;
+  readonly times: TimeRange;
+  /** For each partition, the offsets that the runs have selected. */
+  readonly selected: readonly EpochRange[];
+  /** The failed and the unread part of `selected`. */
+  readonly remaining: readonly SourceRange[];
+  /** Whether only failed records remain. */
+  readonly isRead: boolean;
+}
+
+/** Equal replays share a position. */
+export interface ReplayIdentity {
+  /** The position is stored as offsets of this topic. */
+  readonly topic: string;
+  readonly partitionCount: number;
+  /** Identifies the source and the destination. */
+  readonly route: readonly unknown[];
+  /** Identifies the records. */
+  readonly selection: unknown;
+  /** Files with different names are assumed to hold different records. */
+  readonly fileName?: string;
+  /** Completes "a replay of". */
+  readonly description: string;
+  /** Whether a later run also writes the records that were appended to the source in the meantime. */
+  readonly followsSource: boolean;
+}
+
+/** A replay's position when its source was opened. */
+export interface ReplayPosition {
+  readonly identity: ReplayIdentity;
+  /** Also the transactional ID. */
+  readonly groupId: string;
+  readonly generation: number;
+  /** Null if this generation has not committed anything. */
+  readonly stored: StoredPosition | null;
+}
+
 export interface ReplaySource {
   /** Identifies the topic or the file's contents, so that a cursor cannot be applied to another source. */
   readonly id: string;
@@ -43,6 +85,11 @@ export interface ReplaySource {
   readonly ranges: readonly SourceRange[];
   /** By partition, a leader epoch in which the log contained the ranges. */
   readonly epochs?: ReadonlyMap<number, number>;
+  readonly times?: TimeRange;
+  /** Null if the records are written without transactions. */
+  readonly position: ReplayPosition | null;
+  /** Whether a pass can end with a `WriteRefusal` after it has returned records. */
+  readonly mayRefuse?: boolean;
   /** Starts a pass over the ranges. */
   read(): SourcePass;
 }

@@ -1,5 +1,5 @@
-import { type Destinations, warningsFor } from './destinations.ts';
-import type { OutgoingRecord } from './source.ts';
+import type { Destination, OutgoingRecord } from '../destination.ts';
+import type { Destinations } from './destinations.ts';
 
 export interface ReplayWarning {
   readonly message: string;
@@ -24,4 +24,10 @@ export class WarningCounts {
   list(): ReplayWarning[] {
     return Array.from(this.#counts, ([message, records]) => ({ message, records }));
   }
+}
+
+function warningsFor({ value }: OutgoingRecord, { topic, isCompacted }: Destination): string[] {
+  if (value === null)
+    return [isCompacted ? `A null value deletes its key from ${topic}` : 'The value is null'];
+  return isCompacted ? [`${topic} is compacted, so a record replaces its key's current value`] : [];
 }

@@ -2,13 +2,13 @@ import type { ClientPorts } from '../../../client/cluster.ts';
 import type { CodecOptions } from '../../codec/formats.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import type { TopicReader } from '../../scan/topic-reader.ts';
+import type { Destination, OutgoingRecord, WritePolicy } from '../destination.ts';
 import type { Destinations } from '../replay/destinations.ts';
+import type { ReplayChoices } from '../replay/options.ts';
+import type { Positions } from '../replay/positions.ts';
 
-/** The options of a replay that its source applies. Their defaults depend on the source. */
-export interface SourceOptions {
-  /** Whether a record keeps its partition number or is partitioned by its key. */
-  readonly partitioning?: 'keep' | 'key' | undefined;
-  readonly timestamps?: 'keep' | 'now' | undefined;
+/** The options of a replay that its source applies. */
+export interface SourceOptions extends ReplayChoices {
   /** From a preview or a report. It replaces the source's range. */
   readonly cursor?: string | undefined;
 }
@@ -17,7 +17,13 @@ export interface SourceContext {
   readonly options: SourceOptions;
   readonly ports: ClientPorts;
   readonly destinations: Destinations;
+  readonly positions: Positions;
   readonly signal: AbortSignal;
+  /**
+   * Applies the user's choices, or else the source's `defaults`, to a record's partition and timestamp.
+   * @throws WriteRefusal
+   */
+  place(record: OutgoingRecord, destination: Destination, defaults: WritePolicy): OutgoingRecord;
   /** The reader sees only committed records. */
   openReader(topic: string): Promise<TopicReader>;
   codecOf(topic: string, options?: CodecOptions): TopicCodec;

@@ -4,7 +4,7 @@ import {
   DEAD_LETTER_PREFIXES,
   type DeadLetterPrefix,
 } from '../../dead-letter-conventions.ts';
-import type { Header } from '../replay/source.ts';
+import type { Header } from '../destination.ts';
 
 /** With its `retry_topic-` headers, Spring would treat a record as having exhausted its attempts. */
 const STRIPPED_PREFIXES: readonly string[] = [

@@ -1,6 +1,6 @@
 /** Returns dead letters to the topics that their headers name. */
 import { ClientError } from '../../../client/client-error.ts';
-import { isSystemTopic } from '../replay/destinations.ts';
+import { isSystemTopic } from '../destination.ts';
 import type { Conversion, ReplaySource } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
 import { type DeadLetterOrigin, findOrigins, stripDeadLetterHeaders } from './dead-letter-headers.ts';
@@ -29,26 +29,56 @@ export async function openDeadLetters(
   context: SourceContext,
 ): Promise<ReplaySource> {
   const reader = await context.openReader(replay.topic);
-  if (replay.to !== undefined) await context.destinations.require(replay.to);
-  return await openRange(reader, replay.selection, context, () => {
-    const router = new DeadLetterRouter(replay, context);
-    return (letter) => router.convert(letter);
+  const destination = replay.to === undefined ? null : await context.destinations.require(replay.to);
+  return await openRange(reader, context, {
+    selection: replay.selection,
+    route: ['dead-letters', replay.to, destination?.topicId],
+    followsSource: replay.to !== replay.topic,
+    newConverter() {
+      const router = new DeadLetterRouter(replay, context);
+      return (letter) => router.convert(letter);
+    },
   });
 }
 
-class DeadLetterRouter {
-  readonly #replay: DeadLetterReplay;
+/** Where a dead letter returns to. */
+export interface Route {
+  readonly topic: string;
+  /** With the source's partition, and without the dead-letter headers. */
+  readonly record: StoredRecord;
+  /** Whether `record` was read from the source instead of the dead letter. */
+  readonly isOriginal: boolean;
+  readonly partitioning: 'keep' | 'key';
+  readonly warnings: readonly string[];
+}
+
+export class DeadLetterRouter {
+  readonly #replay: Pick<DeadLetterReplay, 'topic' | 'to'>;
   readonly #context: SourceContext;
   readonly #originals: OriginalRecords;
   readonly #seen = new Set<string>();
 
-  constructor(replay: DeadLetterReplay, context: SourceContext) {
+  constructor(replay: Pick<DeadLetterReplay, 'topic' | 'to'>, context: SourceContext) {
     this.#replay = replay;
     this.#context = context;
     this.#originals = new OriginalRecords(context);
   }
 
   async convert(letter: StoredRecord): Promise<Conversion> {
+    const route = await this.route(letter);
+    if ('skipReason' in route) return route;
+    const { topic, partitioning, warnings } = route;
+    const record = toOutgoingRecord(route.record, topic);
+    const destination = await this.#context.destinations.find(topic);
+    // Such a record fails instead of being skipped, so that resuming retries it.
+    if (destination instanceof ClientError) return { record };
+    return {
+      record: this.#context.place(record, destination, { partitioning, timestamps: 'now' }),
+      warnings,
+    };
+  }
+
+  async route(letter: StoredRecord): Promise<Route | { readonly skipReason: string }> {
     const { to } = this.#replay;
     const origins = findOrigins(letter.headers);
     const origin = origins.find((each) => each.topic === to) ?? origins.at(-1) ?? null;
@@ -65,6 +95,10 @@ class DeadLetterRouter {
       return { skipReason: `The source is the internal topic ${origin.topic}` };
     if (to === undefined && topic === this.#replay.topic)
       return { skipReason: 'The source is the dead-letter topic itself' };
+    const found = await this.#context.destinations.find(topic);
+    const destination = found instanceof ClientError ? null : found;
+    if (destination?.isInternal === true && to === undefined)
+      return { skipReason: `The source is the internal topic ${topic}` };
 
     const warnings: string[] = [];
     const restored =
@@ -78,30 +112,15 @@ class DeadLetterRouter {
     if (origin !== null && this.#isDuplicate(origin))
       warnings.push('An earlier dead letter has the same source offset; both are written');
 
-    const { destinations, options } = this.#context;
-    const found = await destinations.find(topic);
-    // Such a record fails instead of being skipped, so that resuming retries it.
-    if (found instanceof ClientError) return { record: { ...restored, topic } };
-    if (found.isInternal && to === undefined)
-      return { skipReason: `The source is the internal topic ${topic}` };
     const partition = origin?.partition ?? null;
-    const hasPartition = partition !== null && partition < found.partitionCount;
-    const keepsPartition = (options.partitioning ?? (topic === origin?.topic ? 'keep' : 'key')) === 'keep';
-    if (keepsPartition && !hasPartition)
+    const isSource = topic === origin?.topic;
+    const hasPartition = partition !== null && partition < (destination?.partitionCount ?? 0);
+    if (isSource && !hasPartition && this.#context.options.partitioning === undefined)
       warnings.push('The source partition is unknown or missing, so the record is partitioned by key');
-    const record = toOutgoingRecord(
-      {
-        ...restored,
-        partition: partition ?? letter.partition,
-        headers: restored === letter ? stripDeadLetterHeaders(letter.headers) : restored.headers,
-      },
-      found,
-      {
-        partitioning: keepsPartition && hasPartition ? 'keep' : 'key',
-        timestamps: options.timestamps ?? 'now',
-      },
-    );
-    return { record, warnings };
+    const isOriginal = restored !== letter;
+    const headers = isOriginal ? restored.headers : stripDeadLetterHeaders(letter.headers);
+    const record = { ...restored, partition: partition ?? letter.partition, headers };
+    return { topic, record, isOriginal, partitioning: isSource && hasPartition ? 'keep' : 'key', warnings };
   }
 
   /**
@@ -120,11 +139,11 @@ class DeadLetterRouter {
       if (origin.topicId !== null && origin.leaderEpoch !== null) return original;
       if (original.timestampMs > letter.timestampMs + MAX_CLOCK_SKEW_MS)
         return `${prefix} The record at its source offset is newer, so the topic may have been recreated`;
-      warnings.push(
-        `The dead letter has no copy and no topic ID or leader epoch; if ${origin.topic} was recreated or ` +
-          'truncated, another record is written',
+      if (this.#replay.to !== undefined) return original;
+      return (
+        `${prefix} Nor does it show whether ${origin.topic} was recreated or truncated since; if it was not, ` +
+        'choose it as the destination'
       );
-      return original;
     }
     if (typeof original !== 'string' && hasSameContent(original, letter)) return original;
     warnings.push('The original record is unavailable, so its copy is written without headers');
@@ -149,11 +168,10 @@ class DeadLetterRouter {
     const original = await this.#originals.find(origin);
     const isDifferent = typeof original !== 'string' && !hasSameContent(original, letter);
     if (isDifferent && !isNamedAfterOrigin) return 'the record at that offset is different';
-    // Neither result is proof: Spring reserializes records, and an application may forward one unchanged.
-    if (isDifferent)
-      warnings.push(`The original in ${origin.topic} differs; it was reserialized, or the headers are stale`);
-    else if (!isNamedAfterOrigin || typeof original === 'string')
-      warnings.push(`Check that ${origin.topic} is the source, because Spring can keep forwarded headers`);
+    if (typeof original === 'string' && !isNamedAfterOrigin)
+      return "neither the original record nor the dead-letter topic's name confirms that";
+    // Spring reserializes records.
+    if (isDifferent) warnings.push(`The record differs from its original in ${origin.topic}`);
     return null;
   }
 

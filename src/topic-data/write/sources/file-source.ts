@@ -1,24 +1,28 @@
 /** Imports JSON Lines or CSV. */
 import { ClientError } from '../../../client/client-error.ts';
-import { partitionForKey } from '../../../client/producer/partitioner.ts';
 import { SchemaError } from '../../../schema/format.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
 import { frameOf } from '../../codec/framing.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { Pacer } from '../../pacer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
+import { type Destination, type OutgoingRecord, WriteRefusal } from '../destination.ts';
 import { encodeRecord } from '../file/encode-record.ts';
 import { InvalidLineError } from '../file/invalid-line-error.ts';
 import { type InputRecord, RecordReader } from '../file/record-reader.ts';
 import { type FileRecord, type PartEncodings, PARTS } from '../file/record-template.ts';
-import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
-import type { Destination } from '../replay/destinations.ts';
-import type { OutgoingRecord, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
+import { decodeReplayCursor } from '../replay/cursor.ts';
+import { nameFlag } from '../replay/options.ts';
+import { unwrittenRanges } from '../replay/positions.ts';
+import { rangeMatcher } from '../replay/ranges.ts';
+import type { ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
 
 export interface FileImport {
   readonly kind: 'file';
   readonly to: string;
+  /** Without its directory, or empty. It tells a modified file from another one. */
+  readonly name: string;
   /** Called once for each pass over the file. The same contents must yield the same chunks. */
   readonly read: () => AsyncIterable<Buffer> | Iterable<Buffer>;
   /** Assumed if there is no byte order mark. Null means UTF-8. */
@@ -29,9 +33,6 @@ export interface FileImport {
 interface ImportDestination extends Destination {
   readonly hasValueSchema: boolean;
 }
-
-const STRICT = { strictDecimals: true } as const;
-const END_OF_1970_MS = Date.UTC(1971, 0);
 
 /**
  * Validates the entire file.
@@ -49,14 +50,23 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   for await (const item of validation.items(null, null)) lastLine = item?.offset ?? lastLine;
   if (lastLine === 0) throw new TopicDataError('invalid', 'INVALID_FILE', 'The file contains no records');
   const id = `file-${validation.checksums.at(-1)?.toString(16)}`;
-  const { cursor } = context.options;
-  const ranges =
-    cursor === undefined
-      ? [{ partition: 0, startOffset: 1, endOffset: lastLine + 1 }]
-      : decodeReplayCursor(id, cursor);
+  const cursor = decodeReplayCursor(id, context.options.cursor);
+  const identity = {
+    topic: file.to,
+    partitionCount: 1,
+    route: ['file', file.to, destination.topicId],
+    selection: [id, validation.sizeBytes, lastLine],
+    fileName: file.name,
+    description: `another version of ${file.name || 'the file'}`,
+    followsSource: false,
+  };
+  const position = await context.positions.find(identity, cursor);
+  const wanted = cursor?.ranges ?? [{ partition: 0, startOffset: 1, endOffset: lastLine + 1 }];
+  const ranges = unwrittenRanges(position, wanted);
   return {
     id,
     ranges,
+    position,
     read() {
       const pass = newPass();
       return {
@@ -71,6 +81,7 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
 class FilePass {
   /** Of the bytes up to the end of each chunk. */
   readonly checksums: number[] = [];
+  sizeBytes = 0;
   line = 0;
   readonly #file: FileImport;
   readonly #context: SourceContext;
@@ -88,7 +99,7 @@ class FilePass {
       {
         topic: file.to,
         partition: null,
-        repartition: context.options.partitioning === 'key',
+        repartition: false,
         key: null,
         keySeparator: null,
         headers: [],
@@ -120,6 +131,8 @@ class FilePass {
         }
       }
     } catch (error) {
+      if (error instanceof WriteRefusal)
+        throw new TopicDataError(error.kind, error.code, `Line ${this.line}: ${error.message}`);
       if (!(error instanceof InvalidLineError)) throw error;
       const { line, column } = this.#reader.positionOf(error);
       throw new TopicDataError(
@@ -140,6 +153,7 @@ class FilePass {
       const checksum = this.#context.ports.compute.crc32c(chunk, 0, chunk.length, checksums.at(-1) ?? 0);
       if (validated !== null && checksum !== validated[checksums.length]) throw modified();
       checksums.push(checksum);
+      this.sizeBytes += chunk.length;
       yield this.#reader.push(chunk);
     }
     if (validated !== null && checksums.length < validated.length) throw modified();
@@ -147,33 +161,25 @@ class FilePass {
   }
 
   async #toItem(input: FileRecord): Promise<SourceItem> {
-    const record = input.encodings ? await encodeRecord(input, this.#codec, STRICT) : input;
-    const { destinations, options } = this.#context;
-    const outgoing = options.timestamps === 'now' ? { ...record, timestampMs: undefined } : record;
-    const rejection = await destinations.rejectionOf(outgoing);
+    const encoded = input.encodings ? await encodeRecord(input, this.#codec) : input;
+    const record = this.#context.place(encoded, this.#destination, {});
+    const rejection = await this.#context.destinations.rejectionOf(record);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
-    return {
-      partition: 0,
-      offset: this.line,
-      record: outgoing,
-      warnings: this.#warningsFor(outgoing, input),
-    };
+    const { options } = this.#context;
+    const mismatch = options.force === true ? null : this.#schemaMismatchOf(record, input);
+    if (mismatch === null) return { partition: 0, offset: this.line, record };
+    const message = `Line ${this.line}: ${mismatch}; use ${nameFlag(options, 'force')} to write it anyway`;
+    throw new TopicDataError('unprocessable', 'SCHEMA_MISMATCH', message);
   }
 
-  #warningsFor(record: OutgoingRecord, { encodings }: FileRecord): string[] {
-    const { key, value, partition, timestampMs = 0 } = record;
-    const { topic, partitionCount, hasValueSchema } = this.#destination;
-    const warnings: string[] = [];
-    if (key !== null && partition !== undefined && partition !== partitionForKey(key, partitionCount))
-      warnings.push("The file's partition is kept, although Java's default partitioner would choose another");
-    if (timestampMs > 0 && timestampMs < END_OF_1970_MS)
-      warnings.push('The timestamp is in 1970, so it may be in seconds instead of milliseconds');
-    if (hasValueSchema && value !== null && frameOf(record, 'value') === null)
-      warnings.push(`${topic} has a value schema, but the value is not encoded with one`);
+  #schemaMismatchOf(record: OutgoingRecord, { encodings }: FileRecord): string | null {
+    const { topic, hasValueSchema } = this.#destination;
+    if (hasValueSchema && record.value !== null && frameOf(record, 'value') === null)
+      return `${topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`;
     for (const part of PARTS)
       if (this.#file.encodings[part]?.encoding === 'schema' && !encodings?.[part] && frameOf(record, part))
-        warnings.push(`The ${part} is given as bytes, so it keeps its schema ID`);
-    return warnings;
+        return `The ${part} is given as bytes, so it would keep a schema ID that may belong to another registry`;
+    return null;
   }
 }
 

@@ -4,14 +4,33 @@ import type { CodecOptions } from '../../codec/formats.ts';
 import { type FilterQuery, filterOf } from '../../filter/record-filter.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
 import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
-import type { EpochPosition, TopicReader } from '../../scan/topic-reader.ts';
+import type { TopicReader } from '../../scan/topic-reader.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
-import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
-import type { Conversion, ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
+import { decodeReplayCursor, type ReplayCursor } from '../replay/cursor.ts';
+import { nameFlag } from '../replay/options.ts';
+import { unwrittenRanges } from '../replay/positions.ts';
+import { rangeMatcher, spansOf } from '../replay/ranges.ts';
+import type {
+  Conversion,
+  EpochRange,
+  ReplayIdentity,
+  ReplayPosition,
+  ReplaySource,
+  SourceItem,
+  SourceRange,
+  TimeRange,
+} from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
 
-export type Selection = Omit<ScanQuery, 'cursor' | 'direction' | 'order'> & FilterQuery & CodecOptions;
+export interface Selection
+  extends Omit<ScanQuery, 'cursor' | 'direction' | 'order'>,
+    FilterQuery,
+    CodecOptions {
+  /** The ages that `since` and `until` were computed from. They identify the replay in place of the times. */
+  readonly sinceAgeMs?: number | undefined;
+  readonly untilAgeMs?: number | undefined;
+}
 
 export interface RangeCopy {
   readonly kind: 'range';
@@ -20,9 +39,13 @@ export interface RangeCopy {
   readonly to: string;
 }
 
-type Converter = (record: StoredRecord) => Conversion | Promise<Conversion>;
+interface RangeJob extends Pick<ReplayIdentity, 'route' | 'followsSource'> {
+  readonly selection: Selection;
+  /** Called once for each pass. */
+  readonly newConverter: () => Converter;
+}
 
-const CURSOR_TIME_RANGE = /^[\w-]+\/(\d{1,19})?-(\d{1,19})?/;
+type Converter = (record: StoredRecord) => Conversion | Promise<Conversion>;
 
 export async function openCopy(
   { topic, selection, to }: RangeCopy,
@@ -31,51 +54,52 @@ export async function openCopy(
   const reader = await context.openReader(topic);
   const destination = await context.destinations.require(to);
   const isSameCount = destination.partitionCount === reader.partitionCount;
-  const { partitioning = isSameCount ? 'keep' : 'key', timestamps = 'keep' } = context.options;
+  const defaults = { partitioning: isSameCount ? 'keep' : 'key' } as const;
   const warnings: string[] = [];
   if (to === topic)
     warnings.push('The destination is the source topic, so its consumers get the record again');
   if (!isSameCount && context.options.partitioning === undefined)
     warnings.push('The topics have different partition counts, so the record is partitioned by key');
-  return await openRange(reader, selection, context, () => (record) => ({
-    record: toOutgoingRecord(record, destination, { partitioning, timestamps }),
-    warnings,
-  }));
+  const source = await openRange(reader, context, {
+    selection,
+    route: ['copy', to, destination.topicId],
+    // A later run would copy the copies.
+    followsSource: to !== topic,
+    newConverter: () => (record) => ({
+      record: context.place(toOutgoingRecord(record, to), destination, defaults),
+      warnings,
+    }),
+  });
+  return { ...source, mayRefuse: context.options.timestamps === undefined };
 }
 
-/** @param newConverter called once for each pass */
 export async function openRange(
   reader: TopicReader,
-  requested: Selection,
   context: SourceContext,
-  newConverter: () => Converter,
+  job: RangeJob,
 ): Promise<ReplaySource> {
-  const { cursor } = context.options;
+  const id = `topic-${reader.topicId}`;
+  const cursor = decodeReplayCursor(id, context.options.cursor);
   // The cursor keeps the time range, because "the last hour" has moved by the time a replay resumes.
-  const [, since = requested.since, until = requested.until] = CURSOR_TIME_RANGE.exec(cursor ?? '') ?? [];
-  const selection = { ...requested, since, until };
-  const id = `topic-${reader.topicId}${(since ?? until) === undefined ? '' : `/${since ?? ''}-${until ?? ''}`}`;
+  const requested = { ...job.selection, ...cursor?.times };
+  const position = await context.positions.find(identityOf(reader, { ...job, selection: requested }), cursor);
+  const times = timesOf(requested, position, context);
+  const selection = { ...requested, ...times };
   const filter = filterOf(selection, context.codecOf(reader.topic, selection));
-  const resumed = cursor === undefined ? null : decodeReplayCursor(id, cursor);
-  const plan = await (resumed === null ? planScan(reader, selection) : planRanges(reader, spansOf(resumed)));
-  throwIfFailed(plan.errors);
-  const ranges = resumed ?? rangesOf(plan);
-  for (const { partition, endOffset } of ranges) {
-    if (endOffset <= (plan.bounds.get(partition)?.endOffset ?? 0)) continue;
-    const message = `${reader.topic}-${partition} now ends before offset ${endOffset}; it may have been truncated`;
-    throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
-  }
+  const { plan, ranges } = await planUnwritten(reader, selection, position, cursor);
   const epochs = new Map(ranges.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
-  const ends = spansOf(resumed ?? []).map((span) => ({ ...span, offset: span.endOffset }));
-  await requireUntruncated(reader, ends);
+  await requireUntruncated(reader, cursor?.ranges ?? [], 'start a new replay');
+  await requireUntruncated(reader, position?.stored?.selected ?? [], remedyOf(position));
   return {
     id,
     ranges,
     epochs,
+    times,
+    position,
     read() {
       const scan = new RangeScan(reader, { ...plan, cursor: { ...plan.cursor, epochs } }, filter);
       return {
-        items: convertAll(scan, ranges, newConverter()),
+        items: convertAll(scan, ranges, job.newConverter()),
         fractionRead: () => scan.scannedOffsets / Math.max(1, scan.totalOffsets),
         omitted: () => scan.omissions.list(),
       };
@@ -83,14 +107,104 @@ export async function openRange(
   };
 }
 
+/** Options that select the same records give the same identity, whichever interface they come from. */
+function identityOf(reader: TopicReader, { selection, route, followsSource }: RangeJob): ReplayIdentity {
+  const { partition = [], offset, timestamp, last, endOffset, endTimestamp, filter, key, q } = selection;
+  const fixed = {
+    partition: partition.length === 0 ? undefined : [...new Set(partition)].sort((a, b) => a - b),
+    offset: offset === '0' ? undefined : offset,
+    timestamp,
+    last: selection.from === 'end' ? (last ?? 0) : last,
+    endOffset,
+    endTimestamp,
+    filter,
+    key,
+    q,
+    match: q && (selection.match ?? 'substring'),
+    in: q && selection.in?.toSorted(),
+    since: describeTime(selection.since, selection.sinceAgeMs),
+    until: describeTime(selection.until, selection.untilAgeMs),
+  };
+  const conditions = Object.entries(fixed).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name} ${String(value)}`,
+  );
+  return {
+    topic: reader.topic,
+    partitionCount: reader.partitionCount,
+    route: [reader.topic, reader.topicId, ...route],
+    selection: fixed,
+    description: `${reader.topic} (${conditions.join(', ') || 'all records'})`,
+    followsSource,
+  };
+}
+
+function describeTime(time: string | undefined, ageMs: number | undefined): string | undefined {
+  if (ageMs !== undefined) return `${ageMs / 1000}s ago`;
+  return time && (new Date(Number(time)).toJSON() ?? time);
+}
+
+/** An unfinished replay keeps the times that its ages meant when it started. */
+function timesOf(
+  { since, until }: Selection,
+  position: ReplayPosition | null,
+  { options }: SourceContext,
+): TimeRange {
+  if (!position?.stored) return { since, until };
+  const { remaining, times } = position.stored;
+  if (remaining.length > 0) return { since: times.since, until: times.until };
+  if (until === times.until) return { since, until };
+  // The position has passed the records that were too new, so it cannot tell them from the written ones.
+  const end = describeTime(times.until, undefined);
+  throw new TopicDataError(
+    'conflict',
+    'ALREADY_REPLAYED',
+    `This replay has already written the records until ${end}; start at that time, or use ` +
+      `${nameFlag(options, 'again')} to write the whole range`,
+  );
+}
+
+async function planUnwritten(
+  reader: TopicReader,
+  selection: Selection,
+  position: ReplayPosition | null,
+  cursor: ReplayCursor | null,
+): Promise<{ readonly plan: ReadPlan; readonly ranges: SourceRange[] }> {
+  const whole = cursor === null ? await planScan(reader, selection) : null;
+  if (whole !== null) throwIfFailed(whole.errors);
+  const ranges = unwrittenRanges(position, whole === null ? (cursor?.ranges ?? []) : rangesOf(whole));
+  if (whole !== null && !position?.stored) return { plan: whole, ranges };
+  const plan = await planRanges(reader, spansOf(ranges));
+  throwIfFailed(plan.errors);
+  for (const { partition, endOffset } of ranges) {
+    if (endOffset <= (plan.bounds.get(partition)?.endOffset ?? 0)) continue;
+    const message = `${reader.topic}-${partition} now ends before offset ${endOffset}, so it may have been truncated`;
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', `${message}; ${remedyOf(position)}`);
+  }
+  const hidden = whole?.omissions.filter(({ reason }) => reason === 'open-transaction') ?? [];
+  return { plan: { ...plan, omissions: [...plan.omissions, ...hidden] }, ranges };
+}
+
+function remedyOf(position: ReplayPosition | null): string {
+  return position?.stored ? `delete group ${position.groupId} to start over` : 'start a new replay';
+}
+
 /** A truncated log may have grown back, with other records at the same offsets. */
-export async function requireUntruncated(reader: TopicReader, ends: readonly EpochPosition[]): Promise<void> {
+export async function requireUntruncated(
+  reader: TopicReader,
+  ranges: readonly EpochRange[],
+  remedy: string,
+): Promise<void> {
+  const ends = spansOf(ranges).map(({ partition, epoch, endOffset }) => ({
+    partition,
+    epoch,
+    offset: endOffset,
+  }));
   const results = await reader.validate(ends);
   for (const { partition, offset } of ends) {
     const result = results.get(partition);
     if (result instanceof ClientError) throw result;
     if (result === undefined || result.offset >= offset) continue;
-    const message = `${reader.topic}-${partition} was truncated to offset ${result.offset}; start a new replay`;
+    const message = `${reader.topic}-${partition} was truncated to offset ${result.offset}; ${remedy}`;
     throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
   }
 }
@@ -125,12 +239,4 @@ function rangesOf({ cursor, bounds }: ReadPlan): SourceRange[] {
     startOffset: cursor.positions.get(partition) as number,
     endOffset,
   }));
-}
-
-/** Returns one range for each partition that covers all of its ranges. */
-function spansOf<Range extends SourceRange>(ranges: readonly Range[]): Range[] {
-  const spans = new Map<number, Range>();
-  for (const range of ranges)
-    spans.set(range.partition, { ...(spans.get(range.partition) ?? range), endOffset: range.endOffset });
-  return [...spans.values()];
 }

@@ -2,15 +2,20 @@
 import { SchemaError, UNKNOWN_FIELDS } from '../../../schema/format.ts';
 import { PLAIN_FORMATS } from '../../codec/format-names.ts';
 import type { Part } from '../../codec/formats.ts';
-import { encodesToSameBytes, specOf } from '../../codec/round-trip.ts';
+import { encodesToSameBytes, lossOf, specOf } from '../../codec/round-trip.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { readRecordAt } from '../../scan/single-record.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
+import type { Header } from '../destination.ts';
 import { PARTS } from '../file/record-template.ts';
-import { decodeReplayCursor, rangeMatcher } from '../replay/cursor.ts';
-import type { Header, ReplaySource, SourceItem, SourcePosition } from '../replay/source.ts';
+import { decodeReplayCursor } from '../replay/cursor.ts';
+import { nameFlag } from '../replay/options.ts';
+import { rangeMatcher } from '../replay/ranges.ts';
+import type { ReplaySource, SourceItem, SourcePosition } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
+import { findOrigins, stripDeadLetterHeaders } from './dead-letter-headers.ts';
+import { DeadLetterRouter, type Route } from './dead-letter-source.ts';
 import { requireUntruncated } from './range-source.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
 
@@ -23,7 +28,7 @@ export interface PayloadEdit {
 export interface Resend extends SourcePosition {
   readonly kind: 'record';
   readonly topic: string;
-  /** Defaults to `topic`. */
+  /** Defaults to the source of a dead letter, and otherwise to `topic`. */
   readonly to?: string | undefined;
   readonly key?: PayloadEdit | null | undefined;
   readonly value?: PayloadEdit | null | undefined;
@@ -31,28 +36,39 @@ export interface Resend extends SourcePosition {
 }
 
 export async function openResend(resend: Resend, context: SourceContext): Promise<ReplaySource> {
-  const { topic, partition, offset, to = topic } = resend;
+  const { topic, partition, offset } = resend;
   const reader = await context.openReader(topic);
-  const destination = await context.destinations.require(to);
-  const original = toStoredRecord(await readRecordAt(reader, partition, offset));
-  if (typeof original === 'string') throw new TopicDataError('unprocessable', 'INVALID_RECORD', original);
+  if (resend.to !== undefined) await context.destinations.require(resend.to);
+  const stored = toStoredRecord(await readRecordAt(reader, partition, offset));
+  if (typeof stored === 'string') throw new TopicDataError('unprocessable', 'INVALID_RECORD', stored);
   const epoch = reader.leaderEpochOf(partition);
-  const edited = await applyEdits(original, resend, context);
-  const keepsPartition = resend.key === undefined && destination.partitionCount === reader.partitionCount;
-  const { partitioning = keepsPartition ? 'keep' : 'key', timestamps = 'now', cursor } = context.options;
+  const route = await routeOf(stored, resend, context);
+  const destination = await context.destinations.require(route?.topic ?? resend.to ?? topic);
+  const original = route?.record ?? stored;
+  const codec = context.codecOf(route?.topic ?? topic);
+  const editedHeaders = resend.editHeaders(stored.headers);
+  const headers =
+    route === null
+      ? editedHeaders
+      : [...(route.isOriginal ? original.headers : []), ...stripDeadLetterHeaders(editedHeaders)];
+  const edited = await applyEdits(original, headers, resend, codec);
+  const unedited =
+    route?.partitioning ?? (destination.partitionCount === reader.partitionCount ? 'keep' : 'key');
+  const defaults = { partitioning: resend.key === undefined ? unedited : 'key', timestamps: 'now' } as const;
   const item = {
     partition,
     offset,
-    record: toOutgoingRecord(edited, destination, { partitioning, timestamps }),
-    warnings: await lossWarnings(original, resend, context.codecOf(topic).withLogicalTypes()),
+    record: context.place(toOutgoingRecord(edited, destination.topic), destination, defaults),
+    warnings: [
+      ...(route?.warnings ?? []),
+      ...(await checkEdits(original, resend, codec.withLogicalTypes(), context)),
+    ],
   };
   const id = `topic-${reader.topicId}`;
-  const ranges =
-    cursor === undefined
-      ? [{ partition, epoch, startOffset: offset, endOffset: offset + 1 }]
-      : decodeReplayCursor(id, cursor);
-  const ends = ranges.map((range) => ({ ...range, offset: range.endOffset }));
-  await requireUntruncated(reader, ends);
+  const ranges = decodeReplayCursor(id, context.options.cursor)?.ranges ?? [
+    { partition, epoch, startOffset: offset, endOffset: offset + 1 },
+  ];
+  await requireUntruncated(reader, ranges, 'start a new replay');
   async function* items(): AsyncGenerator<SourceItem, void, void> {
     if (rangeMatcher(ranges)(item)) yield item;
   }
@@ -60,27 +76,35 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
     id,
     ranges,
     epochs: new Map([[partition, epoch]]),
+    position: null,
     read: () => ({ items: items(), fractionRead: () => 1, omitted: () => [] }),
   };
 }
 
+/** Routes a dead letter as a replay of its topic would. Returns null for any other record. */
+async function routeOf(record: StoredRecord, resend: Resend, context: SourceContext): Promise<Route | null> {
+  const origins = findOrigins(record.headers);
+  // A record that has returned to its source with its headers is not a dead letter there.
+  const staysInTopic = (resend.to ?? origins.at(-1)?.topic) === resend.topic;
+  if (origins.length === 0 || staysInTopic) return null;
+  const route = await new DeadLetterRouter(resend, context).route(record);
+  if (!('skipReason' in route)) return route;
+  throw new TopicDataError('unprocessable', 'DEAD_LETTER_UNROUTABLE', route.skipReason);
+}
+
 async function applyEdits(
   original: StoredRecord,
+  headers: readonly Header[],
   resend: Resend,
-  context: SourceContext,
+  codec: TopicCodec,
 ): Promise<StoredRecord> {
-  const headers = resend.editHeaders(original.headers);
   const apply = async (part: Part): Promise<Buffer | null> => {
     const edit = resend[part];
     if (edit === undefined) return original[part];
     if (edit === null) return null;
-    const codec = context.codecOf(resend.topic);
     try {
       const spec = edit.encoding ?? (await encodingOf(original, part, codec));
-      return (await codec.encoder(part, { ...spec, strictDecimals: true }, headers)).encode(
-        edit.text,
-        headers,
-      );
+      return (await codec.encoder(part, spec, headers)).encode(edit.text, headers);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
       throw new TopicDataError('unprocessable', error.code, `Cannot encode the ${part}: ${error.message}`);
@@ -102,8 +126,17 @@ async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec)
   throw new TopicDataError('invalid', 'INVALID_REQUEST', message);
 }
 
-/** Says what the edits change that a comparison of the decoded fields would not show. */
-async function lossWarnings(original: StoredRecord, resend: Resend, codec: TopicCodec): Promise<string[]> {
+/**
+ * Finds what the edits change that a comparison of the decoded fields would not show.
+ * @returns warnings
+ * @throws TopicDataError if they lose data, unless the user has allowed that
+ */
+async function checkEdits(
+  original: StoredRecord,
+  resend: Resend,
+  codec: TopicCodec,
+  { options }: SourceContext,
+): Promise<string[]> {
   const warnings: string[] = [];
   const countUnknown = (text: string): number => text.split(`"${UNKNOWN_FIELDS}"`).length - 1;
   for (const part of PARTS) {
@@ -114,12 +147,18 @@ async function lossWarnings(original: StoredRecord, resend: Resend, codec: Topic
       warnings.push(`The edit cannot be compared with the original ${part}. ${decoded.failure.message}`);
       continue;
     }
-    if (decoded.encoding === 'protobuf' && countUnknown(edit.text) < countUnknown(decoded.text))
-      warnings.push(
-        `The edit drops fields of the ${part} that its schema does not define ("${UNKNOWN_FIELDS}")`,
-      );
-    if (decoded.loss !== undefined) warnings.push(`The edit loses data of the ${part}. ${decoded.loss}`);
-    else if (!(await encodesToSameBytes(codec, original, part, decoded)))
+    const dropsUnknown =
+      decoded.encoding === 'protobuf' && countUnknown(edit.text) < countUnknown(decoded.text);
+    const loss = dropsUnknown
+      ? `It drops fields that the schema does not define ("${UNKNOWN_FIELDS}")`
+      : await lossOf(codec, original, part, decoded);
+    if (loss !== undefined) {
+      const message = `The edit loses data of the ${part}. ${loss}`;
+      const override = `use ${nameFlag(options, 'force')} to write it anyway`;
+      if (options.force !== true)
+        throw new TopicDataError('unprocessable', 'EDIT_LOSES_DATA', `${message}; ${override}`);
+      warnings.push(message);
+    } else if (!(await encodesToSameBytes(codec, original, part, decoded)))
       warnings.push(`Even without the edit, the ${part} encodes to different bytes than its producer wrote`);
   }
   return warnings;

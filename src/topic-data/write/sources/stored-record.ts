@@ -1,8 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { fieldsOf, headersOf, type LogRecord } from '../../scan/log-record.ts';
-import type { Destination } from '../replay/destinations.ts';
-import type { Header, OutgoingRecord, SourcePosition } from '../replay/source.ts';
-import type { SourceOptions } from './context.ts';
+import type { Header, OutgoingRecord } from '../destination.ts';
+import type { SourcePosition } from '../replay/source.ts';
 
 const MAX_HEADERS = 10_000;
 
@@ -28,19 +27,9 @@ export function toStoredRecord(record: LogRecord): StoredRecord | string {
   return { partition, offset, key: fields.key(), value: fields.value(), headers, timestampMs };
 }
 
-/** When partitioning by key, a source partition's records without a key stay together and in order. */
 export function toOutgoingRecord(
   { partition, key, value, headers, timestampMs }: StoredRecord,
-  { topic, partitionCount }: Pick<Destination, 'topic' | 'partitionCount'>,
-  { partitioning, timestamps }: SourceOptions,
+  topic: string,
 ): OutgoingRecord {
-  const byKey = key === null ? partition % partitionCount : undefined;
-  return {
-    topic,
-    partition: partitioning === 'keep' ? partition : byKey,
-    key,
-    value,
-    headers,
-    timestampMs: timestamps === 'keep' ? timestampMs : undefined,
-  };
+  return { topic, partition, key, value, headers, timestampMs };
 }

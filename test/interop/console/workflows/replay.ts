@@ -18,6 +18,11 @@ export const REPLAY_WORKFLOWS: readonly Workflow[] = [
     }),
   ),
   { name: "replay: resend and produce with the topic's schema", only: 'plain', run: resendAndProduce },
+  {
+    name: 'replay: correct a dead letter without changing its other bytes',
+    only: 'plain',
+    run: correctLetter,
+  },
   { name: 'replay: stop and resume an import, and copy a filtered range', only: 'plain', run: importAndCopy },
 ];
 
@@ -96,19 +101,53 @@ async function resendAndProduce(fixture: ConsoleFixture): Promise<void> {
   assert.equal(produced?.value?.schemaId, schemaId);
 }
 
+async function correctLetter(fixture: ConsoleFixture): Promise<void> {
+  const { page, api, goto } = fixture;
+  const dialog = page.getByRole('dialog');
+  const editor = dialog.getByRole('textbox', { name: 'Value', exact: true });
+  const hex = (text: string): string => Buffer.from(text, 'latin1').toString('hex');
+  const headers = springHeaders('kafka_dlt-', 'letters', 2, 0).map(({ key, value }) => ({
+    key,
+    value: { encoding: 'hex', data: value?.toString('hex') },
+  }));
+  await api('POST', 'topics', { name: 'letters', partitionCount: 3 });
+  await api('POST', 'topics', { name: 'letters-dlt', partitionCount: 1 });
+  const value = { encoding: 'hex', data: hex('Z\xfcrich\r\nwrong\r\n') };
+  await api('POST', 'topics/letters-dlt/records', { records: [{ key: 'k', value, headers }] });
+  await goto('topics/letters-dlt?key=k&latest=true&valueFormat=text');
+  await button(page, 'Resend').click();
+  await editor.fill((await editor.inputValue()).replace('wrong', 'right'));
+  await dialog.getByText('will be written to letters.').waitFor();
+  await page.route('**/replays', async (route) => await route.fetch().then(() => route.abort()), {
+    times: 1,
+  });
+  await button(dialog, 'Resend 1 record').click();
+  await dialog.getByText('The record may have been written.').waitFor();
+  const [resent] = await readAll(fixture, 'letters', 'valueFormat=hex');
+  assert.deepEqual(
+    [resent?.partition, resent?.value?.data, resent?.headers],
+    [2, hex('Z\xfcrich\r\nright\r\n'), []],
+  );
+}
+
 async function importAndCopy(fixture: ConsoleFixture): Promise<void> {
   const { page, api, goto, checkPage } = fixture;
   const dialog = page.getByRole('dialog');
-  const upload = (rows: readonly string[]): Promise<void> =>
+  const upload = (rows: readonly string[], header = 'key;value'): Promise<void> =>
     dialog.getByLabel('File').setInputFiles({
       name: 'cities.csv',
       mimeType: 'text/csv',
-      buffer: Buffer.from(['key;value', ...rows].join('\r\n')),
+      buffer: Buffer.from([header, ...rows].join('\r\n')),
     });
   const rows = Array.from({ length: 40 }, (_, i) => `city-${i};Zürich ${i}`);
   await api('POST', 'topics', { name: 'cities', partitionCount: 1 });
   await goto('topics/cities?q=city-39');
   await button(page, 'Import').click();
+  await upload(['old;x;1500000000000'], 'key;value;timestamp');
+  await dialog.getByText('older than retention.ms').waitFor();
+  await checkPage('replay-refused');
+  await button(dialog, 'Write the current time').click();
+  await button(dialog, 'Import 1 record').waitFor();
   await upload([...rows, 'truncated']);
   await dialog.getByText('Line 42, column 2').waitFor();
   if (IS_FULL) await checkPage('replay-invalid-file');
@@ -126,27 +165,19 @@ async function importAndCopy(fixture: ConsoleFixture): Promise<void> {
   await dialog.getByText('Stopped after writing').waitFor();
   await checkPage('replay-stopped');
 
-  // The report survives leaving the page, and the next response ends after its first checkpoint.
-  await page
-    .getByRole('navigation', { includeHidden: true })
-    .locator('a[href$="groups"]')
-    .dispatchEvent('click');
-  await page.getByText('Open its dialog again').waitFor();
-  await button(page, 'Dismiss').click();
-  await page.goBack();
-  await dialog.getByText('Stopped after writing').waitFor();
-  await api('POST', 'topics', { name: 'cities-unreported', partitionCount: 1 });
+  // The position survives the page, and the next response ends before its report.
+  await page.reload();
+  await upload(rows);
+  await dialog.getByText(/This replay has already written \d+ records?,/).waitFor();
   await page.route(
     '**/replays',
     async (route) => {
-      const response = await route.fetch({
-        postData: { ...route.request().postDataJSON(), to: 'cities-unreported' },
-      });
+      const response = await route.fetch();
       await route.fulfill({ response, body: (await response.text()).split('\n')[1] ?? '' });
     },
     { times: 1 },
   );
-  await button(dialog, 'Resume').click();
+  await dialog.getByRole('button', { name: /^Import \d+ records$/ }).click();
   await dialog.getByText('Interrupted after writing at least').waitFor();
   if (IS_FULL) await checkPage('replay-interrupted');
   await button(dialog, 'Resume').click();

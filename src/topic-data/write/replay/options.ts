@@ -1,0 +1,19 @@
+import type { WritePolicy } from '../destination.ts';
+
+/** The choices that override a replay's defaults and refusals. */
+export interface ReplayChoices extends WritePolicy {
+  /** Writes the records although an earlier replay has. */
+  readonly again?: boolean | undefined;
+  /** Writes without transactions, and neither reads nor stores a position. */
+  readonly atLeastOnce?: boolean | undefined;
+  /** Imports data that does not use the destination's schema, or resends an edit that loses data. */
+  readonly force?: boolean | undefined;
+}
+
+export type ReplayFlag = Exclude<keyof ReplayChoices, keyof WritePolicy>;
+
+/** Returns `--at-least-once` or `atLeastOnce=true`, as the user would write it. */
+export function nameFlag({ optionStyle }: WritePolicy, flag: ReplayFlag): string {
+  if (optionStyle === 'field') return `${flag}=true`;
+  return `--${flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}

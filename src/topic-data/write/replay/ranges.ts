@@ -1,0 +1,61 @@
+/** Set operations on source ranges. Every result is disjoint, sorted and free of empty ranges. */
+import type { SourcePosition, SourceRange } from './source.ts';
+
+/** Sorts ranges that do not overlap, and joins those that touch. */
+export function joinRanges(ranges: readonly SourceRange[]): SourceRange[] {
+  const joined: SourceRange[] = [];
+  const sorted = ranges.toSorted((a, b) => a.partition - b.partition || a.startOffset - b.startOffset);
+  for (const { partition, startOffset, endOffset } of sorted) {
+    if (startOffset >= endOffset) continue;
+    const last = joined.at(-1);
+    if (last?.partition === partition && last.endOffset === startOffset)
+      joined[joined.length - 1] = { ...last, endOffset };
+    else joined.push({ partition, startOffset, endOffset });
+  }
+  return joined;
+}
+
+export function subtractRanges(
+  ranges: readonly SourceRange[],
+  removed: readonly SourceRange[],
+): SourceRange[] {
+  const gaps = Map.groupBy(joinRanges(removed), ({ partition }) => partition);
+  const pieces: SourceRange[] = [];
+  for (const { partition, startOffset, endOffset } of ranges) {
+    let next = startOffset;
+    for (const gap of gaps.get(partition) ?? []) {
+      pieces.push({ partition, startOffset: next, endOffset: Math.min(gap.startOffset, endOffset) });
+      next = Math.max(next, gap.endOffset);
+    }
+    pieces.push({ partition, startOffset: next, endOffset });
+  }
+  return joinRanges(pieces);
+}
+
+export function countOffsets(ranges: readonly SourceRange[]): number {
+  return ranges.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
+}
+
+/** Returns one range for each partition that covers all of its ranges, with the other fields of its last. */
+export function spansOf<Range extends SourceRange>(ranges: readonly Range[]): Range[] {
+  const spans = new Map<number, Range>();
+  for (const range of ranges) {
+    const { startOffset, endOffset } = spans.get(range.partition) ?? range;
+    spans.set(range.partition, {
+      ...range,
+      startOffset: Math.min(startOffset, range.startOffset),
+      endOffset: Math.max(endOffset, range.endOffset),
+    });
+  }
+  return [...spans.values()];
+}
+
+/** Returns a test for membership in `ranges`. It must be given each partition's offsets in order. */
+export function rangeMatcher(ranges: readonly SourceRange[]): (position: SourcePosition) => boolean {
+  const remaining = Map.groupBy(ranges.toReversed(), ({ partition }) => partition);
+  return ({ partition, offset }) => {
+    const stack = remaining.get(partition) ?? [];
+    while (offset >= (stack.at(-1)?.endOffset ?? Number.POSITIVE_INFINITY)) stack.pop();
+    return offset >= (stack.at(-1)?.startOffset ?? Number.POSITIVE_INFINITY);
+  };
+}
