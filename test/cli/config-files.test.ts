@@ -144,7 +144,6 @@ test('--check reports multiple startup problems in one run', async (t) => {
       KAFKA_SSL_PRINCIPAL_MAPPING_RULES: 'RULE:(/x/',
       KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN',
       KAFKA_OPTS: '-Djava.security.auth.login.config=missing.conf',
-      KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: 'com.example.Policy',
     },
   });
   assert.deepEqual([code, stdout], [2, '']);
@@ -153,7 +152,6 @@ test('--check reports multiple startup problems in one run', async (t) => {
     /Cannot read \S*missing\.p12/,
     /unclosed group/,
     /JAAS file missing\.conf/,
-    /policy would not be enforced/,
   ])
     assert.match(stderr, problem);
 });

@@ -4,7 +4,12 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { lineSink } from '../../io/process/output.ts';
 import { collectValues, parseAddresses, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
-import { BOOTSTRAP_SERVERS, readClientProperties, createSecurity, redactValue } from './client-properties.ts';
+import {
+  BOOTSTRAP_SERVERS,
+  readClientProperties,
+  createSecurity,
+  redactProperty,
+} from './client-properties.ts';
 import { ProfileStore } from './profile-store.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 import { resolveClientProperties } from './property-names.ts';
@@ -130,9 +135,7 @@ function showProfile(name: string | undefined, flags: { readonly json?: boolean 
   const profiles = new ProfileStore();
   const profileName = name ?? profiles.current();
   if (profileName === null) throw new UsageError('no current profile is set; specify a profile name');
-  const redacted = [...profiles.read(profileName)].map(
-    ([key, value]) => [key, redactValue(key, value)] as const,
-  );
+  const redacted = [...profiles.read(profileName)].map(([key, value]) => redactProperty(key, value));
   const out = lineSink('stdout');
   if (flags.json === true)
     out(JSON.stringify({ name: profileName, properties: Object.fromEntries(redacted) }, null, 2));

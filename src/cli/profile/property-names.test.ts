@@ -3,7 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../test/harness/temporary.ts';
-import { readClientProperties, redactValue } from './client-properties.ts';
+import {
+  parseClientProperties,
+  readClientProperties,
+  redactProperty,
+  redactValue,
+} from './client-properties.ts';
 import { resolveClientProperties } from './property-names.ts';
 
 function protocolOf(base: string, ...values: string[]): string | undefined {
@@ -60,4 +65,17 @@ test('a kcat.conf may have backslashes, a CA directory and an inline key', (t) =
   assert.equal(resolve(path).get('ssl.truststore.certificates'), 'a CA');
   assert.equal(resolve('probe').get('ssl.truststore.certificates'), undefined);
   assert.equal(redactValue('ssl.key.pem', 'a key'), '(hidden)');
+});
+
+test('a line of a pasted key is not shown as a property name', () => {
+  assert.deepEqual(redactProperty('MIIEvQIBADANBg', ''), ['(not a property)', '(hidden)']);
+  assert.deepEqual(redactProperty('acks', 'all'), ['acks', 'all']);
+});
+
+test('a pattern in a client file does not lose its backslash', () => {
+  for (const pattern of ['pii-\\d+', 'pii\\.eu'])
+    assert.throws(
+      () => parseClientProperties(Buffer.from(`a=b\nexclude=${pattern}`), 'f'),
+      /f, line 2: .*backslash/,
+    );
 });

@@ -95,7 +95,7 @@ function flagSettings(flags: ConfigFlags): Settings {
   const settings = new Map<string, Setting>();
   for (const assignment of flags.set ?? []) {
     const equals = assignment.indexOf('=');
-    if (equals <= 0) throw configError([`--set "${assignment}" is not valid; allowed: --set name=value`]);
+    if (equals <= 0) throw configError(['--set is not valid; allowed: --set name=value']);
     const setting = { text: assignment.slice(equals + 1), origin: '--set' };
     addSetting(settings, assignment.slice(0, equals).trim(), setting);
   }

@@ -16,8 +16,9 @@ const golden = JSON.parse(
   readFileSync(new URL('../../../testdata/config/properties.json', import.meta.url), 'utf8'),
 ) as Golden[];
 
+/** With Java's tolerance for a backslash before any character. */
 function asObject(text: string): Record<string, string> {
-  return Object.fromEntries(parseProperties(text, 'test').map(({ key, value }) => [key, value]));
+  return Object.fromEntries(parseProperties(text, 'test', /(?!)/).map(({ key, value }) => [key, value]));
 }
 
 test('parsing matches java.util.Properties', () => {
@@ -41,6 +42,12 @@ test('the error for a malformed escape names the file and the line', () => {
     code: 'CONFIG_INVALID',
     message: 'server.properties, line 2: \\u must be followed by four hexadecimal digits',
   });
+});
+
+test('a backslash that Java would drop from a path or a pattern is an error', () => {
+  for (const text of ['a=b\nc=pii-\\d+', 'a=b\nc=C:\\keys'])
+    assert.throws(() => parseProperties(text, 'f'), { message: /^f, line 2: a single backslash/ });
+  assert.equal(parseProperties('c=pii-\\\\d+\\:', 'f')[0]?.value, 'pii-\\d+:');
 });
 
 test('a lone backslash at the end of the input is ignored', () => {

@@ -16,19 +16,18 @@ export interface Property {
 
 /**
  * Returns the entries in file order.
- * @throws BrokerError `CONFIG_INVALID` for a malformed `\u` escape, naming `source` and the line
+ * @param refused the characters before which a backslash is an error unless it starts an escape. Java
+ * silently drops it, which changes a path such as `C:\keys` or a pattern such as `\d+`.
+ * @throws BrokerError `CONFIG_INVALID` for a malformed escape, naming `source` and the line
  */
-export function parseProperties(text: string, source: string): Property[] {
+export function parseProperties(text: string, source: string, refused = /[a-z\d]/i): Property[] {
   return logicalLines(text).map(({ content, line }) => {
     const separator = findSeparator(content);
-    const fail = () => {
-      throw new BrokerError(
-        'CONFIG_INVALID',
-        `${source}, line ${line}: \\u must be followed by four hexadecimal digits`,
-      );
+    const fail = (problem: string) => {
+      throw new BrokerError('CONFIG_INVALID', `${source}, line ${line}: ${problem}`);
     };
-    const key = unescape(content.slice(0, separator.start), fail);
-    return { key, value: unescape(content.slice(separator.end), fail), line };
+    const key = unescape(content.slice(0, separator.start), refused, fail);
+    return { key, value: unescape(content.slice(separator.end), refused, fail), line };
   });
 }
 
@@ -40,21 +39,6 @@ export function formatProperties(entries: Iterable<readonly [string, string]>): 
   let text = '';
   for (const [key, value] of entries) text += `${escape(key, true)}=${escape(value, false)}\n`;
   return text;
-}
-
-/**
- * Decodes a properties file. UTF-16 is detected by its byte order mark or by a zero in the first two bytes.
- * Anything else is decoded as UTF-8, falling back to Latin-1 (Java's default) if it is not valid UTF-8.
- */
-export function decodePropertiesFile(content: Buffer): string {
-  const [first, second] = content;
-  if ((first === 0xff && second === 0xfe) || second === 0) return new TextDecoder('utf-16le').decode(content);
-  if ((first === 0xfe && second === 0xff) || first === 0) return new TextDecoder('utf-16be').decode(content);
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(content);
-  } catch {
-    return content.toString('latin1');
-  }
 }
 
 interface LogicalLine {
@@ -125,7 +109,7 @@ function findSeparator(content: string): { start: number; end: number } {
 
 const CONTROL_CHARACTERS: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
-function unescape(text: string, fail: () => never): string {
+function unescape(text: string, refused: RegExp, fail: (problem: string) => never): string {
   if (!text.includes('\\')) return text;
   let out = '';
   for (let i = 0; i < text.length; i++) {
@@ -136,11 +120,13 @@ function unescape(text: string, fail: () => never): string {
     }
     const next = text[++i] ?? '';
     if (next !== 'u') {
+      if (CONTROL_CHARACTERS[next] === undefined && refused.test(next))
+        fail('a single backslash would be dropped; write \\\\ for a backslash, or remove it');
       out += CONTROL_CHARACTERS[next] ?? next;
       continue;
     }
     const digits = text.slice(i + 1, i + 5);
-    if (!/^[\da-fA-F]{4}$/.test(digits)) fail();
+    if (!/^[\da-fA-F]{4}$/.test(digits)) fail('\\u must be followed by four hexadecimal digits');
     out += String.fromCharCode(Number.parseInt(digits, 16));
     i += 4;
   }
