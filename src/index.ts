@@ -15,6 +15,7 @@ export type { ErrorName, FaultOptions, PendingFault } from './embedded/faults.ts
 export type {
   Bytes,
   ProducedRecord,
+  ProduceOptions,
   Producible,
   RecordsOptions,
   RecordToProduce,

@@ -17,7 +17,8 @@ import (
 )
 
 func TestRecordsRoundTrip(t *testing.T) {
-	kafka := odradek.Start(t, odradek.WithTopic(odradek.Topic{Name: "orders", Partitions: 2}))
+	forever := map[string]string{"retention.ms": "-1"}
+	kafka := odradek.Start(t, odradek.WithTopic(odradek.Topic{Name: "orders", Partitions: 2, Configs: forever}))
 	want := odradek.Record{
 		Partition: 1,
 		Topic:     "orders",

@@ -24,7 +24,7 @@ import { type FaultOptions, Faults, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import { gatewayUrl } from './gateway-url.ts';
-import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
+import type { ProducedRecord, ProduceOptions, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import {
   featureSettings,
   requestTimeoutOf,
@@ -169,13 +169,14 @@ export class Broker {
    * offsets once all are acknowledged.
    * @throws BrokerError whose `code` is the Kafka error name
    */
-  produce(topic: string, record: Producible): Promise<ProducedRecord>;
-  produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
+  produce(topic: string, record: Producible, options?: ProduceOptions): Promise<ProducedRecord>;
+  produce(topic: string, records: readonly Producible[], options?: ProduceOptions): Promise<ProducedRecord[]>;
   async produce(
     topic: string,
     input: Producible | readonly Producible[],
+    options: ProduceOptions = {},
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input, options));
   }
 
   /**

@@ -32,7 +32,7 @@ import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import { type FaultOptions, Faults, type PendingFault } from './faults.ts';
 import { gatewayUrl } from './gateway-url.ts';
-import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
+import type { ProducedRecord, ProduceOptions, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import { checkClockRuns, checkNodesAuthorized } from './start-checks.ts';
 import {
   featureSettings,
@@ -174,13 +174,14 @@ export class Cluster {
    * Like `Broker.produce`. The partition leaders must be running.
    * @throws BrokerError
    */
-  produce(topic: string, record: Producible): Promise<ProducedRecord>;
-  produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
+  produce(topic: string, record: Producible, options?: ProduceOptions): Promise<ProducedRecord>;
+  produce(topic: string, records: readonly Producible[], options?: ProduceOptions): Promise<ProducedRecord[]>;
   async produce(
     topic: string,
     input: Producible | readonly Producible[],
+    options: ProduceOptions = {},
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input, options));
   }
 
   /**

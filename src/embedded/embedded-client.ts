@@ -3,7 +3,7 @@
  * path as any other client's.
  */
 import { BrokerError } from '../base/broker-error.ts';
-import { ErrorCode, errorName } from '../base/errors.ts';
+import { ErrorCode, errorName, isRetriable } from '../base/errors.ts';
 import { Admin, type NewTopic } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
@@ -12,9 +12,11 @@ import { IsolationLevel, OffsetSpec } from '../client/list-offsets.ts';
 import { Producer, type ProducerRecord } from '../client/producer/producer.ts';
 import type { Broker as Node } from '../node/broker.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
+import { type OutgoingRecord, placeRecord, toDestination } from '../topic-data/write/destination.ts';
 import { watchPendingWrites } from './pending-writes.ts';
 import {
   type ProducedRecord,
+  type ProduceOptions,
   toProducerRecord,
   type Producible,
   type RecordsOptions,
@@ -24,6 +26,7 @@ import { checkClockRuns } from './start-checks.ts';
 import { topicConfigError } from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
+const PRODUCE_OPTIONS: OptionNames<ProduceOptions> = { timestamps: true };
 const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
 
 /** Requests with this client ID are exempt from injected faults. */
@@ -107,10 +110,12 @@ export class EmbeddedClient {
   async produceInput(
     topic: string,
     input: Producible | readonly Producible[],
+    options: ProduceOptions,
   ): Promise<ProducedRecord | ProducedRecord[]> {
+    warnUnknownOptions('produce', options, PRODUCE_OPTIONS);
     const isArray = isRecordArray(input);
     const records = (isArray ? input : [input]).map((item) => toProducerRecord(topic, item));
-    const produced = await this.produce(topic, records);
+    const produced = await this.#produce(topic, records, options);
     return isArray ? produced : (produced[0] as ProducedRecord);
   }
 
@@ -118,14 +123,39 @@ export class EmbeddedClient {
    * Produces the records and waits for all acknowledgments.
    * @throws BrokerError for the first failure
    */
-  async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
+  async #produce(
+    topic: string,
+    records: readonly OutgoingRecord[],
+    options: ProduceOptions,
+  ): Promise<ProducedRecord[]> {
     checkClockRuns();
     // Without auto-creation, fail immediately for an unknown topic instead of retrying until the timeout.
     if (!this.#autoCreateTopics) await this.#listPartitions(topic);
+    const hasTimestamps = records.some(({ timestampMs }) => timestampMs !== undefined);
+    const placed = hasTimestamps ? await asBrokerErrors(() => this.#place(topic, records, options)) : records;
     return await asBrokerErrors(() => {
       const producer = this.#getProducer();
-      return Promise.all(records.map((record) => send(producer, record)));
+      return Promise.all(placed.map((record) => send(producer, record)));
     });
+  }
+
+  /** A program names partitions and internal topics on purpose, so only timestamps can be refused. */
+  async #place(
+    topic: string,
+    records: readonly OutgoingRecord[],
+    { timestamps }: ProduceOptions,
+  ): Promise<OutgoingRecord[]> {
+    const admin = this.#getAdmin();
+    const [info] = await admin.describeTopics([topic], { allowAutoCreate: this.#autoCreateTopics });
+    // The producer reports a topic that cannot be created.
+    if (info === undefined || !(info.errorCode === ErrorCode.NONE || isRetriable(info.errorCode)))
+      return [...records];
+    await this.#waitUntilVisible(topic);
+    const [described] = await admin.describeTopicConfigs([topic]);
+    const destination = toDestination(topic, info.partitions.length, described?.configs ?? []);
+    const policy = { timestamps, partitioning: 'keep', allowInternal: true, optionStyle: 'field' } as const;
+    const nowMs = this.#ports.clock.wallMs();
+    return records.map((record) => placeRecord(record, destination, policy, nowMs));
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Record types of the public `produce` and `records` APIs. */
 import { BrokerError } from '../base/broker-error.ts';
-import type { ProducerRecord } from '../client/producer/producer.ts';
 import type { RecordHeader } from '../records/reader.ts';
+import type { OutgoingRecord } from '../topic-data/write/destination.ts';
 
 /** A string, which is encoded as UTF-8, or raw bytes. */
 export type Bytes = string | Uint8Array;
@@ -24,6 +24,15 @@ export interface RecordToProduce {
 
 /** A full record, or just its value. */
 export type Producible = RecordToProduce | Bytes;
+
+/** Options of `produce`. */
+export interface ProduceOptions {
+  /**
+   * `keep` writes each record's timestamp, and `now` the current time. By default, timestamps are kept, but a
+   * record that the topic's retention would delete at once is refused.
+   */
+  readonly timestamps?: 'keep' | 'now';
+}
 
 /** The partition and offset assigned to a produced record. */
 export interface ProducedRecord {
@@ -54,11 +63,12 @@ export interface RecordsOptions {
 }
 
 /**
- * Validates the input and converts it to a `ProducerRecord`.
+ * Validates the input and converts it to bytes.
  * @throws BrokerError `RECORD_INVALID`
  */
-export function toProducerRecord(topic: string, input: Producible): ProducerRecord {
-  if (typeof input === 'string' || isBytes(input)) return { topic, value: toBuffer('value', input) };
+export function toProducerRecord(topic: string, input: Producible): OutgoingRecord {
+  if (typeof input === 'string' || isBytes(input))
+    return { topic, key: null, value: toBuffer('value', input), headers: [] };
   if (typeof input !== 'object' || input === null) throw invalidRecordError('record', input);
   const { key = null, value, headers = [], timestamp, partition } = input;
   if (value === undefined)

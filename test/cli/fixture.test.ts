@@ -73,7 +73,7 @@ test('invalid requests get an error and leave the fixture usable', async (t) => 
   assert.equal((await receive()).error.code, 'REQUEST_INVALID');
   assert.match(await call('clearFaults'), /the first request must be start/);
   assert.match(await call('start', { topics: [{ name: 'a' }, { name: 'a' }] }), /a is listed twice/);
-  await call('start', { topics: [{ name: 'orders' }], nodes: null });
+  await call('start', { topics: [{ name: 'orders', configs: { 'retention.ms': '-1' } }], nodes: null });
   for (const [method, params, error] of INVALID_REQUESTS) assert.match(await call(method, params), error);
   const record = {
     topic: 'orders',
@@ -82,6 +82,10 @@ test('invalid requests get an error and leave the fixture usable', async (t) => 
     headers: [{ key: 'h', value: '/w==' }],
     timestamp: 7,
   };
+  assert.match(
+    await call('produce', { ...record, topic: 'expiring' }),
+    /deleted at once; raise retention\.ms$/,
+  );
   const position = await call('produce', record);
   assert.deepEqual(await call('records', { topic: 'orders' }), { records: [{ ...record, ...position }] });
   assert.deepEqual(await call('close'), {});

@@ -38,7 +38,7 @@ test('configured topics exist after startup, and no others are created', async (
 });
 
 test('records are read back exactly as produced', async () => {
-  const timestamp = Date.UTC(2026, 1, 3);
+  const timestamp = Date.now() - 60_000;
   const input: Producible[] = [
     { key: 'a', value: 'text', headers: { trace: '7', none: null }, timestamp, partition: 1 },
     { key: Buffer.from([255]), value: null, timestamp: new Date(timestamp + 1), partition: 1 },

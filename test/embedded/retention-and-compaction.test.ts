@@ -12,8 +12,10 @@ test('advanceRetention deletes records that are expired at the given time', asyn
       forever: { partitions: 1, configs: { 'retention.ms': -1 } },
     },
   });
+  const old = { value: 'old', timestamp: Date.now() - 3 * HOUR_MS };
+  await assert.rejects(broker.produce('hours', ['new', old]), { code: 'TIMESTAMPS_REQUIRED' });
   for (const topic of ['hours', 'forever']) {
-    await broker.produce(topic, { value: 'old', timestamp: Date.now() - 3 * HOUR_MS });
+    await broker.produce(topic, old, topic === 'hours' ? { timestamps: 'keep' } : {});
     assert.equal((await broker.records(topic)).length, 1);
   }
   await broker.advanceRetention();

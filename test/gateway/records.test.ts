@@ -65,7 +65,7 @@ test('payloads are detected, and null, empty, big integers and repeated headers 
 
 test('an object or array is produced as JSON with exact numbers, unless it names an encoding', async () => {
   await fixture.createTopic('nested', 1);
-  const value = '{"id":9223372036854775807,"1":1.0,"data":"x"}';
+  const value = '{"id":9223372036854775807,"1":1.0,"data":"x","1":"a b"}';
   await fetch(`${fixture.gateway.url}api/v1/topics/nested/records`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -116,7 +116,7 @@ test('all three schema formats are produced, decoded and searched as JSON', asyn
   ];
   await produce('typed', [
     { value: { encoding: 'schema', data: '{"id":9007199254740993}' } },
-    { value: { encoding: 'schema', subject: 'proto', version: 1, messageName: 'B', data: '{"count":77}' } },
+    { value: { encoding: 'schema', subject: 'proto', version: 1, messageName: 'B', data: '{"count":777}' } },
     { value: { encoding: 'schema', schemaId: ids[2], data: '{"a":1}' } },
     { value: { encoding: 'hex', data: `00000003e7${Buffer.from('unknown').toString('hex')}` } },
     { value: { encoding: 'hex', data: '0000000001ff' } },
@@ -126,7 +126,7 @@ test('all three schema formats are produced, decoded and searched as JSON', asyn
     values.slice(0, 3).map((value) => [value?.encoding, value?.schemaId, value?.data]),
     [
       ['avro', ids[0], '{"id":9007199254740993}'],
-      ['protobuf', ids[1], '{"count":77}'],
+      ['protobuf', ids[1], '{"count":777}'],
       ['json-schema', ids[2], '{"a":1}'],
     ],
   );
@@ -259,8 +259,6 @@ test('an export is valid input for produce --json and reproduces the bytes', asy
   const template = {
     topic: 'copy',
     key: null,
-    partition: null,
-    repartition: false,
     keySeparator: null,
     emptyIsNull: false,
     headers: [],
@@ -329,6 +327,22 @@ test('a rejected record fails neither other requests nor other batches', async (
     [1, '8', 'MESSAGE_TOO_LARGE', '9'],
   );
   assert.deepEqual(valuesOf(await fixture.readAll('picky')), Array(10).fill('ok'));
+});
+
+test('a record that retention would delete at once is refused until the caller chooses', async () => {
+  await fixture.createTopic('expiring', 1, { 'retention.ms': '3600000' });
+  const timestamp = String(Date.now() - 7_200_000);
+  const records = [{ value: 'new' }, { value: 'old', timestamp }];
+  const path = 'POST /topics/expiring/records';
+  await fixture.api.fails(/^422 TIMESTAMPS_REQUIRED: .*timestamps=now/, path, { records });
+  assert.deepEqual(await fixture.readAll('expiring'), []);
+  for (const timestamps of ['keep', 'now']) {
+    const { results } = await fixture.api.ok(ProduceResponse, path, { records, timestamps });
+    assert.equal(results[1]?.timestamp === timestamp, timestamps === 'keep');
+  }
+  await fixture.api.fails(/^422 INTERNAL_TOPIC/, 'POST /topics/_schemas/records', {
+    records: [{ key: 'k', value: 'v' }],
+  });
 });
 
 test('an invalid produce request writes nothing and creates no topic', async () => {

@@ -11,7 +11,8 @@ from confluent_kafka import Producer
 
 from odradek import Broker, OdradekError, Record, Topic
 
-pytestmark = pytest.mark.odradek(topics=[Topic("orders", partitions=2)], nodes=None)
+ORDERS = Topic("orders", partitions=2, configs={"retention.ms": -1})
+pytestmark = pytest.mark.odradek(topics=[ORDERS], nodes=None)
 
 
 def test_records_round_trip(kafka: Broker) -> None:

@@ -1,6 +1,7 @@
 /** Defines `odradek produce`. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { collectValues, withConnectionOptions } from '../command-options.ts';
+import { withWritePolicyOptions } from '../write-options.ts';
 import { JSON_HELP } from './json-help.ts';
 import { produce } from './produce.ts';
 import { withSchemaOptions } from './schema-options.ts';
@@ -49,21 +50,21 @@ export function produceCommand(): Command {
     .argument('<topic>', 'topic to produce to')
     .option('-f, --file <file>', 'read from this file instead of standard input')
     .option('--whole', 'send the entire input as a single record')
-    .option('--raw', 'send each line unmodified, keeping carriage returns and byte order marks')
     .option(
-      '--encoding <name>',
-      'input encoding, e.g. windows-1252 (default: detected from the byte order mark, or UTF-8)',
+      '--raw',
+      'send each line unmodified, even if it is not text, keeping carriage returns and byte order marks',
     )
+    .option('--encoding <name>', 'input encoding, e.g. windows-1252 (default: the byte order mark, or UTF-8)')
     .option(
       '-K, --key-separator <text>',
-      'split each line into key and value at the first occurrence of this string',
+      'split each line into key and value at the first occurrence of this string, and skip blank lines',
     )
     .option('-k, --key <key>', 'key for records that do not have their own')
     .option(
       '-p, --partition <partition>',
       'partition for records that do not specify one (default: chosen by key hash, or arbitrary if there is no key)',
     )
-    .option('--repartition', 'with --json, ignore the partition field of each line')
+    .addOption(new Option('--repartition', 'short for --partitioning key').implies({ partitioning: 'key' }))
     .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collectValues)
     .option('-Z, --empty-is-null', 'send empty values as null (tombstones)')
     .option('-a, --acks <acks>', 'required acknowledgments: all, 1 or 0', 'all')
@@ -78,5 +79,5 @@ export function produceCommand(): Command {
     .addHelpText('after', SCHEMA_HELP)
     .addHelpText('after', JSON_HELP)
     .action(produce);
-  return withExamples(withSchemaOptions(command), EXAMPLES);
+  return withExamples(withSchemaOptions(withWritePolicyOptions(command)), EXAMPLES);
 }

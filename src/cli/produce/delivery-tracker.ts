@@ -5,42 +5,32 @@ import { ClientError } from '../../client/client-error.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { pluralize } from '../../base/units.ts';
-import { type InputError, recordTooLargeMessage } from './input.ts';
+import { type InputError, locationOf } from './input.ts';
+import type { TargetTopic } from './target-topic.ts';
 
 /** Maximum number of failed records that are reported individually. */
 const MAX_REPORTED_FAILURES = 5;
 const MAX_TOPIC_NAME_LENGTH = 249;
 
-/** The state of the topic before the first record is sent. */
-export interface TargetTopic {
-  readonly name: string;
-  /** Its `max.message.bytes`, or null if the topic is missing or access is denied. */
-  readonly maxBatchBytes: number | null;
-  readonly isMissing: boolean;
-}
-
 /** Counts delivery results and prints the summary. */
 export class DeliveryTracker {
   readonly #session: Session;
   readonly #topic: string;
-  /** The topic's maximum batch size, or null if unknown. */
-  readonly #maxBatchBytes: number | null;
+  readonly #maxMessageBytes: number;
   readonly #createsTopic: boolean;
   /** Number of records acknowledged by the broker. */
   #acknowledged = 0;
   /** Number of records in committed transactions, or null if not transactional. */
   #committed: number | null = null;
   #failed = 0;
-  #invalidUtf8Lines = 0;
-  #firstInvalidUtf8Line = 0;
 
   /** @param isTransactional if true, records are counted as written only once they are committed */
   constructor(session: Session, topic: TargetTopic, isTransactional: boolean) {
     if (isTransactional) this.#committed = 0;
     this.#session = session;
-    this.#topic = topic.name;
-    this.#maxBatchBytes = topic.maxBatchBytes;
-    this.#createsTopic = topic.isMissing;
+    this.#topic = topic.destination.topic;
+    this.#maxMessageBytes = topic.destination.maxMessageBytes;
+    this.#createsTopic = topic.wasMissing;
   }
 
   /** Number of acknowledged records or, if transactional, committed records. */
@@ -65,15 +55,9 @@ export class DeliveryTracker {
       this.#session.fail(this.withLocation(error, lineNumber));
   }
 
-  /** Records that a line was sent although it is not valid UTF-8. */
-  onInvalidUtf8(lineNumber: number | null): void {
-    if (this.#invalidUtf8Lines++ === 0) this.#firstInvalidUtf8Line = lineNumber ?? 1;
-  }
-
   /** Prints the summary after the entire input has been read. */
   printSummary(): void {
     const session = this.#session;
-    this.#warnInvalidUtf8();
     if (session.json) this.#printJsonSummary({});
     else if (this.#failed > 0)
       session.note(
@@ -91,7 +75,6 @@ export class DeliveryTracker {
    */
   interrupted(inFlight: number): void {
     const session = this.#session;
-    this.#warnInvalidUtf8();
     if (session.json) this.#printJsonSummary({ interrupted: true });
     const status = this.#committed === null ? 'acknowledged' : 'committed';
     const writtenText = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, MAX_TOPIC_NAME_LENGTH)} and ${status}`;
@@ -102,11 +85,10 @@ export class DeliveryTracker {
 
   /**
    * Builds the error for invalid input, including how many records were written before it. Unless the input
-   * failed validation up front, also prints the encoding warning and the JSON summary, where they apply.
+   * failed validation up front, also prints the JSON summary.
    */
   toUsageError(inputError: InputError): UsageError {
     if (inputError.beforeWriting) return new UsageError(`${inputError.message}; nothing was written`);
-    this.#warnInvalidUtf8();
     if (this.#session.json) this.#printJsonSummary({});
     const recordCount = pluralize(this.written, 'record');
     return new UsageError(
@@ -118,10 +100,9 @@ export class DeliveryTracker {
 
   /**
    * Builds the error for a failed transaction, including how many records were committed before it. Also
-   * prints the encoding warning and the JSON summary, where they apply.
+   * prints the JSON summary.
    */
   toTransactionError(error: Error): BrokerError {
-    this.#warnInvalidUtf8();
     if (this.#session.json) this.#printJsonSummary({});
     const code =
       error instanceof ClientError || error instanceof BrokerError ? error.code : 'TRANSACTION_FAILED';
@@ -136,30 +117,16 @@ export class DeliveryTracker {
     this.#session.out(JSON.stringify({ ...counts, ...extra }));
   }
 
-  #warnInvalidUtf8(): void {
-    if (this.#invalidUtf8Lines === 0) return;
-    this.#session.note(
-      `odradek: ${this.#describeInvalidUtf8Lines()} not valid UTF-8 and sent without conversion; specify the encoding ` +
-        '(for example --encoding windows-1252), or use --raw to suppress this warning',
-    );
-  }
-
-  #describeInvalidUtf8Lines(): string {
-    const others = this.#invalidUtf8Lines - 1;
-    return others === 0
-      ? `line ${this.#firstInvalidUtf8Line} of the input was`
-      : `line ${this.#firstInvalidUtf8Line} of the input and ${pluralize(others, 'other line')} were`;
-  }
-
   /**
    * Adds the input location to an error that the broker returned for a record. Other errors, such as
    * timeouts, are returned unchanged.
    */
   withLocation(error: ClientError, lineNumber: number | null): Error {
     if (error.code !== 'BROKER_ANSWER') return error;
-    const location = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;
+    const location = locationOf(lineNumber);
     if (error.errorCode !== ErrorCode.MESSAGE_TOO_LARGE)
       return new BrokerError(error.code, `${location} was not written: ${error.message}`);
-    return new BrokerError(error.code, `${location} ${recordTooLargeMessage(this.#maxBatchBytes)}`);
+    const limit = Number.isFinite(this.#maxMessageBytes) ? ` (${this.#maxMessageBytes} bytes)` : '';
+    return new BrokerError(error.code, `${location} exceeds the topic's max.message.bytes${limit}`);
   }
 }

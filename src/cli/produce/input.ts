@@ -2,6 +2,9 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { isOperationalError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
+import type { Clock } from '../../io/clock.ts';
+import { rejectionOf, WriteRefusal } from '../../topic-data/write/destination.ts';
+import type { TargetTopic } from './target-topic.ts';
 import { showProgress } from '../output/progress.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
 import {
@@ -9,12 +12,7 @@ import {
   type InputRecord,
   RecordReader,
 } from '../../topic-data/write/file/record-reader.ts';
-import {
-  type FileRecord,
-  minBatchBytes,
-  PARTS,
-  type RecordTemplate,
-} from '../../topic-data/write/file/record-template.ts';
+import { type FileRecord, PARTS, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {
@@ -33,12 +31,14 @@ interface InputOptions {
   readonly template: RecordTemplate;
   /** Null unless an option selects a schema or a format. */
   readonly encoder: RecordEncoder | null;
+  readonly target: TargetTopic;
+  readonly clock: Clock;
   readonly abortSignal: AbortSignal;
 }
 
-type RecordHandler = (records: Iterable<InputRecord>) => void | Promise<void>;
+type RecordHandler = (records: readonly InputRecord[]) => void | Promise<void>;
 
-/** Reads records from a file or standard input. */
+/** Reads records from a file or standard input, and encodes and places them. */
 export class Input {
   readonly #path: string | null;
   readonly #options: InputOptions;
@@ -75,38 +75,22 @@ export class Input {
   /**
    * Validates a whole file before any record is produced. Input that can be read only once, such as a pipe,
    * is not validated.
-   * @param maxBatchBytes the topic's maximum batch size, or null if unknown
    * @throws InputError
    */
-  async validate(maxBatchBytes: number | null): Promise<void> {
-    const chunks = this.#source.preview?.(this.#options.abortSignal);
+  async validate(isCompressed: boolean): Promise<void> {
+    const { abortSignal, target, clock } = this.#options;
+    const chunks = this.#source.preview?.(abortSignal);
     if (chunks === undefined) return;
-    let lineCount = 0;
-    let hasCrLineEndings = false;
-    await this.#scan(chunks, true, async (records) => {
+    await this.#scan(chunks, true, (records) => {
       showProgress(`Validating input${this.progressSuffix}`);
-      for (const { record: parsed, hasValidEncoding } of records) {
-        const record = parsed.encodings === undefined ? parsed : await this.encode(parsed);
-        if (!hasValidEncoding)
-          throw new InvalidLineError(
-            'is not valid UTF-8; specify its encoding (for example --encoding windows-1252), or use ' +
-              '--raw to send the bytes unmodified',
-          );
-        if (maxBatchBytes !== null && minBatchBytes(record) > maxBatchBytes)
-          throw new InvalidLineError(recordTooLargeMessage(maxBatchBytes));
-        // A file with CR line endings is read as one line that contains CRs. A second line rules that out, so
-        // it clears the flag.
-        hasCrLineEndings = lineCount++ === 0 && (record.value?.includes('\r') ?? false);
+      const { destination } = target;
+      if (destination.partitionCount === 0) return;
+      const nowMs = clock.wallMs();
+      for (const { record, lineNumber } of records) {
+        const rejection = rejectionOf(record, destination, isCompressed, nowMs);
+        if (rejection !== null) throw unwritable(lineNumber, rejection, true);
       }
     });
-    const { kind, raw } = this.#options.format;
-    const hasBinaryValues = this.#options.template.encodings?.value !== undefined;
-    if (hasCrLineEndings && kind === 'lines' && !raw && !hasBinaryValues)
-      throw new InputError(
-        "the input uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw " +
-          'to send it unmodified',
-        true,
-      );
   }
 
   /**
@@ -122,7 +106,7 @@ export class Input {
    * from another registry.
    * @throws InvalidLineError
    */
-  encode(record: FileRecord): Promise<FileRecord> {
+  #encode(record: FileRecord): Promise<FileRecord> {
     const { encoder } = this.#options;
     const part = PARTS.find((each) => record.encodings?.[each] && !encoder?.encodings[each]);
     if (encoder !== null && part === undefined) return encoder.encode(record);
@@ -144,16 +128,62 @@ export class Input {
     try {
       for await (const chunk of chunks) {
         this.#readBytes += chunk.length;
-        await onRecords(reader.push(chunk));
+        await this.#handle(reader.push(chunk), beforeWriting, onRecords);
       }
-      await onRecords(reader.end());
+      await this.#handle(reader.end(), beforeWriting, onRecords);
       return true;
     } catch (error) {
       if (error instanceof InvalidLineError)
         throw new InputError(`${reader.location} ${error.message}`, beforeWriting);
+      if (error instanceof InputError) throw error;
       if (abortSignal.aborted) return false;
       throw this.#wrapReadError(error);
     }
+  }
+
+  /**
+   * The records before an invalid line are passed on. A refusal stops the entire chunk instead, because the
+   * user will repeat the command with an option.
+   */
+  async #handle(
+    parsed: Iterable<InputRecord>,
+    beforeWriting: boolean,
+    onRecords: RecordHandler,
+  ): Promise<void> {
+    const { target, format } = this.#options;
+    const records: InputRecord[] = [];
+    let invalidLine: InvalidLineError | null = null;
+    try {
+      for (const input of parsed)
+        records.push(
+          input.record.encodings === undefined
+            ? input
+            : { ...input, record: await this.#encode(input.record) },
+        );
+    } catch (error) {
+      if (!(error instanceof InvalidLineError)) throw error;
+      invalidLine = error;
+    }
+    let placed = this.#place(records, beforeWriting);
+    // Only JSON records have a partition or a timestamp to check.
+    if (!beforeWriting && target.isPredicted && format.kind === 'json' && records.length > 0) {
+      await target.create();
+      placed = this.#place(records, beforeWriting);
+    }
+    await onRecords(placed);
+    if (invalidLine !== null) throw invalidLine;
+  }
+
+  #place(records: readonly InputRecord[], beforeWriting: boolean): InputRecord[] {
+    const { target, clock } = this.#options;
+    const nowMs = clock.wallMs();
+    return records.map(({ record, lineNumber }) => {
+      try {
+        return { record: target.place(record, nowMs), lineNumber };
+      } catch (error) {
+        throw error instanceof WriteRefusal ? unwritable(lineNumber, error.message, beforeWriting) : error;
+      }
+    });
   }
 
   #wrapReadError(cause: unknown): unknown {
@@ -163,8 +193,11 @@ export class Input {
   }
 }
 
-/** Describes an oversized record. The caller prefixes the location, such as `line 3 of the input`. */
-export function recordTooLargeMessage(maxBatchBytes: number | null): string {
-  const limit = maxBatchBytes === null ? '' : ` (${maxBatchBytes} bytes)`;
-  return `exceeds the topic's max.message.bytes${limit}`;
+/** @param lineNumber null if the entire input is one record */
+export function locationOf(lineNumber: number | null): string {
+  return lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;
+}
+
+function unwritable(lineNumber: number | null, reason: string, beforeWriting: boolean): InputError {
+  return new InputError(`${locationOf(lineNumber)} cannot be written. ${reason}`, beforeWriting);
 }

@@ -4,7 +4,7 @@ JSON record format (one object per line; the output of consume --json is valid
 input for produce --json):
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}],"partition":0,"timestampMs":1767225600000}
 
-  value          a string, an object or array (sent as compact JSON), or null
+  value          a string, an object or array (sent as it is written), or null
                  for a tombstone; the only required field
   valueBase64    a binary record or header value, in Base64; replaces value
   keyBase64      a binary key, in Base64; replaces key

@@ -8,8 +8,6 @@ import type { RecordTemplate } from '../../topic-data/write/file/record-template
 
 const TEMPLATE: RecordTemplate = {
   topic: 'to',
-  partition: null,
-  repartition: false,
   key: null,
   keySeparator: null,
   headers: [],
@@ -51,23 +49,19 @@ test('records round-trip through consume --json and produce --json', async () =>
       const { key, value, headers, timestampMs } = consumed;
       const expected = { topic: 'to', key, value, headers, timestampMs };
       assert.deepEqual(read(line), { ...expected, partition });
-      assert.deepEqual(read(line, { repartition: true }), expected);
     }),
   );
 });
 
 test('command-line options supply fields that a line omits', () => {
   const headers = [{ key: 'h', value: Buffer.from('1') }];
-  const template = { key: Buffer.from('k'), partition: 3, headers };
+  const template = { key: Buffer.from('k'), headers };
   assert.deepEqual(read('{"value":"v","headers":[{"key":"h"}]}', template), {
     topic: 'to',
     key: Buffer.from('k'),
     value: Buffer.from('v'),
     headers: [...headers, { key: 'h', value: null }],
-    partition: 3,
   });
-  assert.equal(read('{"value":"v","partition":1}', template).partition, 1);
-  assert.equal(read('{"value":"v","partition":1}', { ...template, repartition: true }).partition, 3);
 });
 
 test('rejects invalid records with a descriptive error', () => {
@@ -82,7 +76,7 @@ test('rejects invalid records with a descriptive error', () => {
     ['{"value":"v","headers":[{"key":"a","value":"\\\\","value":null}]}', /^has a duplicate field "value"$/],
     ['{"value":"v","valueBase64":"dg=="}', /both value and valueBase64/],
     ['{"value":7}', /a value that is a number; expected a string or null, or use valueBase64$/],
-    [`{"value":${'['.repeat(5000)}${']'.repeat(5000)}}`, /^is not a JSON record/],
+    ['{"value":"v","headers":[{"keyBase64":"/w=="}]}', /a header name that is not UTF-8/],
     ['{"value":true}', /a value that is true/],
     ['{"value":"v","key":1}', /a key that is a number/],
     ['{"value":"\\ud800"}', /an unpaired surrogate.*valueBase64/],
@@ -124,7 +118,10 @@ test('parses a string with a million escaped characters', () => {
   assert.equal(read(line).value?.length, 1_000_000);
 });
 
-test('an object or array is sent as JSON with its exact numbers and key order', () => {
-  const { key, value } = read('{"key": [1.0], "value": {"id": 9223372036854775807, "1": null}}');
-  assert.deepEqual([String(key), String(value)], ['[1.0]', '{"id":9223372036854775807,"1":null}']);
+test('an object or array is sent exactly as it is written', () => {
+  const json = '{"id": 9223372036854775807, "1":null, "id" : "\\u00e9 ,]}\\"", "value":[{}]}';
+  const { key, value } = read(`{"key": [1.0, 2] , "value":${json}}`);
+  assert.deepEqual([String(key), String(value)], ['[1.0, 2]', json]);
+  // A schema would keep only the last of the two.
+  assert.throws(() => read(`{"value":${json}}`, { encodings: { value: { encoding: 'schema' } } }), /"id"/);
 });

@@ -1,30 +1,23 @@
-import { ErrorCode } from '../../base/errors.ts';
+import { parseDurationMs } from '../../base/time.ts';
 import { Producer } from '../../client/producer/producer.ts';
 import { exitAfterOutput } from '../../io/process/output.ts';
-import {
-  parseChoice,
-  parseDurationMs,
-  parseKeyValuePairs,
-  UsageError,
-  parseInteger,
-} from '../command-options.ts';
+import { parseChoice, parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
-import { withSession, type Session } from '../session.ts';
+import { withSession } from '../session.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from '../../topic-data/write/file/record-reader.ts';
-import {
-  type LineParser,
-  minBatchBytes,
-  type RecordTemplate,
-} from '../../topic-data/write/file/record-template.ts';
-import { DeliveryTracker, type TargetTopic } from './delivery-tracker.ts';
+import { type LineParser, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
+import { minBatchBytes, type WritePolicy } from '../../topic-data/write/destination.ts';
+import { DeliveryTracker } from './delivery-tracker.ts';
+import { resolveConnectionProperties } from '../profile/connection.ts';
+import { findOtherPartitioner, TargetTopic } from './target-topic.ts';
 import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
 import { parseEncoding } from '../encoding-option.ts';
 
-export interface ProduceFlags extends SchemaFlags {
+export interface ProduceFlags extends SchemaFlags, WritePolicy {
   readonly file?: string;
   readonly whole?: boolean;
   readonly raw?: boolean;
@@ -32,7 +25,6 @@ export interface ProduceFlags extends SchemaFlags {
   readonly keySeparator?: string;
   readonly key?: string;
   readonly partition?: string;
-  readonly repartition?: boolean;
   readonly header?: readonly string[];
   readonly emptyIsNull?: boolean;
   readonly acks: string;
@@ -74,19 +66,21 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     compression: parseChoice('--compression', flags.compression, CODECS),
     lingerMs: parseDurationMs('--linger', flags.linger),
   };
+  const partition = flags.partition === undefined ? null : parseInteger('--partition', flags.partition);
   const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
     const encoder = schemas && (await loadEncoder(flags, schemas));
     const template = encoder === null ? plainTemplate : { ...plainTemplate, encodings: encoder.encodings };
-    const target = await describeTarget(session, topic);
-    const { maxBatchBytes } = target;
+    const otherPartitioner = findOtherPartitioner(resolveConnectionProperties(flags).source?.properties);
+    const target = await TargetTopic.describe(session, topic, { policy: flags, partition, otherPartitioner });
+    const { maxMessageBytes } = target.destination;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
     const { ports, clientOptions, timeoutMs } = session;
     const producer = new Producer(ports, {
       ...clientOptions,
       deliveryTimeoutMs: timeoutMs,
       // Stay below the topic's limit, because the broker rejects an oversized batch entirely.
-      batchBytes: Math.max(1, Math.min(BATCH_BYTES, (maxBatchBytes ?? BATCH_BYTES) - BATCH_HEADER_BYTES)),
+      batchBytes: Math.max(1, Math.min(BATCH_BYTES, maxMessageBytes) - BATCH_HEADER_BYTES),
       ...options,
       ...(flags.transactionalId === undefined ? {} : { transactionalId: flags.transactionalId }),
       transactionTimeoutMs: Math.max(MIN_TRANSACTION_TIMEOUT_MS, (transactionDurationMs ?? 0) + timeoutMs),
@@ -100,14 +94,19 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
       transactions === null
         ? shutdown.abortSignal
         : AbortSignal.any([shutdown.abortSignal, transactions.failureSignal]);
-    const input = new Input(flags.file ?? null, { format, template, encoder, abortSignal });
+    const input = new Input(flags.file ?? null, {
+      format,
+      template,
+      encoder,
+      target,
+      clock: ports.clock,
+      abortSignal,
+    });
     let inputError: InputError | null = null;
     let transactionError: Error | null = null;
     try {
-      // The compressed size is not known in advance, so leave that check to the broker.
       // Kafka's console producer writes the lines before an invalid one, such as a trailing blank line.
-      if (flags.parseLine === undefined)
-        await input.validate(options.compression === 0 ? maxBatchBytes : null);
+      if (flags.parseLine === undefined) await input.validate(options.compression !== 0);
       await sendRecords(input, producer, tracker, transactions);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
@@ -141,12 +140,10 @@ async function sendRecords(
 ): Promise<void> {
   await input.read(async (records) => {
     showProgress(`${tracker.written} records written${input.progressSuffix}`);
-    for (const { record: parsed, lineNumber, hasValidEncoding } of records) {
-      const record = parsed.encodings === undefined ? parsed : await input.encode(parsed);
+    for (const { record, lineNumber } of records) {
       // Await only when the buffer is full, not once per record.
       if (minBatchBytes(record) + MIN_FREE_BUFFER_BYTES > producer.availableBytes) await producer.flushed();
       if (transactions?.isOpen === false && !(await transactions.open())) return;
-      if (!hasValidEncoding) tracker.onInvalidUtf8(lineNumber);
       producer.produce(record, (error) => {
         if (error !== null && transactions !== null)
           transactions.fail(tracker.withLocation(error, lineNumber));
@@ -185,18 +182,6 @@ function parseTransactionDurationMs({
   );
 }
 
-async function describeTarget(session: Session, topic: string): Promise<TargetTopic> {
-  const [described] = await session.admin.describeTopicConfigs([topic]);
-  const text = described?.configs.find(({ name }) => name === 'max.message.bytes')?.value;
-  // DescribeConfigs needs an ACL that producers often lack, so only Metadata shows whether the topic exists.
-  const [metadata] = described?.error ? await session.admin.describeTopics([topic]) : [];
-  return {
-    name: topic,
-    maxBatchBytes: text === undefined || text === null ? null : Number(text),
-    isMissing: metadata?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  };
-}
-
 function parseInputFormat(
   { json, whole, raw, encoding, keySeparator, parseLine }: ProduceFlags,
   schemas: SchemaChoices | null,
@@ -225,8 +210,6 @@ function parseRecordTemplate(topic: string, flags: ProduceFlags): RecordTemplate
     throw new UsageError('--key-separator must not be empty; for example, use --key-separator :');
   return {
     topic,
-    partition: flags.partition === undefined ? null : parseInteger('--partition', flags.partition),
-    repartition: flags.repartition ?? false,
     key: flags.key === undefined ? null : Buffer.from(flags.key),
     keySeparator: flags.keySeparator === undefined ? null : Buffer.from(expandEscapes(flags.keySeparator)),
     // Parse each header separately, because names may repeat.

@@ -50,8 +50,14 @@ export function decodePlain(bytes: Buffer, format: PlainFormat | 'auto' = 'auto'
     }
     default: {
       const { sizeBytes, print } = FIXED_WIDTH[format];
-      if (bytes.length === sizeBytes) return plain(format, print(bytes));
-      return failed(decodePlain(bytes), `The data has ${bytes.length} bytes, but ${format} has ${sizeBytes}`);
+      if (bytes.length !== sizeBytes)
+        return failed(
+          decodePlain(bytes),
+          `The data has ${bytes.length} bytes, but ${format} has ${sizeBytes}`,
+        );
+      const decoded = plain(format, print(bytes));
+      const isLossy = decoded.text === 'NaN' && parseDouble('NaN')?.equals(bytes) !== true;
+      return isLossy ? { ...decoded, loss: 'The text omits the sign and the payload of a NaN' } : decoded;
     }
   }
 }

@@ -1,13 +1,14 @@
-/** CSV (RFC 4180) that spreadsheets do not evaluate. An empty cell is null, and `""` is an empty string. */
+/** The CSV of exports, in which spreadsheets evaluate no cell. */
 import type { Decoded, Part } from '../codec/formats.ts';
-import { encodingFields, type ExportRecord, headerFields, usesLogicalTypes } from './json-lines.ts';
+import { formatCsvRow as formatPlainRow } from '../csv.ts';
+import { encodingFields, type ExportRecord, headerFields, logicalTypesField } from './json-lines.ts';
 
 type Cell = string | number | boolean | null | undefined;
 
 /** Also matches a cell that looks guarded already, which makes the guard reversible. */
 const FORMULA = /^'*(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/;
 const NEGATIVE_NUMBER = /^-\d+(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-const NEEDS_QUOTES = /^$|[",;\s]/;
+const END_OF_9999_MS = Date.UTC(10_000, 0);
 
 /** The columns after `headers` let an import encode the records again. */
 export const CSV_COLUMNS: readonly string[] = [
@@ -21,15 +22,16 @@ export const CSV_COLUMNS: readonly string[] = [
 
 export function formatCsvRecord(exported: ExportRecord): string {
   const { topic, partition, record, decodedKey, decodedValue } = exported;
-  const time = new Date(Number(record.timestampMs));
+  const { timestampMs } = record;
+  const isDate = timestampMs >= 0 && timestampMs < END_OF_9999_MS;
   const headers = headerFields(record.headers);
   const cells: Record<string, Cell> = {
     topic,
     partition,
     offset: record.offset,
-    timestamp: time.getTime() >= 0 ? time.toISOString() : String(record.timestampMs),
+    timestamp: isDate ? new Date(Number(timestampMs)).toISOString() : String(timestampMs),
     headers: headers.length === 0 ? null : JSON.stringify(headers),
-    logicalTypes: usesLogicalTypes(exported) || null,
+    logicalTypes: logicalTypesField(exported),
     ...partCells('key', record.key, decodedKey),
     ...partCells('value', record.value, decodedValue),
   };
@@ -37,7 +39,12 @@ export function formatCsvRecord(exported: ExportRecord): string {
 }
 
 export function formatCsvRow(cells: readonly Cell[]): string {
-  return `${cells.map(formatCell).join(',')}\r\n`;
+  return formatPlainRow(cells.map(guardCell));
+}
+
+/** Whether a header has every column of an export, and so its cells are guarded. */
+export function isExportHeader(names: readonly string[]): boolean {
+  return CSV_COLUMNS.every((name) => names.includes(name));
 }
 
 /** Removes the apostrophe that keeps a formula from being evaluated. */
@@ -45,10 +52,8 @@ export function unguardCell(text: string): string {
   return text.startsWith("'") && FORMULA.test(text) ? text.slice(1) : text;
 }
 
-function formatCell(cell: Cell): string {
-  if (typeof cell !== 'string') return String(cell ?? '');
-  const text = FORMULA.test(cell) && !NEGATIVE_NUMBER.test(cell) ? `'${cell}` : cell;
-  return NEEDS_QUOTES.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+function guardCell(cell: Cell): Cell {
+  return typeof cell === 'string' && FORMULA.test(cell) && !NEGATIVE_NUMBER.test(cell) ? `'${cell}` : cell;
 }
 
 function partCells(

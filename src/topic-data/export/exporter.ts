@@ -48,7 +48,6 @@ export class Exporter {
       forcesBase64: Boolean(decoded.key?.schema ?? decoded.value?.schema),
     };
     if (this.#format === 'csv') return formatCsvRecord(line);
-    // A key in plain JSON stays a string, because its whitespace determines its partition.
     const nestsValue =
       value?.encoding === 'text' && this.#codec.formatOf('value') === 'auto' && isJson(value);
     return formatJsonLine(nestsValue ? { ...line, decodedValue: { ...value, encoding: 'json' } } : line);

@@ -22,7 +22,7 @@ export function formatJsonLine(exported: ExportRecord): string {
   const rest = JSON.stringify({
     ...(key ? encodingFields('key', key) : bytesField('key', record.key, exported.forcesBase64)),
     ...(value ? encodingFields('value', value) : bytesField('value', record.value, exported.forcesBase64)),
-    logicalTypes: usesLogicalTypes(exported) || undefined,
+    logicalTypes: logicalTypesField(exported),
     headers: headerFields(record.headers),
   });
   // Decoded JSON and the timestamp are inserted as text, because parsing would round 64-bit integers.
@@ -47,12 +47,20 @@ export function encodingFields(
   };
 }
 
-export function usesLogicalTypes({ logicalTypes = false, decodedKey, decodedValue }: ExportRecord): boolean {
-  return logicalTypes && Boolean(decodedKey?.schema ?? decodedValue?.schema);
+/** A record states its view only if that is not the default. */
+export function logicalTypesField({
+  logicalTypes,
+  decodedKey,
+  decodedValue,
+}: ExportRecord): false | undefined {
+  return logicalTypes === false && (decodedKey?.schema ?? decodedValue?.schema) ? false : undefined;
 }
 
 export function headerFields(headers: RecordHeaders): object[] {
-  return Array.from(headers, ({ key, value }) => ({ key: key.toString(), ...bytesField('value', value) }));
+  return Array.from(headers, ({ key, value }) => ({
+    ...(typeof key === 'string' ? { key } : bytesField('key', key)),
+    ...bytesField('value', value),
+  }));
 }
 
 /** In valid JSON, a line break can only be whitespace between tokens. */
@@ -60,9 +68,10 @@ export function onOneLine(json: string): string {
   return json.replaceAll(/[\r\n]\s*/g, '');
 }
 
+/** An import takes plain JSON from the line as it is written, so it is nested only if it fits unchanged. */
 function jsonOf({ encoding, schema, text }: Decoded): string {
-  const isNested = schema !== null || (encoding === 'json' && /^\s*[[{]/.test(text));
-  return isNested ? onOneLine(text) : JSON.stringify(text);
+  if (schema !== null) return onOneLine(text);
+  return encoding === 'json' && /^[[{][^\r\n]*(?<=[\]}])$/.test(text) ? text : JSON.stringify(text);
 }
 
 function bytesField(name: string, bytes: Buffer | null, forcesBase64 = false): Record<string, string | null> {

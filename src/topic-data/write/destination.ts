@@ -61,6 +61,8 @@ export class WriteRefusal extends TopicDataError {
 const NO_TIMESTAMP = -1;
 /** A record up to this age is as good as new, so it is written even if the retention is unknown. */
 const MAX_UNCHECKED_AGE_MS = 60 * 60 * 1000;
+/** As seconds, these are from 2001 on. As milliseconds, they are in 1970. */
+const EPOCH_SECONDS = { min: 1e9, max: Date.UTC(1971, 0) };
 /** The header of a batch, and one byte for each field of its only record. */
 const MIN_BATCH_OVERHEAD_BYTES = 61 + 7;
 
@@ -194,18 +196,23 @@ function timestampOf(
   if (policy.timestamps === 'now') return undefined;
   if (timestampMs === undefined || timestampMs === NO_TIMESTAMP || policy.timestamps === 'keep')
     return timestampMs;
-  if (nowMs - timestampMs <= (retentionMs ?? MAX_UNCHECKED_AGE_MS)) return timestampMs;
-  const time = new Date(timestampMs).toJSON() ?? timestampMs;
-  const problem =
-    retentionMs === null
-      ? `may be older than retention.ms of ${topic}, which cannot be read without DescribeConfigs permission; use`
-      : `is older than retention.ms of ${topic} (${retentionMs}), so the record would be deleted at once; ` +
-        'raise retention.ms, use';
+  const isSeconds = timestampMs >= EPOCH_SECONDS.min && timestampMs < EPOCH_SECONDS.max;
+  if (!isSeconds && nowMs - timestampMs <= (retentionMs ?? MAX_UNCHECKED_AGE_MS)) return timestampMs;
+  const problem = isSeconds
+    ? `${timestampMs} looks like seconds since the epoch; convert it to milliseconds,`
+    : `${new Date(timestampMs).toJSON() ?? timestampMs} ${describeExpiry(topic, retentionMs)}`;
+  const [now, keep] = ['now', 'keep'].map((value) => nameOption(policy, 'timestamps', value));
   throw new WriteRefusal(
     'TIMESTAMPS_REQUIRED',
-    `The timestamp ${time} ${problem} ${nameOption(policy, 'timestamps', 'now')}, or use ` +
-      `${nameOption(policy, 'timestamps', 'keep')} to write it anyway`,
+    `The timestamp ${problem} use ${now}, or use ${keep} to write it anyway`,
   );
+}
+
+function describeExpiry(topic: string, retentionMs: number | null): string {
+  return retentionMs === null
+    ? `may be older than retention.ms of ${topic}, which cannot be read; get DescribeConfigs permission,`
+    : `is older than retention.ms of ${topic} (${retentionMs}), so the record would be deleted at once; ` +
+        'raise retention.ms,';
 }
 
 function nameOption({ optionStyle }: WritePolicy, name: string, value: string): string {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { partitionForKey } from '../../../src/client/producer/partitioner.ts';
 import type { Cli, CliCase } from '../../harness/clients/cli.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
@@ -125,11 +126,13 @@ export const recordsCases: readonly CliCase[] = [
     title: 'the JSON output of consume can be produced again without loss',
     async run(cli) {
       await cli.text(['topics', 'create', 'from', 'to', '-p', '2']);
-      await cli.text(['produce', 'from', '-K', ':', '-H', 'h=1', '-p', '1'], {
+      await cli.text(['produce', 'from', '-K', ':', '-H', 'h=1', '-p', '1', '--raw'], {
         input: Buffer.from('a:\xff\xfe\nb:text\nc:\n', 'latin1'),
       });
       const json = await cli.text(['consume', 'from', '--json']);
-      const report = JSON.parse(await cli.text(['produce', 'to', '--json'], { input: json })) as unknown;
+      const report = JSON.parse(
+        await cli.text(['produce', 'to', '--json', '--partitioning', 'keep'], { input: json }),
+      ) as unknown;
       assert.deepEqual(report, { topic: 'to', written: 3, failed: 0 });
       assert.equal(
         await cli.text(['consume', 'to', '--json']),
@@ -166,7 +169,7 @@ export const recordsCases: readonly CliCase[] = [
           ],
         },
       ];
-      await cli.text(['produce', 'edge-cases', '--json'], {
+      await cli.text(['produce', 'edge-cases', '--json', '--partitioning', 'keep'], {
         input: edgeCases.map((line) => JSON.stringify(line)).join('\n'),
       });
       const json = await cli.text(['consume', 'edge-cases', '--json']);
@@ -175,13 +178,52 @@ export const recordsCases: readonly CliCase[] = [
         records.map((line): unknown => JSON.parse(line)),
         edgeCases.map((record, offset) => ({ topic: 'edge-cases', offset, ...record })),
       );
-      await cli.text(['produce', 'copied', '--json'], { input: json });
+      await cli.text(['produce', 'copied', '--json', '--partitioning', 'keep'], { input: json });
       assert.equal(
         await cli.text(['consume', 'copied', '--json']),
         json.replaceAll('"edge-cases"', '"copied"'),
       );
       await cli.text(['produce', 'repartitioned', '--json', '--repartition', '-p', '0'], { input: json });
       assert.equal(await cli.text(['consume', 'repartitioned', '-p', '0', '-f', '%T ']), '-1 0 1 2 ');
+    },
+  },
+  {
+    title: 'produce refuses records that would be misplaced or deleted at once, until the user chooses',
+    async run(cli, t) {
+      await cli.text(['topics', 'create', 'placed', '-p', '4', '-c', 'retention.ms=3600000']);
+      const toInput = (records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
+      const keys = numbers(0, 20).map((number) => `k${number}`);
+      const input = toInput(
+        keys.map((key) => ({ key, value: 'v', partition: partitionForKey(Buffer.from(key), 2) })),
+      );
+      const refusal = async (topic: string, text: string) => {
+        const { code, stderr } = await cli.call(['produce', topic, '--json'], { input: text });
+        return `${code} ${stderr}`;
+      };
+      assert.match(
+        await refusal('placed', input),
+        /^2 .*hashes to .* use --partitioning key.*; 0 records written/,
+      );
+      const old = toInput([{ value: 'v', timestampMs: Date.now() - 10 * 86_400_000 }]);
+      assert.match(await refusal('placed', old), /^2 .*retention\.ms of placed .* use --timestamps now/);
+      assert.match(await refusal('never-created', old), /^2 .*retention\.ms of never-created/);
+      assert.doesNotMatch(await cli.text(['topics', 'list']), /never-created/);
+      const directory = temporaryDirectory('produce');
+      t.after(() => directory.remove());
+      const config = join(directory.path, 'app.properties');
+      writeFileSync(config, 'partitioner=consistent_random\n');
+      const keyed = await cli.call(['produce', 'placed', '-k', 'k', '--command-config', config], {
+        input: 'v',
+      });
+      assert.match(keyed.stderr, /partitioner=consistent_random.*--partitioning key.*; 0 records written/);
+      await cli.text(['produce', 'placed', '--json', '--partitioning', 'key'], { input });
+      const placed = await cli.text(['consume', 'placed', '-f', '%k %p\n']);
+      assert.deepEqual(
+        placed.trimEnd().split('\n').toSorted(),
+        keys.map((key) => `${key} ${partitionForKey(Buffer.from(key), 4)}`).toSorted(),
+      );
+      await cli.text(['produce', 'created-now', '--json', '--timestamps', 'now'], { input: old });
+      assert.ok(Number(await cli.text(['consume', 'created-now', '-f', '%T'])) > Date.now() - 3_600_000);
     },
   },
   {
@@ -206,12 +248,12 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(await produceFile(input, '--json'), [2, `${problem}; nothing was written\n`]);
       assert.deepEqual(await produceFile(`x\n${'y'.repeat(2000)}`), [
         2,
-        "odradek: line 2 of the input exceeds the topic's max.message.bytes (2000 bytes); nothing was " +
-          'written\n',
+        'odradek: line 2 of the input cannot be written. Without compression, the record exceeds ' +
+          'max.message.bytes of strict (2000); nothing was written\n',
       ]);
       assert.match(
         String(await produceFile('a\rb\rc\r')),
-        /^2,odradek: the input uses carriage returns .*; nothing was/,
+        /^2,odradek: line 1 of the input uses carriage returns .*; nothing was/,
       );
       const [code, stderr] = await produceFile(Buffer.from('x\nd\xe9j\xe0\n', 'latin1'));
       assert.equal(code, 2);
@@ -281,11 +323,8 @@ export const recordsCases: readonly CliCase[] = [
       assert.equal(await read('codepage', codePage, '--encoding', 'windows-1252'), expected);
       assert.equal(await read('raw', windows, '--raw'), `${windows.replaceAll('\n', '|')}|`);
       const piped = await cli.call(['produce', 'saved-raw'], { input: codePage });
-      assert.equal(piped.code, 0);
-      assert.match(
-        piped.stderr,
-        /^odradek: line 1 of the input was not valid UTF-8 and sent without conversion; /,
-      );
+      assert.equal(piped.code, 2);
+      assert.match(piped.stderr, /^odradek: line 1 of the input is not valid UTF-8; .* 0 records written/);
     },
   },
   {

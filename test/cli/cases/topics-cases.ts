@@ -230,7 +230,7 @@ export const topicsCases: readonly CliCase[] = [
         JSON.stringify({ value: 'x', timestampMs: now - hours * 3_600_000 }),
       );
       await cli.text(['produce', 'timed', '-p', '1', '--json'], { input: `${lines.join('\n')}\n` });
-      await cli.text(['topics', 'trim', 'timed', '--offset', '1', '--yes']);
+      await cli.text(['topics', 'trim', 'timed:1', '--offset', '1', '--yes']);
       assert.deepEqual(await cli.json(['topics', 'offsets', 'timed']), [
         { topic: 'timed', partition: 0, earliest: 0, latest: 0 },
         { topic: 'timed', partition: 1, earliest: 1, latest: 3 },

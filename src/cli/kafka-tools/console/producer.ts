@@ -62,6 +62,8 @@ function runProducer({ timeout: lingerMs, compressionCodec, ...flags }: Producer
     compression:
       compressionCodec === true ? 'gzip' : (compressionCodec ?? properties.get('compression.type') ?? 'none'),
     linger: `${lingerMs ?? properties.get('linger.ms') ?? 5}ms`,
+    // Kafka's tool is the usual way to restore a schema registry's topic.
+    allowInternal: true,
     parseLine: createLineParser(parseProperties(flags.property, flags.readerProperty)),
   });
 }

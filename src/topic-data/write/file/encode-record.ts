@@ -1,9 +1,9 @@
 import { SchemaError } from '../../../schema/format.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
 import type { Part } from '../../codec/formats.ts';
-import type { Encoder, EncoderSpec } from '../../codec/schema-encoder.ts';
+import type { Encoder } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
-import type { OutgoingRecord } from '../replay/source.ts';
+import type { OutgoingRecord } from '../destination.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import type { FileRecord } from './record-template.ts';
 import { decodeUtf8 } from './text-encoding.ts';
@@ -15,7 +15,6 @@ import { decodeUtf8 } from './text-encoding.ts';
 export async function encodeRecord(
   { encodings, ...record }: FileRecord,
   codec: TopicCodec,
-  options: Pick<EncoderSpec, 'strictDecimals'> = {},
 ): Promise<OutgoingRecord> {
   const encode = async (part: Part): Promise<Buffer | null> => {
     const bytes = record[part];
@@ -23,7 +22,7 @@ export async function encodeRecord(
     if (bytes === null || spec === undefined) return bytes;
     let encoder: Encoder | undefined;
     try {
-      encoder = await codec.encoder(part, { ...spec, ...options }, record.headers);
+      encoder = await codec.encoder(part, spec, record.headers);
       return encoder.encode(decodeUtf8(bytes), record.headers);
     } catch (error) {
       if (!(error instanceof SchemaError || (error instanceof RegistryError && error.status === 404)))

@@ -1,10 +1,10 @@
 /** Parses the JSON Lines format of exports and `odradek consume --json`. */
-import { SchemaError } from '../../../schema/format.ts';
-import { type JsonObject, parseJson, printJson } from '../../../schema/json-tree.ts';
+import { parseJson } from '../../../schema/json-tree.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { findDuplicateKey } from './json-keys.ts';
+import { childrenOf, findDuplicateKey } from './json-text.ts';
 import { describeJsonType, type Fields, isObject, quote, toRecord } from './record-fields.ts';
-import { type FileRecord, PARTS, type RecordTemplate } from './record-template.ts';
+import type { Part } from '../../codec/formats.ts';
+import { type FileRecord, type RecordTemplate } from './record-template.ts';
 import { decodeUtf8 } from './text-encoding.ts';
 
 const FORMAT_HINT = 'expected one object per line, such as {"key":"k","value":"v"}';
@@ -25,36 +25,36 @@ function parseObject(text: string): Fields {
   }
   if (!isObject(parsed))
     throw new InvalidLineError(`is ${describeJsonType(parsed)}, not a JSON object; ${FORMAT_HINT}`);
-  const duplicate = findDuplicateKey(text);
-  if (duplicate !== null) throw new InvalidLineError(`has a duplicate field ${quote(duplicate)}`, duplicate);
   if (isObject(parsed['error']) && Object.keys(parsed).length === 1)
     throw new InvalidLineError('is the error with which an export ended, so the file is incomplete');
   return parsed;
 }
 
-/** Replaces a nested key or value with its text from the line, because `JSON.parse` rounds numbers. */
+/** Replaces a nested key or value with its text from the line, and rejects duplicate fields. */
 function flattenPayloads(fields: Fields, line: string, template: RecordTemplate): Fields {
-  const nested = PARTS.filter((part) => {
-    const payload = fields[part];
-    // With a schema ID, null is an encoded null instead of a tombstone.
-    if (fields[`${part}SchemaId`] !== undefined) return payload !== undefined;
-    if (payload === undefined || payload === null) return false;
-    const encoding = fields[`${part}Format`] ?? template.encodings?.[part]?.encoding;
-    if (typeof payload === 'string') return encoding === 'schema';
-    return typeof payload === 'object' || encoding !== undefined;
-  });
-  if (nested.length === 0) return fields;
-  try {
-    const exact = parseJson(line, 'VALUE_INVALID') as JsonObject;
-    return {
-      ...fields,
-      ...Object.fromEntries(nested.map((name) => [name, printJson(exact.get(name) ?? null)])),
-    };
-  } catch (error) {
-    throw error instanceof SchemaError
-      ? new InvalidLineError(`is not a JSON record: ${error.message}`)
-      : error;
+  const flat = { ...fields };
+  const seen = new Set<string | null>();
+  for (const { key: name, text } of childrenOf(line)) {
+    const isPayload = name === 'key' || name === 'value';
+    // A plain payload keeps its repeated keys, but a schema would drop all but the last.
+    const isOpaque = isPayload && template.encodings?.[name]?.encoding !== 'schema';
+    const duplicate = seen.has(name) ? name : isOpaque ? null : findDuplicateKey(text);
+    if (duplicate !== null)
+      throw new InvalidLineError(`has a duplicate field ${quote(duplicate)}`, duplicate);
+    seen.add(name);
+    if (isPayload && isNested(fields, name, template)) flat[name] = text;
   }
+  return flat;
+}
+
+function isNested(fields: Fields, part: Part, template: RecordTemplate): boolean {
+  // With a schema ID, null is an encoded null instead of a tombstone.
+  if (fields[`${part}SchemaId`] !== undefined) return true;
+  const payload = fields[part];
+  if (payload === null) return false;
+  const encoding = fields[`${part}Format`] ?? template.encodings?.[part]?.encoding;
+  if (typeof payload === 'string') return encoding === 'schema';
+  return typeof payload === 'object' || encoding !== undefined;
 }
 
 /** @param message the error of `JSON.parse` */

@@ -1,9 +1,9 @@
 import { InvalidLineError } from './invalid-line-error.ts';
 
-export const MAX_LINE_BYTES = 64 * 1024 * 1024;
+const MAX_LINE_BYTES = 64 * 1024 * 1024;
 
 const LINE_FEED = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
+export const CARRIAGE_RETURN = 0x0d;
 
 /**
  * Splits a byte stream into lines and strips the terminator: `\n`, or `\r\n` unless `keepCarriageReturns` is

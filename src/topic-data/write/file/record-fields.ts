@@ -4,8 +4,10 @@
  */
 import { nearestName } from '../../../base/nearest-name.ts';
 import { printable } from '../../../base/printable.ts';
+import { SchemaError } from '../../../schema/format.ts';
 import { PLAIN_FORMATS } from '../../codec/format-names.ts';
 import type { Part } from '../../codec/formats.ts';
+import { encodePlain } from '../../codec/plain.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { type FileRecord, PARTS, type RecordTemplate } from './record-template.ts';
@@ -42,21 +44,18 @@ const MAX_INT32 = 2_147_483_647;
 const MAX_DISPLAY_LENGTH = 100;
 
 /**
- * `template` supplies the key and partition if the line's are absent or null, and headers that precede the
- * line's own. A key or value with a schema must be JSON text.
+ * `template` supplies the key if the line's is absent or null, and headers that precede the line's own.
+ * A key or value with a schema must be JSON text.
  * @throws InvalidLineError
  */
 export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
   checkFieldNames(Object.keys(fields), RECORD_FIELDS, '');
   checkType(fields, 'topic', 'string');
   checkType(fields, 'offset', 'number');
-  const readPart = (part: Part): Buffer | null | undefined =>
-    inField(part in fields ? part : `${part}Base64`, () => readBytesField(fields, part, `a ${part}`));
-  const value = readPart('value');
+  const value = readPart(fields, 'value');
   if (value === undefined)
     throw new InvalidLineError('has no value field; add "value":"text", or "value":null for a tombstone');
-  const linePartition = template.repartition ? null : readIntegerField(fields, 'partition', 0, MAX_INT32);
-  const partition = linePartition ?? template.partition;
+  const partition = readIntegerField(fields, 'partition', 0, MAX_INT32);
   const timestampMs = readIntegerField(
     fields,
     'timestampMs',
@@ -69,7 +68,7 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
   };
   return {
     topic: template.topic,
-    key: readPart('key') ?? template.key,
+    key: readPart(fields, 'key') ?? template.key,
     value,
     headers: [...template.headers, ...inField('headers', () => parseHeaders(fields['headers']))],
     ...(partition === null ? {} : { partition }),
@@ -81,14 +80,15 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
 function encodingOf(fields: Fields, part: Part, template: RecordTemplate): EncoderSpec | undefined {
   if (fields[`${part}Base64`] !== undefined) return undefined;
   const chosen = template.encodings?.[part];
-  if (fields[`${part}SchemaId`] === undefined) return plainEncodingOf(fields, `${part}Format`) ?? chosen;
+  if (fields[`${part}SchemaId`] === undefined)
+    return fields[`${part}Format`] === undefined ? chosen : undefined;
   checkType(fields, 'logicalTypes', 'boolean');
   checkType(fields, `${part}MessageName`, 'string');
   checkType(fields, `${part}SchemaContext`, 'string');
   const schema: EncoderSpec = chosen ?? {
     encoding: 'schema',
     schemaId: readIntegerField(fields, `${part}SchemaId`, 0, MAX_INT32) ?? undefined,
-    schemaContext: fields[`${part}SchemaContext`] as string | undefined,
+    schemaContext: (fields[`${part}SchemaContext`] as string | undefined) ?? '.',
   };
   return {
     ...schema,
@@ -97,11 +97,24 @@ function encodingOf(fields: Fields, part: Part, template: RecordTemplate): Encod
   };
 }
 
-function plainEncodingOf(fields: Fields, name: string): EncoderSpec | undefined {
-  if (fields[name] === undefined) return undefined;
-  const encoding = PLAIN_FORMATS.find((format) => format === fields[name]);
-  if (encoding !== undefined) return { encoding };
-  throw new InvalidLineError(`has an unknown ${name}; expected one of ${PLAIN_FORMATS.join(', ')}`, name);
+/** Converts text in a format such as `hex` or `int64`, but leaves JSON for a schema as it is. */
+function readPart(fields: Fields, part: Part): Buffer | null | undefined {
+  const [base64Name, formatName] = [`${part}Base64`, `${part}Format`];
+  const bytes = inField(part in fields ? part : base64Name, () => readBytesField(fields, part, `a ${part}`));
+  if (fields[formatName] === undefined || (fields[base64Name] ?? fields[`${part}SchemaId`]) !== undefined)
+    return bytes;
+  const format = PLAIN_FORMATS.find((name) => name === fields[formatName]);
+  if (format === undefined)
+    throw new InvalidLineError(
+      `has an unknown ${formatName}; expected one of ${PLAIN_FORMATS.join(', ')}`,
+      formatName,
+    );
+  try {
+    return bytes && encodePlain(bytes.toString(), format);
+  } catch (error) {
+    if (!(error instanceof SchemaError)) throw error;
+    throw new InvalidLineError(`has a ${part} that cannot be encoded: ${error.message}`, part);
+  }
 }
 
 function checkType(fields: Fields, name: string, type: 'string' | 'number' | 'boolean'): void {
@@ -189,6 +202,8 @@ function parseHeaders(headers: unknown): { key: string; value: Buffer | null }[]
   return headers.map((header: unknown) => {
     if (!isObject(header))
       throw new InvalidLineError(`has a header that is ${describeJsonType(header)}; ${expected}`);
+    if ('keyBase64' in header)
+      throw new InvalidLineError('has a header name that is not UTF-8, which Kafka clients cannot write');
     checkFieldNames(Object.keys(header), HEADER_FIELDS, ' in a header');
     const { key } = header;
     if (typeof key !== 'string') throw new InvalidLineError(`has a header without a string key; ${expected}`);

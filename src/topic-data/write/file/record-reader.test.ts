@@ -4,15 +4,18 @@ import { InvalidLineError } from './invalid-line-error.ts';
 import { RecordReader } from './record-reader.ts';
 
 /** Reads one byte at a time, and returns the records, or the error with its position. */
-function read(file: string | Buffer): unknown {
+function read(file: string | Buffer, keySeparator?: string): unknown {
   const reader = new RecordReader(
-    { kind: 'json-or-csv', raw: false, splitsAtCarriageReturns: false, encoding: null },
+    {
+      kind: keySeparator === undefined ? 'json-or-csv' : 'lines',
+      raw: false,
+      splitsAtCarriageReturns: false,
+      encoding: null,
+    },
     {
       topic: 't',
-      partition: null,
-      repartition: false,
       key: null,
-      keySeparator: null,
+      keySeparator: keySeparator === undefined ? null : Buffer.from(keySeparator),
       headers: [],
       emptyIsNull: false,
     },
@@ -37,11 +40,27 @@ test('reads files as editors and spreadsheets save them', () => {
     '\uFEFFKey; Value ;Timestamp ms;;\r\n;;;;\r\nk;é,1;1000;;\r\n\r\n',
     'timestampMs, key, value\n1000.0, k, "é,1"',
     'sep=|\n\nvalue|key|timestamp\né,1|k|1970-01-01 01:00:01+01:00\n',
-    '"key","value","valueBase64","timestamp"\n"k","","w6ksMQ==","1000"\n"","","",""',
-    Buffer.from('\uFEFFkey\tvalue\ttimestamp\r\nk\té,1\t1000\r\n', 'utf16le'),
+    '"key","value","valueBase64","timestampMs"\n"k","","w6ksMQ==","1000"\n"","","",""',
+    Buffer.from('\uFEFFkey\tvalue\ttimestampMs\r\nk\té,1\t1000\r\n', 'utf16le'),
+    'key,value,timestampMs\rk,"é,1",1000\r\r',
+    '\r{"key":"k","value":"é,1","timestampMs":1000}\r\r',
     '\uFEFF\r\n{"key":"k","value":"é,1","timestampMs":1000}\r\n',
   ])
     assert.deepEqual(read(file), [['k', 'é,1', 1000]], String(file));
+});
+
+test('an apostrophe is data unless the file is an export', () => {
+  assert.deepEqual(read("key,value\n'+49 170,'=1"), [["'+49 170", "'=1", undefined]]);
+});
+
+test('with a key separator, a blank line is not a record', () => {
+  assert.deepEqual(read('a:1\r\n \r\n:\r\n\r\n', ':'), [
+    ['a', '1', undefined],
+    ['', '', undefined],
+  ]);
+  assert.deepEqual(read('a\0b\n', '\0'), [['a', 'b', undefined]]);
+  assert.match(String(read('a:1\rb:2\r', ':')), /carriage returns as line endings/);
+  assert.match(String(read(Buffer.from('a:1\n', 'utf16le'), ':')), /--encoding utf-16le/);
 });
 
 test('reports the line and column of an error', () => {
@@ -49,7 +68,10 @@ test('reports the line and column of an error', () => {
     ['Orders of May\nkey,value', /^1:1 is neither a JSON record nor a CSV header/],
     ['value,kye', /^1:2 .*did you mean "key"/],
     ['value,Value', /^1:1 has two value columns/],
-    ['key,value\rk,v\r', /^1:1 .*carriage return/],
+    ['\nkey,value\rk,v\rk\r', /^4:2 ends before the value column/],
+    ['value,timestamp\nv,1767225600', /^2:2 .*looks like seconds/],
+    ['value,timestamp\nv,9007199254740993', /^2:1 .*not an integer from/],
+    [Buffer.from('key,value', 'utf16le'), /^1:1 .*--encoding utf-16le/],
     ['key,value\r\nk,"a\r\nb"\r\nk', /^4:2 ends before the value column/],
     ['key,value\nk,a,b', /^2:3 .*without a name/],
     ['key,value\nk,"a\nk,b\n', /^2:2 .*never closed/],

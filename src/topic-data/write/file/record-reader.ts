@@ -1,12 +1,13 @@
 /** Converts input bytes to records, tracking the line number of each. */
 import { isUtf8 } from 'node:buffer';
+import { CsvReader, type CsvRow, CsvSyntaxError } from '../../csv.ts';
 import { CsvRecords } from './csv-records.ts';
-import { indexOfKey } from './json-keys.ts';
 import { parseJsonRecord } from './json-record.ts';
+import { childrenOf } from './json-text.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { LineSplitter, splitAtCarriageReturns } from './line-splitter.ts';
+import { CARRIAGE_RETURN, LineSplitter, splitAtCarriageReturns } from './line-splitter.ts';
 import { type FileRecord, type RecordTemplate, parseTextRecord } from './record-template.ts';
-import { Utf8Converter } from './text-encoding.ts';
+import { decodeUtf8, NOT_UTF8, Utf8Converter } from './text-encoding.ts';
 
 /** Maximum input size with `--whole`. */
 const MAX_WHOLE_INPUT_BYTES = 1024 * 1024 * 1024;
@@ -19,7 +20,7 @@ export interface InputFormat {
   readonly kind: 'json' | 'json-or-csv' | 'lines' | 'whole';
   /** Whether to skip encoding conversion and keep carriage returns. */
   readonly raw: boolean;
-  /** Whether a lone carriage return ends a line too, as it does for Kafka's console producer. */
+  /** As for Kafka's console producer, a lone carriage return ends a line too, and any bytes are accepted. */
   readonly splitsAtCarriageReturns: boolean;
   /** Encoding to assume if there is no byte order mark. Null means UTF-8. */
   readonly encoding: string | null;
@@ -29,8 +30,6 @@ export interface InputRecord {
   readonly record: FileRecord;
   /** Starts at 1. Null if the entire input is one record. */
   readonly lineNumber: number | null;
-  /** False if a text line is not valid UTF-8, except with `--raw`. An invalid JSON line throws instead. */
-  readonly hasValidEncoding: boolean;
 }
 
 /**
@@ -46,7 +45,9 @@ export class RecordReader {
   #bufferedBytes = 0;
   #lineNumber = 1;
   #jsonLine: Buffer | null = null;
-  #csv: CsvRecords | null = null;
+  #csv: { readonly rows: CsvReader; readonly records: CsvRecords } | null = null;
+  /** The number of lines that precede those that the CSV reader has seen. */
+  #csvLineOffset = 0;
 
   constructor(format: InputFormat, template: RecordTemplate) {
     this.#format = format;
@@ -63,9 +64,12 @@ export class RecordReader {
 
   /** Locates an error in the current record. A column is a character in JSON and a cell in CSV. */
   positionOf({ at }: InvalidLineError): { readonly line: number; readonly column: number } {
-    const line = this.#csv?.rowLine ?? this.#lineNumber;
+    const line = this.#lineNumber;
     if (typeof at !== 'string') return { line, column: at ?? 1 };
-    const index = this.#csv?.indexOf(at) ?? indexOfKey(this.#jsonLine?.toString() ?? '', at);
+    const index =
+      this.#csv?.records.indexOf(at) ??
+      childrenOf(this.#jsonLine?.toString() ?? '').find(({ key }) => key === at)?.keyIndex ??
+      0;
     return { line, column: Math.max(index, 0) + 1 };
   }
 
@@ -85,44 +89,91 @@ export class RecordReader {
     if (this.#format.kind === 'whole') {
       this.#buffer(bytes);
       const record = parseTextRecord(Buffer.concat(this.#chunks), { ...this.#template, keySeparator: null });
-      yield { record, lineNumber: null, hasValidEncoding: true };
+      yield { record, lineNumber: null };
       return;
     }
     yield* this.#parseLines(this.#splitter.push(bytes));
     const rest = this.#splitter.end();
-    if (rest !== null) yield* this.#parseLines([rest]);
-    this.#csv?.end();
+    if (rest !== null) {
+      this.#checkLineEndings(rest);
+      yield* this.#parseLines([rest]);
+    }
+    if (this.#csv !== null) yield* this.#parseRows(this.#csv.rows.end(), this.#csv.records);
   }
 
-  *#parseLines(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
-    const { encodings, emptyIsNull } = this.#template;
-    // A blank line is not a JSON value, but it may stand for a tombstone.
-    const skipsBlankLines = encodings?.value !== undefined && !emptyIsNull;
-    for (const line of this.#format.splitsAtCarriageReturns ? splitAtCarriageReturns(lines) : lines) {
-      const lineNumber = this.#lineNumber;
-      if (this.#format.kind === 'lines') {
-        const hasValidEncoding = this.#format.raw || isUtf8(line);
-        if (!skipsBlankLines || !isBlank(line))
-          yield { record: parseTextRecord(line, this.#template), lineNumber, hasValidEncoding };
-      } else {
-        const record = this.#parseStructured(line);
-        if (record !== null)
-          yield { record, lineNumber: this.#csv?.rowLine ?? lineNumber, hasValidEncoding: true };
+  /** A carriage return may be data, so plain text that has no other line ending is ambiguous. */
+  #checkLineEndings(lastLine: Buffer): void {
+    const { kind, raw, splitsAtCarriageReturns } = this.#format;
+    if (kind !== 'lines' || raw || splitsAtCarriageReturns) return;
+    if (this.#lineNumber === 1 && lastLine.includes('\r') && this.#template.encodings?.value === undefined)
+      throw new InvalidLineError(
+        "uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw to send it unmodified",
+      );
+  }
+
+  #parseLines(lines: Iterable<Buffer>): Iterable<InputRecord> {
+    if (this.#format.kind !== 'lines') return this.#parseStructured(lines);
+    return this.#parseText(this.#format.splitsAtCarriageReturns ? splitAtCarriageReturns(lines) : lines);
+  }
+
+  *#parseText(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
+    const { encodings, emptyIsNull, keySeparator } = this.#template;
+    const isChecked = !this.#format.raw && !this.#format.splitsAtCarriageReturns;
+    // A blank line is neither a key with a value nor a JSON value, but it may stand for a tombstone.
+    const skipsBlankLines =
+      keySeparator === null ? encodings?.value !== undefined && !emptyIsNull : !this.#format.raw;
+    for (const line of lines) {
+      if (isChecked && !isUtf8(line))
+        throw new InvalidLineError(`${NOT_UTF8}, or use --raw to send the bytes unmodified`);
+      if (isChecked && this.#lineNumber === 1 && keySeparator?.includes(0) !== true)
+        rejectNul(line, ', or use --raw to send the bytes unmodified');
+      if (!skipsBlankLines || !isBlank(line) || (keySeparator !== null && line.includes(keySeparator)))
+        yield { record: parseTextRecord(line, this.#template), lineNumber: this.#lineNumber };
+      this.#lineNumber++;
+    }
+  }
+
+  *#parseStructured(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
+    for (const line of lines) {
+      if (this.#csv === null && this.#jsonLine === null && !isBlank(line)) {
+        rejectNul(line.subarray(0, 2), '');
+        if (this.#format.kind === 'json-or-csv' && !/^\s*[[{]/.test(line.toString())) {
+          this.#csv = { rows: new CsvReader(), records: new CsvRecords(this.#template) };
+          this.#csvLineOffset = this.#lineNumber - 1;
+        }
+      }
+      if (this.#csv === null) yield* this.#parseJson(line);
+      else {
+        this.#lineNumber = this.#csvLineOffset + this.#csv.rows.line;
+        yield* this.#parseRows(this.#csv.rows.push(`${decodeUtf8(line)}\n`), this.#csv.records);
+      }
+    }
+  }
+
+  *#parseJson(text: Buffer): Generator<InputRecord, void, void> {
+    for (const line of splitAtCarriageReturns([
+      text.at(-1) === CARRIAGE_RETURN ? text.subarray(0, -1) : text,
+    ])) {
+      if (!isBlank(line)) {
+        this.#jsonLine = line;
+        yield { record: parseJsonRecord(line, this.#template), lineNumber: this.#lineNumber };
       }
       this.#lineNumber++;
     }
   }
 
-  #parseStructured(line: Buffer): FileRecord | null {
-    if (this.#csv === null) {
-      if (isBlank(line)) return null;
-      if (this.#format.kind === 'json' || this.#jsonLine !== null || /^\s*[[{]/.test(line.toString())) {
-        this.#jsonLine = line;
-        return parseJsonRecord(line, this.#template);
+  *#parseRows(rows: Iterable<CsvRow>, records: CsvRecords): Generator<InputRecord, void, void> {
+    try {
+      for (const { line, cells } of rows) {
+        this.#lineNumber = this.#csvLineOffset + line;
+        const record = records.read(cells);
+        if (record !== null) yield { record, lineNumber: this.#lineNumber };
       }
-      this.#csv = new CsvRecords(this.#template);
+    } catch (error) {
+      if (!(error instanceof CsvSyntaxError)) throw error;
+      this.#lineNumber = this.#csvLineOffset + error.line;
+      throw new InvalidLineError(error.message, error.column);
     }
-    return this.#csv.push(line, this.#lineNumber);
   }
 
   #buffer(bytes: Buffer): void {
@@ -133,8 +184,16 @@ export class RecordReader {
   }
 }
 
+/** UTF-16 without a byte order mark would pass as UTF-8. */
+function rejectNul(firstLine: Buffer, alternative: string): void {
+  if (firstLine.includes(0))
+    throw new InvalidLineError(
+      `contains a NUL character; if it is UTF-16, specify --encoding utf-16le or utf-16be${alternative}`,
+    );
+}
+
 function isBlank(line: Buffer): boolean {
   // The length check avoids converting every large record to a string. A longer blank line is rejected as
   // invalid JSON.
-  return line.length < 100 && line.toString('latin1').trim() === '';
+  return line.length < 100 && /^[ \t\r]*$/.test(line.toString('latin1'));
 }

@@ -1,7 +1,6 @@
-import type { ProducerRecord } from '../../../client/producer/producer.ts';
 import type { Part } from '../../codec/formats.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
-import type { OutgoingRecord } from '../replay/source.ts';
+import type { OutgoingRecord } from '../destination.ts';
 
 export const PARTS: readonly Part[] = ['key', 'value'];
 
@@ -15,9 +14,8 @@ export interface FileRecord extends OutgoingRecord {
 /** Options that apply to every record of a file. */
 export interface RecordTemplate {
   readonly topic: string;
-  readonly partition: number | null;
-  /** Whether to ignore the `partition` field of JSON lines. */
-  readonly repartition: boolean;
+  readonly partition?: null;
+  readonly repartition?: boolean;
   readonly key: Buffer | null;
   readonly keySeparator: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
@@ -33,7 +31,7 @@ export type LineParser = (line: Buffer) => Pick<FileRecord, 'key' | 'value' | 'h
 
 /** Converts a text line to a record. A line without the key separator gets the template's key. */
 export function parseTextRecord(line: Buffer, template: RecordTemplate): FileRecord {
-  const { topic, keySeparator, headers, partition, emptyIsNull, encodings } = template;
+  const { topic, keySeparator, headers, emptyIsNull, encodings } = template;
   if (template.parseLine !== undefined) return { topic, ...template.parseLine(line) };
   const separatorIndex = keySeparator === null ? -1 : line.indexOf(keySeparator);
   const key = separatorIndex < 0 ? template.key : line.subarray(0, separatorIndex);
@@ -43,20 +41,6 @@ export function parseTextRecord(line: Buffer, template: RecordTemplate): FileRec
     key,
     value: emptyIsNull && value.length === 0 ? null : value,
     headers,
-    ...(partition === null ? {} : { partition }),
     ...(encodings === undefined ? {} : { encodings }),
   };
-}
-
-/**
- * Minimum overhead of a single-record batch: the 61-byte batch header plus one byte for each record field.
- */
-const MIN_OVERHEAD_BYTES = 61 + 7;
-
-/** Returns a lower bound on the uncompressed size of a batch containing only this record. */
-export function minBatchBytes({ key, value, headers }: ProducerRecord): number {
-  let size = MIN_OVERHEAD_BYTES + Buffer.byteLength(key ?? '') + Buffer.byteLength(value ?? '');
-  // Each header has two length prefixes of at least one byte.
-  for (const header of headers ?? []) size += 2 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
-  return size;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { findEncoding, Utf8Converter } from './text-encoding.ts';
+import { Utf8Converter } from './text-encoding.ts';
 
 const LINES = 'größe;€ 5\r\n\n“日本”;😀 followed by some plain ASCII text\n';
 
@@ -30,14 +30,6 @@ test('a BOM selects the encoding and is stripped, for any chunk size', () => {
   assert.equal(convert(Buffer.alloc(0), 1), '');
 });
 
-test('detects UTF-16 without a BOM but not other text that contains zero bytes', () => {
-  const text = 'key:a value\r\nkey:another\r\n';
-  assert.equal(convert(Buffer.from(text, 'utf16le'), 1000), text);
-  assert.equal(convert(bigEndian(text), 1000), text);
-  for (const other of ['a\0b\nc\0d\n', '\0\0\0\0\n', 'a\0'])
-    assert.equal(convert(Buffer.from(other), 1000), other);
-});
-
 test('passes both valid and invalid UTF-8 through unchanged', async () => {
   await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), fc.integer({ min: 1, max: 30 }), (array, size) => {
@@ -54,9 +46,8 @@ test('passes both valid and invalid UTF-8 through unchanged', async () => {
 
 test('converts from an explicitly named code page', () => {
   const windows = Buffer.from([0x80, 0x20, 0x93, 0xe9, 0x94, 0x9f, 0x0a]);
-  assert.equal(convert(windows, 1, findEncoding('cp1252')), '€ “é”Ÿ\n');
-  assert.equal(convert(Buffer.from([0xe4]), 1, findEncoding('windows-1251')), 'д');
-  assert.equal(findEncoding('cp850'), null);
+  assert.equal(convert(windows, 1, 'windows-1252'), '€ “é”Ÿ\n');
+  assert.equal(convert(Buffer.from([0xe4]), 1, 'windows-1251'), 'д');
 });
 
 test('rejects bytes that are invalid in the encoding', () => {

@@ -24,7 +24,7 @@ const SchemaInput = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether `data` is in the logical view. If omitted, a decimal string like "12.50" is rejected.',
+      'Whether a string for an Avro decimal holds the number (true) or its bytes (false). If omitted, it is rejected.',
     ),
 });
 
@@ -59,6 +59,14 @@ export type ProduceRecord = z.infer<typeof ProduceRecord>;
 export const ProduceRequest = z.strictObject({
   records: z.array(ProduceRecord).min(1).max(MAX_PRODUCE_RECORDS),
   compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']).optional(),
+  timestamps: z
+    .enum(['keep', 'now'])
+    .optional()
+    .describe('If omitted, timestamps are kept, but a record that retention would delete at once is refused'),
+  allowInternal: z
+    .boolean()
+    .optional()
+    .describe("Allows writing to an internal topic, such as the schema registry's"),
 });
 export type ProduceRequest = z.infer<typeof ProduceRequest>;
 
@@ -66,13 +74,13 @@ export const ProduceResult = z.object({
   partition: z.int().nullable(),
   offset: Int64.nullable(),
   timestamp: Int64.nullable(),
-  error: Problem.nullable().describe('If set, the other fields are null'),
+  error: Problem.nullable().describe('If set, the fields above are null'),
+  mayHaveBeenWritten: z.boolean().describe('Whether the record may be in the log despite its error'),
 });
 export type ProduceResult = z.infer<typeof ProduceResult>;
 
 export const ProduceResponse = z.object({
   results: z.array(ProduceResult).describe('In request order'),
   failed: z.int().describe('The number of results with an error. If all records fail, so does the request.'),
-  warnings: z.array(z.string()).optional().describe('Values that may not have been stored as intended'),
 });
 export type ProduceResponse = z.infer<typeof ProduceResponse>;

@@ -1,10 +1,16 @@
 /** Produces the records of one request. Nothing is sent unless all of them can be encoded. */
 import type { Random } from '../../../../base/random.ts';
-import type { ClientError } from '../../../../client/client-error.ts';
+import { type ClientError, UnknownOutcomeError } from '../../../../client/client-error.ts';
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
-import { partitionForKey } from '../../../../client/producer/partitioner.ts';
 import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../../../io/compute.ts';
+import {
+  type Destination,
+  describeDestination,
+  type OutgoingRecord,
+  placeRecord,
+  toDestination,
+} from '../../../../topic-data/write/destination.ts';
 import type { RouteContext } from '../../../http/route.ts';
 import { PAGE_RETRY_MS, sharedCluster } from '../clients.ts';
 import { codecOf } from '../codec.ts';
@@ -19,26 +25,33 @@ import { BATCH_BYTES, createProducerPool } from './producer-pool.ts';
 
 export const MAX_PRODUCE_BODY_BYTES = 32 * 1024 * 1024;
 
-interface EncodedRecord extends ProducerRecord {
-  readonly key: Buffer | null;
+type ProduceContext = RouteContext<{ readonly topic: string }, unknown, ProduceRequest>;
+
+interface EncodedRecord extends OutgoingRecord {
   readonly sizeBytes: number;
 }
 
-export async function produce(
-  context: RouteContext<{ readonly topic: string }, unknown, ProduceRequest>,
-): Promise<ProduceResponse> {
+export async function produce(context: ProduceContext): Promise<ProduceResponse> {
   const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
-  const warnings: string[] = [];
-  const codec = codecOf(context, params.topic, {}, { onWarning: (message) => warnings.push(message) });
-  const encoder = new PayloadEncoder(codec);
+  const encoder = new PayloadEncoder(codecOf(context, params.topic, {}));
+  const destination = await destinationOf(context, topic);
+  // A partition in the request is the caller's choice.
+  const policy = {
+    timestamps: body.timestamps,
+    allowInternal: body.allowInternal,
+    partitioning: 'keep',
+    optionStyle: 'field',
+  } as const;
+  const nowMs = caller.ports.clock.wallMs();
   const pacer = new Pacer(caller.ports.clock);
   const encoded: EncodedRecord[] = [];
   for (const [i, record] of flattenRecords(body.records, bodyText).entries()) {
-    encoded.push(await encodeRecord(encoder, topic, record, `records[${i}]`));
+    const outgoing = await encodeRecord(encoder, topic, record, `records[${i}]`);
+    encoded.push({ ...outgoing, ...placeRecord(outgoing, destination, policy, nowMs) });
     if (pacer.isDue) await pacer.pause();
   }
-  const records = assignPartitions(encoded, topic, caller.ports.random);
+  const records = spreadKeylessRecords(encoded, topic, caller.ports.random);
 
   const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
   const sizeBytes = encoded.reduce((sum, record) => sum + record.sizeBytes, 0);
@@ -50,8 +63,21 @@ export async function produce(
       results = await Promise.all(records.map((record) => send(producer, record, errors)));
       return errors.length === 0;
     });
-  if (errors.length === records.length) throw errors[0] as ClientError;
-  return { results, failed: errors.length, ...(warnings.length > 0 && { warnings }) };
+  // An error response must not say that nothing was written unless that is certain.
+  if (errors.length === records.length)
+    throw errors.find((error) => error instanceof UnknownOutcomeError) ?? (errors[0] as ClientError);
+  return { results, failed: errors.length };
+}
+
+/** Only a timestamp needs the topic's configs, which cost another request. */
+async function destinationOf(
+  { caller, config, body }: ProduceContext,
+  { name, partitions }: TopicInfo,
+): Promise<Destination> {
+  const registryTopic = config.registry?.topic;
+  if (name === registryTopic || body.records.some(({ timestamp }) => timestamp !== undefined))
+    return await describeDestination(caller.admin, name, partitions.length, registryTopic);
+  return toDestination(name, partitions.length, []);
 }
 
 async function encodeRecord(
@@ -88,10 +114,10 @@ async function encodeRecord(
 }
 
 /**
- * Applies the Java client's default partitioner: a key is hashed, and records without one stick to a random
- * available partition for a batch's worth of bytes. Each request starts on a new partition.
+ * As in the Java client, records without a key stick to a random available partition for a batch's worth of
+ * bytes. Each request starts on a new partition.
  */
-function assignPartitions(
+function spreadKeylessRecords(
   records: readonly EncodedRecord[],
   topic: TopicInfo,
   random: Random,
@@ -101,9 +127,7 @@ function assignPartitions(
   let sticky = 0;
   let stickyBytes = BATCH_BYTES;
   return records.map((record) => {
-    if (record.partition !== undefined) return record;
-    if (record.key !== null)
-      return { ...record, partition: partitionForKey(record.key, topic.partitions.length) };
+    if (record.partition !== undefined || record.key !== null) return record;
     if (stickyBytes >= BATCH_BYTES) {
       sticky = candidates[random.below(candidates.length)]?.partition ?? 0;
       stickyBytes = 0;
@@ -122,11 +146,18 @@ function send(producer: Producer, record: ProducerRecord, errors: ClientError[])
           offset: offset < 0 ? null : String(offset),
           timestamp: String(timestampMs),
           error,
+          mayHaveBeenWritten: false,
         });
         return;
       }
       errors.push(error);
-      resolve({ partition: null, offset: null, timestamp: null, error: problemOf(error) });
+      resolve({
+        partition: null,
+        offset: null,
+        timestamp: null,
+        error: problemOf(error),
+        mayHaveBeenWritten: error instanceof UnknownOutcomeError,
+      });
     });
   });
 }

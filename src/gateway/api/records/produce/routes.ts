@@ -17,7 +17,7 @@ export const PRODUCE_ROUTES: readonly Route[] = [
     summary: 'Produce records',
     description:
       'Produces idempotently with `acks=all`, and never creates the topic. If a record cannot be ' +
-      'encoded, nothing is written. The broker may still reject some batches, so check `failed`. A ' +
+      'encoded or is refused, nothing is written. The broker may still reject some batches, so check `failed`. A ' +
       `request has at most ${mebibytes(MAX_PRODUCE_BODY_BYTES)}, ${MAX_PRODUCE_RECORDS} records, ` +
       `${MAX_PRODUCE_HEADERS} headers per record and ${MAX_REQUEST_SCHEMAS} schemas, and the topic's ` +
       `\`max.message.bytes\` applies. Delivery is retried for ${DELIVERY_TIMEOUT_MS / 1000} s; a record ` +
