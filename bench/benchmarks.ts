@@ -34,6 +34,7 @@ import { SHARE_OPTIONS, shareRows } from './rows/share.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
+import { tlsStormRows } from './rows/tls-storm.ts';
 import { TRAFFIC_OPTIONS, trafficRows } from './rows/traffic.ts';
 import { transactionRows } from './rows/transactions.ts';
 import { zeroCopyRows } from './rows/zero-copy.ts';

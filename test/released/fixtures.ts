@@ -12,14 +12,14 @@ const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 const WINDOW_BITS = 24;
 
 /**
- * Identifies an archive: the data of a single node that was stopped or killed, of a three-node cluster, or
- * of a node with share groups, streams groups and schemas.
+ * Identifies an archive: the data of a single node that was stopped or killed, of a three-node cluster, of a
+ * node with share groups, streams groups and schemas, or of one with workers, a store and a mirror.
  */
-export type Archive = ExitMode | 'cluster' | 'services';
+export type Archive = ExitMode | 'cluster' | 'services' | 'features';
 
 /** The released version that represents an on-disk format. */
 export interface ReleasedFormat {
-  /** Incremented by each change that makes the data unreadable for earlier versions. */
+  /** Incremented by each release that stores something new. */
   readonly format: number;
   /** The full 40-digit commit hash. */
   readonly commit: string;
@@ -29,6 +29,9 @@ export interface ReleasedFormat {
 export const FORMATS: readonly ReleasedFormat[] = JSON.parse(
   readFileSync(join(DIRECTORY, 'formats.json'), 'utf8'),
 );
+
+/** The last release. Programs that follow its manual keep working. */
+export const LAST_RELEASE = FORMATS.at(-1) as ReleasedFormat;
 
 export function fixturePath(format: number, name: string): string {
   return join(DIRECTORY, `format-${format}`, name);
@@ -51,7 +54,8 @@ export function writeFixture(format: number, name: string, content: unknown): vo
 /** Archives the log directories under `root` together with the content that clients read from them. */
 export function archiveDirectories(format: number, name: Archive, root: string, content: unknown): void {
   const options = ['--sparse', '--sort=name', '--owner=0', '--group=0', '--numeric-owner'];
-  const archive = execFileSync('tar', [...options, '-cf', '-', '.'], {
+  const disposable = ['--exclude=.odradek-reserve', '--exclude=*.remote-cache'];
+  const archive = execFileSync('tar', [...options, ...disposable, '-cf', '-', '.'], {
     cwd: root,
     maxBuffer: MAX_UNPACKED_BYTES,
   });
