@@ -58,16 +58,15 @@ async function runOutside(options: Options): Promise<number> {
 
 /** Runs the test inside the sandbox. Returns true if no violation was found. */
 async function runInside(options: Options, directory: string): Promise<boolean> {
-  const { from, replicationFactor } = options;
+  const { from } = options;
   const random = new Random(options.seed);
   const history = new History();
   const testbed = await startTestbed(options, directory);
   const workloads = new Workloads(testbed, history);
   const logs = new NodeLogs(testbed, history);
   try {
-    // Old commits without replication do not support transactions in a cluster either.
     // Epoch overflow is tested only when all nodes run the current build.
-    const plan = { isFull: from === null || replicationFactor > 1, overflowsEpochs: from === null };
+    const plan = { overflowsEpochs: from === null };
     await workloads.start(plan, random.fork());
     if (from !== null) await rollingUpgrade(testbed, ODRADEK_NODE, history, options.minutes * 60_000);
     else await injectFaults({ testbed, history, logs }, options, random);

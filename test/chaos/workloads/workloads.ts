@@ -18,8 +18,6 @@ const TRANSACTIONAL_PRODUCERS = 2;
 
 /** Selects the optional workloads. */
 export interface WorkloadPlan {
-  /** Enables transactions, a compacted topic and topic churn. */
-  readonly isFull: boolean;
   readonly overflowsEpochs: boolean;
 }
 
@@ -43,7 +41,7 @@ export class Workloads {
   }
 
   /** Creates users and topics, and starts the clients. */
-  async start({ isFull, overflowsEpochs }: WorkloadPlan, random: Random): Promise<void> {
+  async start({ overflowsEpochs }: WorkloadPlan, random: Random): Promise<void> {
     const [testbed, history, { ports }] = [this.#testbed, this.#history, this.#ports];
     const bootstrap = testbed.cluster.bootstrap.split(',');
     const { saslBootstrap } = testbed;
@@ -57,7 +55,6 @@ export class Workloads {
     }
     if (overflowsEpochs) await EpochOverflow.seed(ports, testbed);
     this.#records = await Load.start(testbed, history, { clients, random: random.fork() });
-    if (!isFull) return;
     await testbed.createTopics(
       [ACCOUNTS, TRANSACTIONS].map(({ partitions, ...topic }) => ({ ...topic, numPartitions: partitions })),
     );

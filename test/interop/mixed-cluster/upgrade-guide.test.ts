@@ -16,25 +16,24 @@ import {
   odradekProgram,
 } from '../../harness/cluster/node-program.ts';
 import { ROOT_DIRECTORY } from '../../harness/environment.ts';
-import { FORMATS } from '../../released/fixtures.ts';
+import { LAST_RELEASE } from '../../released/fixtures.ts';
 
 const GUIDE = readFileSync(join(ROOT_DIRECTORY, 'docs/guides/upgrading.md'), 'utf8');
 const [ENTER = '', LEAVE = ''] = GUIDE.match(/(?<=^ +odradek )cluster maintenance .*/gm) ?? [];
 const CONTROLLER = 9;
 
-for (const { format, commit } of FORMATS.slice(1, 3))
-  test(`the guide upgrades from data format ${format}, and rolls its controller back`, async (t) => {
-    const released = odradekProgram(join(buildCommit(commit).directory, 'dist/odradek.mjs'), 'released');
-    await followGuide(t, released);
-  });
+test('the guide upgrades from the last release, and rolls its controller back', async (t) => {
+  const { directory } = buildCommit(LAST_RELEASE.commit);
+  await followGuide(t, odradekProgram(join(directory, 'dist/odradek.mjs'), 'released'), true);
+});
 
 test('the guide replaces Kafka nodes, and rolls the controller back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
-  if (tools !== null) await followGuide(t, kafkaProgram(tools));
+  if (tools !== null) await followGuide(t, kafkaProgram(tools), false);
 });
 
 /** A sole controller makes the version of the active controller predictable. */
-async function followGuide(t: TestContext, old: NodeProgram): Promise<void> {
+async function followGuide(t: TestContext, old: NodeProgram, oldHasMaintenance: boolean): Promise<void> {
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
     settings: REPLICATED,
@@ -73,8 +72,8 @@ async function followGuide(t: TestContext, old: NodeProgram): Promise<void> {
     await cli.text(step(LEAVE, id));
   };
   await cli.text(step(LEAVE, 3));
-  await replace(3, ODRADEK_NODE, false);
-  await replace(CONTROLLER, ODRADEK_NODE, false);
+  await replace(3, ODRADEK_NODE, oldHasMaintenance);
+  await replace(CONTROLLER, ODRADEK_NODE, oldHasMaintenance);
   await replace(2, ODRADEK_NODE, true);
   await replace(CONTROLLER, old, true);
   assert.equal(await cli.text(['cluster', 'maintenance', 'status']), 'No node is in maintenance.\n');
