@@ -156,7 +156,7 @@ export function selectionParams(view: RecordView): QueryParams {
   };
 }
 
-/** The API takes milliseconds only from 2001 on. It explains what is wrong with a time that is out of range. */
+/** The API takes milliseconds only from 2001 on. A time that is out of range is left for it to reject. */
 function timeParam(epochMs: string): string | undefined {
   return epochMs === '' ? undefined : (new Date(Number(epochMs)).toJSON() ?? epochMs);
 }

@@ -110,7 +110,7 @@ export class MetadataConsumer {
 
   *#fetch(leaderId: number, led: readonly Position[]): Steps<void> {
     const { partitions } = this.#options;
-    const fetch = new Fetch(
+    const query = new Fetch(
       led.map((position) => ({
         position,
         topic: REMOTE_LOG_METADATA_TOPIC,
@@ -127,8 +127,8 @@ export class MetadataConsumer {
         maxBytes: MAX_RESPONSE_BYTES,
       },
     );
-    const response = yield* partitions.send(leaderId, fetch.call, fetch.request());
-    for (const [{ position, fetchOffset }, result] of fetch.resultsOf(response)) {
+    const response = yield* partitions.send(leaderId, query.call, query.request());
+    for (const [{ position, fetchOffset }, result] of query.resultsOf(response)) {
       // The loop of a newer leader may have moved on.
       if (position.offset !== fetchOffset) continue;
       position.failure = (yield* attempt(this.#process(position, result))) ?? null;

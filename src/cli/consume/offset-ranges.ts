@@ -136,7 +136,7 @@ async function fetchStartOffsets(
     case 'time':
     case 'relative': {
       const sinceMs = toEpochMs(start, session.ports.clock.wallMs());
-      // Without such a record, start at the end. In this order, one that is appended meanwhile is not skipped.
+      // Without such a record, start at the end. In this order, a new one is not skipped.
       const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST, readCommitted);
       const results = await fetchOffsets(session, partitions, sinceMs, readCommitted);
       return results.map((offset, i) => (offset === -1 ? (ends[i] ?? null) : offset));

@@ -1,4 +1,4 @@
-/** An open transaction hides everything after it, including committed records and those of other producers. */
+/** An open transaction hides everything after it, including the committed records of other producers. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
@@ -13,8 +13,8 @@ import type { Session } from '../session.ts';
 const MAX_WAIT_MS = 2000;
 
 /**
- * Waits until the records that the topics have now are stable. Unavailable partitions are left for the read to
- * report.
+ * Waits until the records that the topics have now are stable. Unavailable partitions are left for the read
+ * to report.
  * @param selected null for all partitions
  * @returns the error for a read to the end, if a transaction is still open
  */

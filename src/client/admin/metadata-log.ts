@@ -60,7 +60,7 @@ async function fetchLog(
   { endOffset: fetchOffset, epoch: lastFetchedEpoch }: EpochEnd,
 ): Promise<FetchedPartition> {
   const maxBytes = MAX_FETCH_BYTES;
-  const fetch = new Fetch(
+  const query = new Fetch(
     [
       {
         topic: METADATA_TOPIC,
@@ -74,8 +74,8 @@ async function fetchLog(
     ],
     { isolationLevel: IsolationLevel.READ_UNCOMMITTED, maxWaitMs: 0, maxBytes },
   );
-  const [result] = fetch
-    .resultsOf(await admin.requestController(fetch.call, fetch.request, noRetry))
+  const [result] = query
+    .resultsOf(await admin.requestController(query.call, query.request, noRetry))
     .values();
   if (result === undefined || result instanceof ClientError) throw result ?? missingPartition();
   return result;

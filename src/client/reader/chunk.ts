@@ -1,10 +1,10 @@
 /**
  * Delimits, verifies and opens the batches that a fetch returned for one partition, without copying them.
  *
- * A batch's checksum is verified before anything in it is trusted: by `toChunk` if a consumer skips the batch,
- * and otherwise by `openBatch`, so that a caller pays only for the batches that it reads. A corrupt batch ends
- * the result. It is an error only if nothing precedes it, so a reader gets every intact record before it and
- * fails on its next fetch.
+ * A batch's checksum is verified before anything in it is trusted: by `toChunk` if a consumer skips the
+ * batch, and otherwise by `openBatch`, so that a caller pays only for the batches that it reads. A corrupt
+ * batch ends the result. It is an error only if nothing precedes it, so a reader gets every intact record
+ * before it and fails on its next fetch.
  */
 import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { Compute } from '../../io/compute.ts';
@@ -96,7 +96,7 @@ export function toChunk(fetched: FetchedBytes, compute: Compute): Chunk | Corrup
   return chunk;
 }
 
-/** Verifies and decompresses a batch. `done` may be called synchronously; until then, `batch` must not move. */
+/** Verifies and decompresses a batch. `batch` must not move until `done` is called, possibly at once. */
 export function openBatch(
   source: TopicPartition | undefined,
   batch: BatchView,

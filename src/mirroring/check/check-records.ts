@@ -94,13 +94,13 @@ async function sampleLog(read: LogReader, target: SourcePartition, report: Sourc
 
 /** Any broker will do, because authorization precedes the check that it is the leader. */
 async function findUnreadable(admin: Admin, partitions: readonly SourcePartition[]): Promise<Set<string>> {
-  const fetch = new Fetch(
+  const query = new Fetch(
     partitions
       .filter(({ partition }) => partition === 0)
       .map(({ topic, highWatermark }) => ({ topic, partition: 0, fetchOffset: highWatermark, maxBytes: 1 })),
     { isolationLevel: IsolationLevel.READ_UNCOMMITTED, maxWaitMs: 0, maxBytes: 1 },
   );
-  const denied = [...fetch.resultsOf(await admin.request(fetch.call, fetch.request))].filter(
+  const denied = [...query.resultsOf(await admin.request(query.call, query.request))].filter(
     ([, result]) =>
       result instanceof ClientError && result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   );

@@ -58,8 +58,8 @@ function fetchChunk(
   const isStable = offset < state.lastStableOffset;
   const isolationLevel = isStable ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED;
   const target = { topic, partition, fetchOffset: offset, maxBytes };
-  const fetch = new Fetch([target], { isolationLevel, maxWaitMs: FETCH_WAIT_MS, maxBytes });
-  fetch.send(cluster, cluster.metadata.leader(topic, partition), (results) => {
+  const query = new Fetch([target], { isolationLevel, maxWaitMs: FETCH_WAIT_MS, maxBytes });
+  query.send(cluster, cluster.metadata.leader(topic, partition), (results) => {
     const data = results.get(target);
     if (data instanceof ClientError) {
       if (data.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return done(data);

@@ -102,7 +102,7 @@ class Search {
       const isolationLevel = pending[0]?.isolationLevel;
       if (isolationLevel === undefined) return;
       const maxBytes = Math.min(INITIAL_PARTITION_BYTES * 2 ** round, MAX_FETCH_BYTES);
-      const fetch = new Fetch(
+      const query = new Fetch(
         pending
           .filter((cursor) => cursor.isolationLevel === isolationLevel)
           .map((cursor) => ({
@@ -114,12 +114,12 @@ class Search {
           })),
         { maxWaitMs: round === 0 ? 0 : FETCH_WAIT_MS, maxBytes: MAX_FETCH_BYTES, isolationLevel },
       );
-      const response = await this.#admin.send(leader, fetch.call, fetch.request);
+      const response = await this.#admin.send(leader, query.call, query.request);
       if (response instanceof ClientError) {
         for (const cursor of pending) cursor.result = { kind: 'unknown', error: response };
         return;
       }
-      for (const [{ cursor }, result] of fetch.resultsOf(response)) {
+      for (const [{ cursor }, result] of query.resultsOf(response)) {
         if (this.#isExhausted()) return;
         if (!(result instanceof ClientError)) this.#remainingBytes -= result.bytes.length;
         cursor.result = await advance(cursor, result, this.#admin.ports.compute);

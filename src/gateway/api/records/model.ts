@@ -40,7 +40,7 @@ function integer(min: number, max: number) {
   );
 }
 
-/** The result is in milliseconds since the epoch. An age is not accepted, because it would move between pages. */
+/** The result is in milliseconds since the epoch. An age is rejected, because it would move between pages. */
 function time(description: string) {
   return z
     .string()
