@@ -24,7 +24,7 @@ const TOOL_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '
 export type KafkaVersion = '2.1.1' | '2.8.2' | '3.9.2' | '4.2.1' | '4.3.2' | '4.4.0';
 
 /** The files in `test/java` that list the jars of a class path. */
-type Pom = 'pom.xml' | 'broker.xml' | 'streams.xml' | 'avro.xml' | 'zookeeper.xml';
+type Pom = 'pom.xml' | 'broker.xml' | 'streams.xml' | 'dead-letters.xml' | 'avro.xml' | 'zookeeper.xml';
 
 const DEFAULT_VERSION: KafkaVersion = '4.2.1';
 
