@@ -3,10 +3,10 @@ import { useState } from 'preact/hooks';
 import type { ProduceRecord, ProduceResponse } from '../../../src/gateway/api/records/produce/model.ts';
 import type { TopicFormats } from '../../../src/gateway/api/records/payload-model.ts';
 import { withQuery } from '../../shell/paths.ts';
-import { api } from '../../ui/data/api.ts';
+import { api, asApiError } from '../../ui/data/api.ts';
 import { type Query, useQuery } from '../../ui/data/query.ts';
 import { FormDialog } from '../../ui/dialog.tsx';
-import { Select } from '../../ui/form.tsx';
+import { Checkbox, Select } from '../../ui/form.tsx';
 import { Notice } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { type HeaderDraft, newDraft, toHeaderValue, toPayloadInput } from './editor/drafts.ts';
@@ -40,6 +40,15 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
     formats.data?.value.format === 'schema' && (value.encoding === 'text' || value.encoding === 'json');
   const [headers, setHeaders] = useState<readonly HeaderDraft[]>([]);
   const [partition, setPartition] = useState('');
+  /** Undefined until the gateway has refused the topic. */
+  const [allowInternal, setAllowInternal] = useState<boolean>();
+  const explain = (error: unknown): never => {
+    const { status, code, message } = asApiError(error);
+    if (code === 'INTERNAL_TOPIC') setAllowInternal(false);
+    const isUncertain = (status === 0 || status >= 500) && !message.includes('may have been written');
+    if (!isUncertain) throw error;
+    throw new Error(`The record may have been written; check the topic before you try again. ${message}`);
+  };
   const produce = async (): Promise<void> => {
     const record: ProduceRecord = {
       // An empty key would send every record to the same partition.
@@ -48,7 +57,8 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
       headers: headers.map((header) => ({ key: header.key, value: toHeaderValue(header) })),
       partition: partition === '' ? undefined : Number(partition),
     };
-    const [result] = (await api.post<ProduceResponse>(recordsPath(topic), { records: [record] })).results;
+    const body = { records: [record], allowInternal };
+    const [result] = (await api.post<ProduceResponse>(recordsPath(topic), body).catch(explain)).results;
     if (!result || result.partition === null || result.offset === null)
       throw new Error(result?.error?.message ?? 'The record was not acknowledged.');
     toast(`Produced to partition ${result.partition} at offset ${result.offset}`);
@@ -80,6 +90,9 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
         options={partitionOptions(partitionCount, 'Automatic')}
         onChange={setPartition}
       />
+      {allowInternal !== undefined && (
+        <Checkbox label="Allow an internal topic" checked={allowInternal} onChange={setAllowInternal} />
+      )}
     </FormDialog>
   );
 }

@@ -2,8 +2,6 @@
 import type { Omission } from '../../scan/omissions.ts';
 import type { OutgoingRecord } from '../destination.ts';
 
-export type { OutgoingRecord };
-
 /** A file has only partition 0, and its offsets are line numbers. */
 export interface SourcePosition {
   readonly partition: number;

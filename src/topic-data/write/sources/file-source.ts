@@ -98,8 +98,6 @@ class FilePass {
       { kind: 'json-or-csv', raw: false, splitsAtCarriageReturns: false, encoding: file.textEncoding },
       {
         topic: file.to,
-        partition: null,
-        repartition: false,
         key: null,
         keySeparator: null,
         headers: [],

@@ -30,6 +30,10 @@ function button(scope: Page | Locator, name: string): Locator {
   return scope.getByRole('button', { name, exact: true });
 }
 
+async function loseNextResponse(page: Page, url: string): Promise<void> {
+  await page.route(url, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+}
+
 async function readAll({ api }: ConsoleFixture, topic: string, query = ''): Promise<TopicRecord[]> {
   return (await api<RecordPage>('GET', `topics/${topic}/records?limit=1000&${query}`)).records;
 }
@@ -93,8 +97,9 @@ async function resendAndProduce(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Produce').click();
   await editor.waitFor();
   if (IS_FULL) await checkPage('replay-produce');
+  await loseNextResponse(page, '**/resent-orders/records');
   await button(dialog, 'Produce record').click();
-  await dialog.waitFor({ state: 'hidden' });
+  await dialog.getByText('The record may have been written').waitFor();
   const [original, resent, produced] = await readAll(fixture, 'resent-orders', 'logicalTypes=true');
   assert.equal(resent?.value?.data, original?.value?.data.replace('CREATED', 'PAID'));
   assert.deepEqual([resent?.key, resent?.headers], [original?.key, original?.headers]);
@@ -118,9 +123,7 @@ async function correctLetter(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Resend').click();
   await editor.fill((await editor.inputValue()).replace('wrong', 'right'));
   await dialog.getByText('will be written to letters.').waitFor();
-  await page.route('**/replays', async (route) => await route.fetch().then(() => route.abort()), {
-    times: 1,
-  });
+  await loseNextResponse(page, '**/replays');
   await button(dialog, 'Resend 1 record').click();
   await dialog.getByText('The record may have been written.').waitFor();
   const [resent] = await readAll(fixture, 'letters', 'valueFormat=hex');
