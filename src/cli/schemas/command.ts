@@ -101,7 +101,7 @@ function withSchemaOptions(command: Command): Command {
       'resolve a type name, import path or $ref to a registered schema (repeatable)',
       collectValues,
     )
-    .option('--encoding <encoding>', 'character encoding of the file, such as shift_jis (default: detected)')
+    .option('--encoding <encoding>', 'character encoding of the file, such as windows-1252 (default: UTF-8)')
     .option('--normalize', 'normalize the schema first')
     .addHelpText('after', FILE_HELP);
 }

@@ -36,7 +36,7 @@ function check(rows: readonly Row[]): void {
 
 test('types may widen', () => {
   check([
-    [STRING, { ...STRING, title: 't', description: 'd', default: 'x', format: 'date' }],
+    [STRING, { ...STRING, title: 't', description: 'd', default: 'x', discriminator: {} }],
     [STRING, {}],
     [false, STRING],
     [INTEGER, NUMBER],
@@ -47,6 +47,7 @@ test('types may widen', () => {
     ],
     [NUMBER, INTEGER, 'TYPE_NARROWED #/'],
     [true, STRING, 'TYPE_CHANGED #/'],
+    [{ maxLength: 1 }, STRING, 'TYPE_NARROWED #/'],
     [{ type: ['null', 'string'] }, STRING, 'TYPE_CHANGED #/'],
   ]);
 });
@@ -88,6 +89,9 @@ test('patterns, multiples, enums and constants may only admit more', () => {
     [{ enum: [{ a: 1, b: 2 }] }, { enum: [null, { b: 2, a: 1 }] }],
     [{ enum: [1, 2] }, { enum: [1] }, 'ENUM_ARRAY_NARROWED #/enum'],
     [{ enum: [1, 2] }, { enum: [1, 3] }, 'ENUM_ARRAY_CHANGED #/enum'],
+    [{ ...STRING, const: 'a' }, { ...STRING, enum: ['a', 'b'] }],
+    [{ ...STRING, const: 'a' }, { anyOf: [{ ...STRING, const: 'a' }, { type: 'null' }] }],
+    [{ enum: [1, 2] }, { const: 1 }, 'ENUM_ARRAY_NARROWED #/const'],
     [{ const: 1 }, { const: '1' }, 'ENUM_ARRAY_CHANGED #/const'],
     [
       { ...STRING, enum: ['a'] },
@@ -165,7 +169,11 @@ test('a partially open content model must cover added and removed properties', (
     [unevaluated(STRING), unevaluated(false), 'UNEVALUATED_PROPERTIES_REMOVED #/unevaluatedProperties'],
     [unevaluated(true), unevaluated(STRING), 'UNEVALUATED_PROPERTIES_NARROWED #/unevaluatedProperties'],
     [open({}, lookahead), open({ a: STRING }, lookahead)],
-    [open({}, lookahead), open({ x: INTEGER }, lookahead)],
+    [
+      open({}, lookahead),
+      open({ x: INTEGER }, lookahead),
+      'OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL #/properties/x',
+    ],
     [
       open({}, lookahead),
       open({ a: INTEGER }, lookahead),
@@ -245,6 +253,53 @@ test('the options of combined schemas are matched regardless of their order', ()
     [{ allOf: [STRING] }, { allOf: [STRING, { maxLength: 1 }] }, 'PRODUCT_TYPE_EXTENDED #/'],
     [{ not: NUMBER }, { not: INTEGER }],
     [{ not: INTEGER }, { not: NUMBER }, 'NOT_TYPE_EXTENDED #/not'],
+  ]);
+});
+
+test('every keyword that constrains a value has a rule', () => {
+  const when = (condition: object, consequence: object): object => ({ if: condition, else: consequence });
+  const names = (propertyNames: object): object => open({}, { propertyNames });
+  const extending = (base: object): object => ({ ...MODERN, allOf: [open(base)], unevaluatedProperties: false });
+  check([
+    [{ ...STRING, format: 'date' }, STRING],
+    [STRING, { ...STRING, format: 'date' }, 'FORMAT_ADDED #/format'],
+    [{ ...INTEGER, format: 'int32' }, { ...INTEGER, format: 'int64' }],
+    [names({ maxLength: 2 }), names({ maxLength: 3 })],
+    [open({}), names({ maxLength: 2 }), 'PROPERTY_NAMES_ADDED #/propertyNames'],
+    [names({ enum: ['a', 'b'] }), names({ enum: ['a'] }), 'ENUM_ARRAY_NARROWED #/propertyNames/enum'],
+    [open({}), open({}, { required: ['a'] }), 'REQUIRED_ATTRIBUTE_ADDED #/required/a'],
+    [open({}), open({ a: {} }, { required: ['a'] }), 'REQUIRED_ATTRIBUTE_ADDED #/required/a'],
+    [closed({}), closed({}, { patternProperties: { '^x': STRING } })],
+    [
+      { patternProperties: { '^x': NUMBER } },
+      { patternProperties: { '^x': INTEGER } },
+      'TYPE_NARROWED #/patternProperties/^x',
+    ],
+    [{ contains: NUMBER }, { contains: INTEGER }, 'TYPE_NARROWED #/contains'],
+    [when(STRING, INTEGER), when(STRING, NUMBER)],
+    [when(STRING, NUMBER), when(STRING, INTEGER), 'TYPE_NARROWED #/else'],
+    [when(NUMBER, STRING), when(INTEGER, STRING), 'IF_CHANGED #/if'],
+    [extending({ a: INTEGER }), extending({ a: NUMBER })],
+    [extending({ a: INTEGER }), extending({}), 'COMBINED_TYPE_SUBSCHEMAS_CHANGED #/'],
+  ]);
+});
+
+test('a schema without $schema may use the keywords of later drafts', () => {
+  const bounded = (maximum: number): object => ({ $ref: '#/$defs/n', maximum, $defs: { n: NUMBER } });
+  check([
+    [array({ prefixItems: [INTEGER] }), array({ prefixItems: [STRING] }), 'TYPE_CHANGED #/items/0'],
+    [bounded(2), bounded(1), 'COMBINED_TYPE_SUBSCHEMAS_CHANGED #/'],
+  ]);
+});
+
+test('oneOf may only gain alternatives that can be told apart from the others', () => {
+  const tagged = (kind: string): object => open({ kind: { const: kind } }, { required: ['kind'] });
+  const event = (id: string): object => open({ [id]: STRING }, { required: [id] });
+  check([
+    [tagged('a'), { oneOf: [tagged('a'), tagged('b')] }],
+    [{ oneOf: [event('a'), event('b')] }, { oneOf: [event('a'), event('b'), event('c')] }],
+    [{ oneOf: [event('a')] }, { oneOf: [event('a'), open({ c: STRING })] }, 'SUM_TYPE_OVERLAPS #/'],
+    [INTEGER, { oneOf: [INTEGER, NUMBER] }, 'TYPE_CHANGED #/'],
   ]);
 });
 

@@ -1,4 +1,7 @@
-/** Decides whether a JSON Schema accepts the data of another, by the rules of Confluent's strict policy. */
+/**
+ * Decides whether a JSON Schema accepts the data of another. The rules and their names are those of
+ * Confluent's strict policy, extended to every keyword that constrains a value.
+ */
 import type { Budget } from '../budget.ts';
 import {
   checkComparisonDepth,
@@ -10,11 +13,13 @@ import {
 import { SchemaError } from '../format.ts';
 import { compareArrays, compareObjects } from './container-rules.ts';
 import { COMPATIBLE, type Comparer, type Differences, difference } from './difference.ts';
+import { areDistinct } from './overlap.ts';
 import { UnsupportedPatternError } from './pattern.ts';
 import { type CombinedShape, type Shape, shapeOf } from './shape.ts';
-import { annotation, type Subschema } from './subschema.ts';
+import { annotation, JSON_TYPES, type Subschema } from './subschema.ts';
 import {
-  compareConstants,
+  added,
+  changed,
   compareEnums,
   compareNumberKeywords,
   compareStringKeywords,
@@ -92,14 +97,16 @@ class Comparison implements Comparer {
   #compareNew(writer: Shape, reader: Shape): Differences {
     if (writer.kind === 'ref' || reader.kind === 'ref')
       return this.#compareShapes(follow(writer), follow(reader));
-    if (writer.kind === 'combined' && reader.kind === 'combined')
-      return this.#compareCombined(writer, reader);
-    if (reader.kind === 'combined' && (reader.combinator !== 'allOf' || reader.options.length === 1)) {
-      if (reader.options.some((option) => this.#accepts(writer, option))) return COMPATIBLE;
+    if (writer.kind === 'combined' && reader.kind === 'combined') {
+      const differences = this.#compareCombined(writer, reader);
+      return differences.length > 0 && this.#isAnOption(writer, reader) ? COMPATIBLE : differences;
     }
+    if (reader.kind === 'combined' && this.#isAnOption(writer, reader)) return COMPATIBLE;
     if (writer.kind === 'combined' && (writer.combinator === 'allOf' || writer.options.length === 1)) {
       if (writer.options.some((option) => this.#accepts(option, reader))) return COMPATIBLE;
     }
+    if (isTyped(writer) && isTyped(reader) && writer.schema.type === undefined && reader.schema.type !== undefined)
+      return difference('TYPE_NARROWED', '', `The type changed from any to ${reader.kind}`);
     if (isNumeric(writer) && isNumeric(reader)) {
       const keywords = compareNumberKeywords(writer.schema, reader.schema);
       if (writer.kind === 'integer' || reader.kind === 'number') return keywords;
@@ -119,8 +126,8 @@ class Comparison implements Comparer {
         return compareStringKeywords(writer, reader);
       case 'enum':
         return compareEnums(writer, reader, this.budget);
-      case 'const':
-        return compareConstants(writer, reader);
+      case 'conditional':
+        return this.#compareConditionals(writer.applicators, reader.applicators);
       case 'object':
         return compareObjects(writer, reader, this);
       case 'array':
@@ -130,13 +137,41 @@ class Comparison implements Comparer {
         if (this.#accepts(shapeOf(after), shapeOf(before))) return COMPATIBLE;
         return difference('NOT_TYPE_EXTENDED', '/not', 'The reader schema excludes more values');
       }
-      default:
+      case 'null':
+      case 'boolean':
+      case 'empty':
+      case 'false':
         return COMPATIBLE;
+      default:
+        throw new Error(`No rule compares two shapes of the kind ${kind}`);
     }
+  }
+
+  #compareConditionals(before: Subschema['applicators'], after: Subschema['applicators']): Differences {
+    const [first, second] = [shapeOf(before.if as Subschema), shapeOf(after.if as Subschema)];
+    if (!this.#accepts(first, second) || !this.#accepts(second, first)) return changed('if');
+    return (['then', 'else'] as const).flatMap((keyword) => {
+      const [written, read] = [before[keyword], after[keyword]];
+      if (read === undefined) return COMPATIBLE;
+      return written === undefined ? added(keyword) : this.compare(written, read, `/${keyword}`);
+    });
+  }
+
+  /** Whether one option of the reader accepts all of the writer's data, and that suffices. */
+  #isAnOption(writer: Shape, { combinator, options }: CombinedShape): boolean {
+    if (combinator === 'allOf' && options.length !== 1) return false;
+    const index = options.findIndex((option) => this.#accepts(writer, option));
+    if (index < 0 || combinator !== 'oneOf') return index >= 0;
+    return options.every((option, other) => other === index || areDistinct(writer, option, this.budget));
   }
 
   #compareCombined(writer: CombinedShape, reader: CombinedShape): Differences {
     const [before, after] = [writer.options.length, reader.options.length];
+    // An empty `allOf` accepts everything, and the other empty lists nothing.
+    if (before === 0 || after === 0) {
+      const isCompatible = before === 0 && writer.combinator !== 'allOf' || after === 0 && reader.combinator === 'allOf';
+      return isCompatible ? COMPATIBLE : changed(reader.combinator);
+    }
     const isAllowed =
       writer.combinator === reader.combinator ||
       reader.combinator === 'anyOf' ||
@@ -153,41 +188,59 @@ class Comparison implements Comparer {
     if (before > after && writer.combinator !== 'allOf') {
       differences.push(difference('SUM_TYPE_NARROWED', '', 'The reader schema has fewer alternatives'));
     }
-    if (this.#countMatches(writer.options, reader.options) < Math.min(before, after)) {
+    const owners = this.#match(writer.options, reader.options);
+    if (owners.size < Math.min(before, after)) {
       const description = `The subschemas of ${reader.combinator} cannot be paired with compatible ones`;
       differences.push(difference('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', description));
+    } else if (reader.combinator === 'oneOf' && this.#gainsOverlap(reader.options, owners)) {
+      const description = 'Data of one alternative of oneOf may also match a new or extended one';
+      differences.push(difference('SUM_TYPE_OVERLAPS', '', description));
     }
     return differences.flat();
   }
 
-  /** The size of a maximum matching between compatible options, found with augmenting paths. */
-  #countMatches(writers: readonly Shape[], readers: readonly Shape[]): number {
-    const owners = new Map<Shape, Shape>();
-    const assign = (writer: Shape, start: number, tried: Set<Shape>): boolean => {
+  /** An option that accepts nothing new cannot match data that was valid under another. */
+  #gainsOverlap(readers: readonly Shape[], owners: ReadonlyMap<number, Shape>): boolean {
+    return readers.some((reader, index) => {
+      const owner = owners.get(index);
+      if (owner !== undefined && this.#accepts(reader, owner)) return false;
+      return owners.entries().some(([other, writer]) => other !== index && !areDistinct(writer, reader, this.budget));
+    });
+  }
+
+  /** Finds a maximum matching with augmenting paths. Maps the index of a reader to a writer that it accepts. */
+  #match(writers: readonly Shape[], readers: readonly Shape[]): Map<number, Shape> {
+    const owners = new Map<number, Shape>();
+    const assign = (writer: Shape, start: number, tried: Set<number>): boolean => {
       // Options rarely move, so free ones near the same position come first.
       for (const wantsFree of [true, false]) {
         for (let offset = 0; offset < readers.length; offset++) {
           this.budget.spend();
-          const reader = readers[(start + offset) % readers.length] as Shape;
-          const owner = owners.get(reader);
-          if ((owner === undefined) !== wantsFree || tried.has(reader) || !this.#accepts(writer, reader))
-            continue;
+          const index = (start + offset) % readers.length;
+          const owner = owners.get(index);
+          if ((owner === undefined) !== wantsFree || tried.has(index)) continue;
+          if (!this.#accepts(writer, readers[index] as Shape)) continue;
           checkComparisonDepth(++this.#depth);
-          const isAvailable = owner === undefined || assign(owner, start, tried.add(reader));
+          const isAvailable = owner === undefined || assign(owner, start, tried.add(index));
           this.#depth--;
           if (!isAvailable) continue;
-          owners.set(reader, writer);
+          owners.set(index, writer);
           return true;
         }
       }
       return false;
     };
-    return writers.filter((writer, index) => assign(writer, index, new Set())).length;
+    for (const [index, writer] of writers.entries()) assign(writer, index, new Set());
+    return owners;
   }
 }
 
 function follow(shape: Shape): Shape {
   return shape.kind === 'ref' ? shapeOf(shape.target) : shape;
+}
+
+function isTyped({ kind }: Shape): boolean {
+  return JSON_TYPES.some((type) => type === kind);
 }
 
 function isNumeric(shape: Shape): boolean {

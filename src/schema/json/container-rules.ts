@@ -12,9 +12,11 @@ import {
   propertyPath,
   setChange,
 } from './difference.ts';
+import { indirectSelectors, type UnevaluatedKeyword } from './evaluated.ts';
+import type { Pattern } from './pattern.ts';
 import { shapeOf } from './shape.ts';
 import { annotation, type Subschema } from './subschema.ts';
-import { added, compareBounds, typePrefix } from './value-rules.ts';
+import { added, changed, compareBounds, typePrefix } from './value-rules.ts';
 
 /** For a partially open model, the schema that an undeclared member must match. */
 type ContentModel = 'open' | 'closed' | Subschema;
@@ -31,14 +33,12 @@ export function compareObjects(writer: Subschema, reader: Subschema, comparer: C
     const path = propertyPath('properties', name);
     const updated = reader.properties?.get(name);
     if (updated === undefined) {
-      const model = propertyModel(reader, name, comparer);
+      const { additionalProperties, unevaluatedProperties } = reader.applicators;
+      const model = patternFor(reader, name, comparer) ?? contentModel(additionalProperties ?? unevaluatedProperties);
       differences.push(removedMember({ noun: 'property', path, schema }, model, comparer));
       continue;
     }
-    if (needsValue(reader, name) && !writer.required?.has(name)) {
-      const description = 'The property became required and has no default';
-      differences.push(difference('REQUIRED_ATTRIBUTE_ADDED', propertyPath('required', name), description));
-    }
+    if (needsValue(reader, name) && !writer.required?.has(name)) differences.push(becameRequired(name));
     differences.push(comparer.compare(schema, updated, path));
   }
   for (const [name, schema] of reader.properties ?? []) {
@@ -47,6 +47,9 @@ export function compareObjects(writer: Subschema, reader: Subschema, comparer: C
   }
   return [
     ...differences.flat(),
+    ...compareUndeclaredRequired(writer, reader, comparer),
+    ...comparePatterns(writer, reader, comparer),
+    ...compareOptional('propertyNames', writer, reader, comparer),
     ...compareDependencies(writer, reader, comparer),
     ...compareAdditional('additionalProperties', writer, reader, comparer),
     ...compareUnevaluated('unevaluatedProperties', writer, reader, comparer),
@@ -61,9 +64,75 @@ export function compareArrays(writer: Subschema, reader: Subschema, comparer: Co
     ...compareTuples(writer, reader, comparer),
     ...compareAdditional('additionalItems', writer, reader, comparer),
     ...compareUnevaluated('unevaluatedItems', writer, reader, comparer),
+    ...compareContains(writer, reader, comparer),
     ...compareBounds(arrayLimits(writer), arrayLimits(reader), bounds),
     ...(reader.uniqueItems && !writer.uniqueItems ? added('uniqueItems') : COMPATIBLE),
   ];
+}
+
+function compareUndeclaredRequired(writer: Subschema, reader: Subschema, { budget }: Comparer): Differences {
+  budget.spend(reader.required?.size ?? 0);
+  return [...(reader.required ?? [])]
+    .filter((name) => !reader.properties?.has(name) && !writer.required?.has(name))
+    .flatMap(becameRequired);
+}
+
+function becameRequired(name: string): Differences {
+  const description = 'The property became required and has no default';
+  return difference('REQUIRED_ATTRIBUTE_ADDED', propertyPath('required', name), description);
+}
+
+/** Patterns are matched by their text. Any two different ones may overlap. */
+function comparePatterns(writer: Subschema, reader: Subschema, comparer: Comparer): Differences {
+  const [before, after] = [patternsOf(writer), patternsOf(reader)];
+  comparer.budget.spend(before.size + after.size);
+  const differences: Differences[] = [];
+  for (const [source, schema] of before) {
+    const member: Member = { noun: 'property', path: propertyPath('patternProperties', source), schema };
+    const updated = after.get(source);
+    const { additionalProperties, unevaluatedProperties } = reader.applicators;
+    differences.push(
+      updated === undefined
+        ? removedMember(member, contentModel(additionalProperties ?? unevaluatedProperties), comparer)
+        : comparer.compare(schema, updated, member.path),
+    );
+  }
+  for (const [pattern, schema] of reader.patternProperties ?? []) {
+    if (before.has(pattern.source)) continue;
+    const member: Member = { noun: 'property', path: propertyPath('patternProperties', pattern.source), schema };
+    const model = writtenModel(writer, 'unevaluatedProperties', null, comparer);
+    differences.push(
+      model === 'open' ? addedToOpenModel(member, 'PATTERN_PROPERTY') : addedToUnopenModel(member, model, comparer),
+    );
+    const declared = [...(writer.properties ?? [])].filter(([name]) => matches(pattern, name, comparer));
+    for (const [, written] of [...declared, ...before])
+      differences.push(comparer.compare(written, schema, member.path));
+  }
+  return differences.flat();
+}
+
+function patternsOf({ patternProperties = new Map() }: Subschema): Map<string, Subschema> {
+  return new Map(patternProperties.entries().map(([{ source }, schema]) => [source, schema]));
+}
+
+/** Compares a keyword whose absence allows everything. */
+function compareOptional(
+  keyword: 'propertyNames' | 'contains',
+  writer: Subschema,
+  reader: Subschema,
+  comparer: Comparer,
+): Differences {
+  const [before, after] = [writer.applicators[keyword], reader.applicators[keyword]];
+  if (after === undefined || shapeOf(after).kind === 'empty') return COMPATIBLE;
+  return before === undefined ? added(keyword) : comparer.compare(before, after, `/${keyword}`);
+}
+
+/** With `maxContains`, matching more items is as incompatible as matching fewer. */
+function compareContains(writer: Subschema, reader: Subschema, comparer: Comparer): Differences {
+  const differences = compareOptional('contains', writer, reader, comparer);
+  const [before, after] = [writer.applicators.contains, reader.applicators.contains];
+  if (before === undefined || after === undefined || reader.limits.maxContains === undefined) return differences;
+  return comparer.compare(after, before, '').length === 0 ? differences : changed('contains');
 }
 
 function needsValue(object: Subschema, name: string): boolean {
@@ -82,12 +151,13 @@ function addedProperty(
   comparer: Comparer,
 ): Differences {
   const member: Member = { noun: 'property', path: propertyPath('properties', name), schema };
-  const model = propertyModel(writer, name, comparer);
-  const isMandatory = needsValue(reader, name);
+  const model = patternFor(writer, name, comparer) ?? writtenModel(writer, 'unevaluatedProperties', name, comparer);
+  const isMandatory = needsValue(reader, name) && !writer.required?.has(name);
   if (model === 'open') {
     const prefix = reader.required?.has(name) ? 'REQUIRED_PROPERTY' : 'OPTIONAL_PROPERTY';
-    const hasDefault = reader.required?.has(name) && !isMandatory;
-    return addedToOpenModel(member, hasDefault ? `${prefix}_WITH_DEFAULT` : prefix);
+    const hasDefault = reader.required?.has(name) && !needsValue(reader, name);
+    const differences = addedToOpenModel(member, hasDefault ? `${prefix}_WITH_DEFAULT` : prefix);
+    return isMandatory && differences.length === 0 ? becameRequired(name) : differences;
   }
   const uncovered = addedToUnopenModel(member, model, comparer);
   if (!isMandatory) return uncovered;
@@ -127,26 +197,39 @@ function notCovered(member: Member, change: string, causes: Differences, descrip
   return [...causes, ...difference(type, member.path, description)];
 }
 
-function propertyModel(object: Subschema, name: string, { budget }: Comparer): ContentModel {
-  budget.spend();
-  for (const [pattern, schema] of object.patternProperties ?? []) {
-    // A timeout would make the verdict depend on the machine's load. The caller limits the CPU time instead.
-    if (pattern.test(name, (steps) => budget.spend(steps), null)) return schema;
-  }
-  const model = contentModel(
-    object.applicators.additionalProperties,
-    object.applicators.unevaluatedProperties,
-  );
-  // Confluent treats a name that none of the patterns matches as forbidden.
-  return model === 'open' && (object.patternProperties?.size ?? 0) > 0 ? 'closed' : model;
+function patternFor(object: Subschema, name: string, comparer: Comparer): Subschema | undefined {
+  comparer.budget.spend();
+  return object.patternProperties?.entries().find(([pattern]) => matches(pattern, name, comparer))?.[1];
 }
 
-function contentModel(additional: Subschema | undefined, unevaluated: Subschema | undefined): ContentModel {
-  if (additional !== undefined && additional.source !== true) {
-    return additional.source === false ? 'closed' : additional;
-  }
-  if (unevaluated === undefined || shapeOf(unevaluated).kind === 'empty') return 'open';
-  return unevaluated.source === false ? 'closed' : unevaluated;
+function matches(pattern: Pattern, name: string, { budget }: Comparer): boolean {
+  // A timeout would make the verdict depend on the machine's load. The caller limits the CPU time instead.
+  return pattern.test(name, (steps) => budget.spend(steps), null);
+}
+
+/** @param rest the subschema for undeclared members */
+function contentModel(rest: Subschema | undefined): ContentModel {
+  if (rest === undefined || shapeOf(rest).kind === 'empty') return 'open';
+  return rest.source === false ? 'closed' : rest;
+}
+
+/**
+ * Returns what the writer's data may have as an undeclared member.
+ * @param member null for any
+ */
+function writtenModel(
+  writer: Subschema,
+  keyword: UnevaluatedKeyword,
+  member: string | null,
+  { budget }: Comparer,
+): ContentModel {
+  const { additionalProperties, additionalItems, items, [keyword]: unevaluated } = writer.applicators;
+  const rest = keyword === 'unevaluatedItems' ? (additionalItems ?? items) : additionalProperties;
+  if (rest !== undefined || unevaluated === undefined) return contentModel(rest);
+  const mayBeEvaluated = indirectSelectors(writer, keyword, budget).some(
+    (selector) => member === null || (selector.member ?? member) === member,
+  );
+  return mayBeEvaluated ? 'open' : contentModel(unevaluated);
 }
 
 function compareDependencies(writer: Subschema, reader: Subschema, comparer: Comparer): Differences {
@@ -182,18 +265,22 @@ function compareAdditional(
 }
 
 function compareUnevaluated(
-  keyword: 'unevaluatedProperties' | 'unevaluatedItems',
+  keyword: UnevaluatedKeyword,
   writer: Subschema,
   reader: Subschema,
   comparer: Comparer,
 ): Differences {
   const [before, after] = [writer.applicators[keyword], reader.applicators[keyword]];
-  if (after === undefined || before?.source === false) return COMPATIBLE;
-  if (before === undefined || after.source === false) return restricted(keyword, after);
-  if (shapeOf(after).kind === 'empty') return COMPATIBLE;
-  return shapeOf(before).kind === 'empty'
-    ? restricted(keyword, after)
-    : comparer.compare(before, after, `/${keyword}`);
+  if (after === undefined || shapeOf(after).kind === 'empty') return COMPATIBLE;
+  if (before === undefined || shapeOf(before).kind === 'empty') return restricted(keyword, after);
+  // Dropping a member from an open subschema is otherwise compatible, but exposes it to this keyword.
+  const kept = new Set(indirectSelectors(reader, keyword, comparer.budget).map(({ key }) => key));
+  if (indirectSelectors(writer, keyword, comparer.budget).some(({ key }) => !kept.has(key))) {
+    const description = `${keyword} now applies to members that a subschema of the writer evaluates`;
+    return difference(`${typePrefix(keyword)}_NARROWED`, `/${keyword}`, description);
+  }
+  if (before.source === false) return COMPATIBLE;
+  return after.source === false ? restricted(keyword, after) : comparer.compare(before, after, `/${keyword}`);
 }
 
 function restricted(keyword: string, after: Subschema): Differences {
@@ -218,14 +305,13 @@ function compareItems(
 function compareTuples(writer: Subschema, reader: Subschema, comparer: Comparer): Differences {
   const [before, after] = [writer.tuple ?? [], reader.tuple ?? []];
   comparer.budget.spend(before.length + after.length);
-  const itemModel = ({ applicators }: Subschema): ContentModel =>
-    contentModel(applicators.additionalItems, applicators.unevaluatedItems);
+  const { additionalItems, items, unevaluatedItems } = reader.applicators;
   return (before.length > after.length ? before : after).flatMap((schema, index) => {
     const member: Member = { noun: 'item', path: `/items/${index}`, schema };
     const [written, read] = [before[index], after[index]];
-    if (read === undefined) return removedMember(member, itemModel(reader), comparer);
+    if (read === undefined) return removedMember(member, contentModel(additionalItems ?? items ?? unevaluatedItems), comparer);
     if (written !== undefined) return comparer.compare(written, read, member.path);
-    const model = itemModel(writer);
+    const model = writtenModel(writer, 'unevaluatedItems', String(index), comparer);
     return model === 'open' ? addedToOpenModel(member, 'ITEM') : addedToUnopenModel(member, model, comparer);
   });
 }

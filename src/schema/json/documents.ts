@@ -4,14 +4,8 @@
  */
 import { SchemaError } from '../format.ts';
 import { excerpt, type Json, type JsonObject } from '../json-tree.ts';
-
-export type Draft = 4 | 6 | 7 | 2019 | 2020;
-
-export interface Scope {
-  readonly draft: Draft;
-  /** An absolute URI without a fragment. */
-  readonly baseUri: string;
-}
+import { metaSchemasOf } from './meta-schemas.ts';
+import type { Dialect, Draft, Scope } from './subschema.ts';
 
 export interface Located {
   readonly json: Json;
@@ -21,9 +15,33 @@ export interface Located {
 /** Maximum length of a resolved `$id` or `$ref`. */
 export const MAX_URI_LENGTH = 2_048;
 
-const ROOT_SCOPE: Scope = { draft: 7, baseUri: 'schema://registry/' };
+/** The first draft of the keywords that draft 4 lacks. Earlier drafts ignore them. */
+export const INTRODUCED: ReadonlyMap<string, Draft> = new Map([
+  ...['const', 'contains', 'propertyNames'].map((keyword) => [keyword, 6] as const),
+  ...['if', 'then', 'else'].map((keyword) => [keyword, 7] as const),
+  ...[
+    '$defs',
+    '$dynamicRef',
+    '$recursiveRef',
+    'dependentRequired',
+    'dependentSchemas',
+    'maxContains',
+    'minContains',
+    'prefixItems',
+    'unevaluatedItems',
+    'unevaluatedProperties',
+  ].map((keyword) => [keyword, 2019] as const),
+]);
+
+/** As in Confluent, a schema without `$schema` is in draft 7. */
+const ROOT_SCOPE: Scope = { ...dialectOf(7), baseUri: 'schema://registry/' };
+/**
+ * For a schema without `$schema` that uses later keywords, as pydantic's do. This draft reads both forms of
+ * tuples, so the schema keeps every constraint that it has in draft 7.
+ */
+const INFERRED_DIALECT: Dialect = { ...dialectOf(2019), assertsFormats: true };
 const META_SCHEMA_URI =
-  /^https?:\/\/json-schema\.org\/(?:(draft-0[467]|draft\/2019-09|draft\/2020-12)\/)?schema#?$/;
+  /^https?:\/\/json-schema\.org\/(?:(draft-0[467]|draft\/2019-09|draft\/2020-12)\/)?(?:schema|(meta\/[\w-]+))#?$/;
 const DRAFTS: Readonly<Record<string, Draft>> = {
   'draft-04': 4,
   'draft-06': 6,
@@ -49,14 +67,17 @@ export class Documents {
   /** Documents, subschemas with an `$id`, and anchors. */
   readonly #byUri = new Map<string, Located>();
   readonly #scopes = new Map<Json, Scope>();
-  /** Stands for a meta-schema, which Confluent lets a schema reference without registering it. */
-  readonly #anySchema: Located = { json: new Map([['type', ['object', 'boolean']]]), scope: ROOT_SCOPE };
+  /** By anchor and base URI. The empty anchor stands for `$recursiveAnchor`. */
+  readonly #dynamicAnchors = new Map<string, Map<string, Located>>();
+  readonly #metaSchemas = new Map<Draft, Located[]>();
+  readonly #dependencies: ReadonlyMap<string, Json>;
 
   constructor(root: Json, dependencies: ReadonlyMap<string, Json>) {
+    this.#dependencies = dependencies;
     this.root = this.#addDocument(root, ROOT_SCOPE);
     for (const [name, json] of dependencies) {
       const baseUri = resolveUri(name, this.root.scope.baseUri);
-      this.#byName.set(name, this.#addDocument(json, { draft: this.root.scope.draft, baseUri }));
+      this.#byName.set(name, this.#addDocument(json, { ...this.root.scope, baseUri }));
     }
   }
 
@@ -69,9 +90,8 @@ export class Documents {
   resolve(ref: string, scope: Scope): Located {
     const [address, fragment] = splitFragment(ref);
     const uri = resolveUri(address, scope.baseUri);
-    const resource = this.#byUri.get(uri) ?? this.#byName.get(address);
+    const resource = this.#byUri.get(uri) ?? this.#byName.get(address) ?? this.#metaSchema(uri);
     if (resource === undefined) {
-      if (META_SCHEMA_URI.test(uri)) return fragment === '' ? this.#anySchema : { json: true, scope };
       throw invalid(
         `$ref ${excerpt(ref)} is not among the schema's references; URLs and files are never read`,
       );
@@ -85,25 +105,47 @@ export class Documents {
   }
 
   /**
-   * Resolves `$dynamicRef` or `$recursiveRef`. Of the dynamic scope, only the outermost schema is considered,
-   * so that the target does not depend on the path that leads to the reference.
+   * Resolves `$dynamicRef` or `$recursiveRef`. Returns candidates, by base URI, only if the target depends on
+   * the path that leads to the reference.
    */
-  resolveDynamic(ref: string, scope: Scope): Located {
+  resolveDynamic(ref: string, scope: Scope): { target: Located; candidates?: ReadonlyMap<string, Located> } {
     const target = this.resolve(ref, scope);
-    const anchor = splitFragment(ref)[1];
-    const outermost = anchor === '' ? this.root : this.#byUri.get(`${this.root.scope.baseUri}#${anchor}`);
-    const isDynamic = ({ json }: Located): boolean =>
-      json instanceof Map && (json.get('$dynamicAnchor') === anchor || json.get('$recursiveAnchor') === true);
-    return outermost !== undefined && isDynamic(target) && isDynamic(outermost) ? outermost : target;
+    const candidates = this.#dynamicAnchors.get(splitFragment(ref)[1]);
+    if (candidates?.get(target.scope.baseUri)?.json !== target.json) return { target };
+    const outermost = candidates.get(this.root.scope.baseUri);
+    return outermost !== undefined || candidates.size === 1 ? { target: outermost ?? target } : { target, candidates };
+  }
+
+  #metaSchema(uri: string): Located | undefined {
+    const [match, name = 'draft-04', vocabulary] = META_SCHEMA_URI.exec(uri) ?? [];
+    const draft = DRAFTS[name];
+    if (match === undefined || draft === undefined) return undefined;
+    const documents = this.#metaSchemas.getOrInsertComputed(draft, () =>
+      metaSchemasOf(draft).map((json) => this.#addDocument(json, ROOT_SCOPE)),
+    );
+    return documents.find(({ scope }) => vocabulary === undefined || scope.baseUri.endsWith(vocabulary));
+  }
+
+  /** `$schema` names a draft, or a custom meta-schema among the references. */
+  #declaredDialect(json: Json): Dialect | undefined {
+    const uri = json instanceof Map ? json.get('$schema') : undefined;
+    const custom = typeof uri === 'string' ? this.#dependencies.get(uri) : undefined;
+    const draft = declaredDraft(json) ?? declaredDraft(custom ?? null);
+    if (draft === undefined) return undefined;
+    const vocabularies = custom instanceof Map ? custom.get('$vocabulary') : undefined;
+    if (!(vocabularies instanceof Map)) return dialectOf(draft);
+    const has = (name: string): boolean => vocabularies.keys().some((key) => key.endsWith(`/vocab/${name}`));
+    return { draft, assertsFormats: has('format-assertion'), hasValidation: has('validation') };
   }
 
   #addDocument(json: Json, outer: Scope): Located {
-    const scope = { draft: declaredDraft(json) ?? outer.draft, baseUri: outer.baseUri };
+    const inferred = (): Dialect => (outer.draft === 7 && usesLaterKeywords(json) ? INFERRED_DIALECT : outer);
+    const scope = { ...(this.#declaredDialect(json) ?? inferred()), baseUri: outer.baseUri };
     const id = json instanceof Map ? idOf(json, scope.draft) : '';
     const baseUri = resolveUri(splitFragment(id)[0], scope.baseUri);
     // A reference may reuse the `$id` of another document; its own `#/...` must still point into itself.
     const isTaken = this.#byUri.has(baseUri);
-    const own = { draft: scope.draft, baseUri: isTaken ? `${baseUri}?${this.#byName.size}` : baseUri };
+    const own = { ...scope, baseUri: isTaken ? `${baseUri}?${this.#byName.size}` : baseUri };
     const document = { json, scope: own };
     this.#register(scope.baseUri, document);
     this.#register(own.baseUri, document);
@@ -119,7 +161,7 @@ export class Documents {
     const baseUri = resolveUri(address, parent.baseUri);
     // Generators often give subschemas a meaningless or repeated `$id`. The first use of a URI owns it.
     if (this.#byUri.has(baseUri)) return this.#indexMembers(json, parent);
-    const scope = { draft: declaredDraft(json) ?? parent.draft, baseUri };
+    const scope = { ...(this.#declaredDialect(json) ?? parent), baseUri };
     this.#register(baseUri, { json, scope });
     this.#indexMembers(json, scope);
   }
@@ -135,10 +177,11 @@ export class Documents {
       if (typeof anchor === 'string' && anchor !== '')
         this.#register(`${scope.baseUri}#${anchor}`, { json, scope });
     }
-    for (const [keyword, value] of json) {
-      if (DATA_KEYWORDS.has(keyword)) continue;
-      this.#index(NAME_KEYWORDS.has(keyword) && value instanceof Map ? [...value.values()] : value, scope);
-    }
+    const isRecursive = json.get('$recursiveAnchor') === true && this.#byUri.get(scope.baseUri)?.json === json;
+    const dynamicAnchor = isRecursive ? '' : json.get('$dynamicAnchor');
+    if (typeof dynamicAnchor === 'string')
+      this.#dynamicAnchors.getOrInsert(dynamicAnchor, new Map()).getOrInsert(scope.baseUri, { json, scope });
+    this.#index(childrenOf(json), scope);
   }
 
   #register(uri: string, located: Located): void {
@@ -163,6 +206,23 @@ export class Documents {
     }
     return current;
   }
+}
+
+function dialectOf(draft: Draft): Dialect {
+  return { draft, assertsFormats: draft < 2019, hasValidation: true };
+}
+
+/** Returns the members that may be subschemas, or lists of them. */
+function childrenOf(json: JsonObject): Json[] {
+  return [...json].flatMap(([keyword, value]): Json[] => {
+    if (DATA_KEYWORDS.has(keyword)) return [];
+    return NAME_KEYWORDS.has(keyword) && value instanceof Map ? [...value.values()] : [value];
+  });
+}
+
+function usesLaterKeywords(json: Json): boolean {
+  if (!(json instanceof Map)) return Array.isArray(json) && json.some(usesLaterKeywords);
+  return json.keys().some((key) => INTRODUCED.get(key) === 2019) || usesLaterKeywords(childrenOf(json));
 }
 
 function declaredDraft(json: Json): Draft | undefined {

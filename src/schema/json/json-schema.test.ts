@@ -77,6 +77,21 @@ test('each draft has its own keywords', () => {
       '{"b":1}',
     ],
     [{ ...DRAFT_2020, contains: INTEGER, maxContains: 1 }, '[1,"a"]', '[1,2]'],
+    [{ items: { contains: { const: 'a' } } }, '[["a"]]', '[["a"],[]]'],
+    [{ prefixItems: [{ format: 'date' }], dependencies: { a: ['b'] } }, '["2024-02-29"]', '["soon"]'],
+    [{ ...DRAFT_2020, contains: INTEGER, unevaluatedItems: { type: 'string' } }, '[1,"a"]', '[1,null]'],
+    [
+      {
+        ...DRAFT_2020,
+        $ref: '#/$defs/base',
+        $defs: { base: { properties: { kind: true } } },
+        if: { properties: { kind: { const: 1 } } },
+        else: { properties: { label: true } },
+        unevaluatedProperties: false,
+      },
+      '{"kind":1}',
+      '{"kind":1,"label":1}',
+    ],
     [{ format: 'date' }, '"2024-02-29"', '"2023-02-29"'],
     [{ ...DRAFT_2020, type: 'string', format: 'date' }, '"soon"', '1'],
     [{ type: 'string', nullable: true, $async: true, id: 'x', format: 'unknown' }, '"a"', 'null'],
@@ -112,10 +127,14 @@ test('references resolve by name, relative URI, $id, anchor and pointer', () => 
     [{ $ref: '#/definitions/n', definitions: { n: INTEGER, unused: { $ref: 'missing' } } }, {}],
   ];
   for (const [schema, dependencies] of cases) assertSeparates(parse(schema, dependencies), '1', '"a"');
-  assertSeparates(parse({ $ref: DRAFT_4.$schema }), '{}', '1');
+  for (const { $schema } of [DRAFT_4, DRAFT_6, DRAFT_2019, DRAFT_2020])
+    assertSeparates(parse({ $ref: $schema }), '{"not":{"minLength":1}}', '{"not":{"minLength":-1}}');
   const tree = { ...DRAFT_2020, $dynamicAnchor: 'node', items: { $dynamicRef: '#node' } };
   const narrowTree = parse({ ...DRAFT_2020, $dynamicAnchor: 'node', $ref: 'tree', maxItems: 1 }, { tree });
   assertSeparates(narrowTree, '[[[]]]', '[[[],[]]]');
+  const narrow = { ...DRAFT_2020, $dynamicAnchor: 'node', $ref: 'tree', maxItems: 1 };
+  const both = parse({ properties: { a: { $ref: 'narrow' }, b: { $ref: 'tree' } } }, { tree, narrow });
+  assertSeparates(both, '{"b":[[[],[]]]}', '{"a":[[[],[]]]}');
 });
 
 test('property names are only data', () => {
@@ -183,15 +202,13 @@ test('a schema with thousands of properties validates', () => {
   assertSeparates(schema, '{}', '{"q":1}');
 });
 
-test('a long chain of references validates, and an oversized schema fails without being compiled', () => {
+test('a long chain of references validates', () => {
   const links = Array.from({ length: 500 }, (_, i) => ({
     type: 'array',
     items: { $ref: `#/$defs/${i + 1}` },
   }));
   const chain = parse({ $ref: '#/$defs/0', $defs: Object.fromEntries([...links, INTEGER].entries()) });
   assertSeparates(chain, '[[]]', '[[1]]');
-  const oversized = parse({ allOf: Array(10_000).fill(INTEGER) });
-  assert.throws(() => oversized.encode('1'), valueError(/more than 10000 subschemas/));
 });
 
 test('decoding returns any JSON unchanged and rejects everything else', () => {

@@ -3,13 +3,14 @@ import { isUtf8 } from 'node:buffer';
 import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
 import { attempt, orThrow, type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
 import { printBigDecimal, printLikeJackson } from '../jackson.ts';
-import { type Json, parseJson, printJson, sortKeys } from '../json-tree.ts';
+import { type Json, parseJson, sortKeys } from '../json-tree.ts';
 import { findIncompatibilities } from './compatibility.ts';
 import { Documents } from './documents.ts';
 import { loadSchema } from './loader.ts';
+import { UnsupportedPatternError } from './pattern.ts';
 import { sampleOf } from './sample.ts';
 import type { Subschema } from './subschema.ts';
-import { Validator } from './validator.ts';
+import { validate } from './validator.ts';
 
 /**
  * @param isStored accepts the patterns that only Java can parse, and any other JSON with a `defect`
@@ -41,8 +42,6 @@ class JsonSchema implements ParsedSchema {
   readonly defect: string | null;
   readonly #json: Json;
   readonly #loaded: Subschema | SchemaError;
-  /** Compiled on first use, because a registry never needs it. */
-  #validator: Validator | undefined;
 
   constructor(json: Json, loaded: Subschema | SchemaError) {
     const title = json instanceof Map ? json.get('title') : null;
@@ -82,17 +81,17 @@ class JsonSchema implements ParsedSchema {
     return text;
   }
 
+  /** Keeps the text as it is, so that an import restores the exported bytes. */
   encode(text: string): Buffer {
+    if (!text.isWellFormed()) throw new SchemaError('VALUE_INVALID', 'Invalid JSON: unpaired surrogate');
     const json = parseJson(text, 'VALUE_INVALID');
     try {
-      this.#validator ??= new Validator(this.#root);
-      this.#validator.validate(json, text.length);
+      validate(this.#root, json, text.length);
     } catch (cause) {
-      if (cause instanceof SchemaError && cause.code === 'VALUE_INVALID') throw cause;
-      // For example, an unsupported pattern, or a `$ref` cycle that never descends into the value.
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new SchemaError('VALUE_INVALID', `Cannot validate the value: ${reason}`, { cause });
+      const isDefect = cause instanceof SchemaError && cause.code === 'SCHEMA_INVALID';
+      if (!(isDefect || cause instanceof UnsupportedPatternError)) throw cause;
+      throw new SchemaError('VALUE_INVALID', `Cannot validate the value: ${cause.message}`, { cause });
     }
-    return Buffer.from(printJson(json));
+    return Buffer.from(text);
   }
 }

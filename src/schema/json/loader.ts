@@ -4,7 +4,7 @@
  */
 import { SchemaError } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../json-tree.ts';
-import type { Documents, Draft, Located, Scope } from './documents.ts';
+import { type Documents, INTRODUCED, type Located } from './documents.ts';
 import { equalityKey, isInteger } from './numbers.ts';
 import { type Pattern, PatternSet } from './pattern.ts';
 import {
@@ -14,31 +14,25 @@ import {
   JSON_TYPES,
   type JsonType,
   NUMBER_LIMITS,
+  type Scope,
   type Subschema,
 } from './subschema.ts';
 
 /** Maximum number of subschemas in a schema and the parts of its references that it uses. */
 export const MAX_SUBSCHEMAS = 100_000;
 
-/** The first draft of the keywords that draft 4 lacks. Earlier drafts ignore them. */
-const INTRODUCED: Readonly<Record<string, Draft>> = {
-  const: 6,
-  contains: 6,
-  propertyNames: 6,
-  if: 7,
-  // oxlint-disable-next-line unicorn/no-thenable -- a JSON Schema keyword
-  then: 7,
-  else: 7,
-  $recursiveRef: 2019,
-  $dynamicRef: 2019,
-  dependentRequired: 2019,
-  dependentSchemas: 2019,
-  minContains: 2019,
-  maxContains: 2019,
-  prefixItems: 2019,
-  unevaluatedItems: 2019,
-  unevaluatedProperties: 2019,
-};
+/** The keywords of the validation vocabulary. */
+const ASSERTIONS: ReadonlySet<string> = new Set([
+  ...NUMBER_LIMITS,
+  ...COUNT_LIMITS,
+  'type',
+  'enum',
+  'const',
+  'pattern',
+  'uniqueItems',
+  'required',
+  'dependentRequired',
+]);
 
 /**
  * @param isStored accepts patterns in any syntax; Java's allows more than ECMAScript's
@@ -59,7 +53,9 @@ class Keywords {
   }
 
   get(keyword: string): Json | undefined {
-    return this.scope.draft >= (INTRODUCED[keyword] ?? 4) ? this.#json.get(keyword) : undefined;
+    const { draft, hasValidation } = this.scope;
+    const applies = draft >= (INTRODUCED.get(keyword) ?? 4) && (hasValidation || !ASSERTIONS.has(keyword));
+    return applies ? this.#json.get(keyword) : undefined;
   }
 
   string(keyword: string): string | undefined {
@@ -100,6 +96,8 @@ class Loader {
   readonly #isStored: boolean;
   readonly #loaded = new Map<Json, Subschema>();
   readonly #patterns = new PatternSet();
+  /** All dynamic references to an anchor share its candidates. */
+  readonly #candidates = new Map<object, Map<string, Subschema>>();
   /** A work list instead of recursion, because chains of references can be arbitrarily long. */
   readonly #pending: [Subschema, Keywords][] = [];
 
@@ -126,7 +124,7 @@ class Loader {
     if (this.#loaded.size >= MAX_SUBSCHEMAS) {
       throw new SchemaError('SCHEMA_INVALID', `The schema has more than ${MAX_SUBSCHEMAS} subschemas`);
     }
-    const schema: Subschema = { source: json, refs: [], limits: {}, applicators: {}, combinators: {} };
+    const schema: Subschema = { source: json, scope, refs: [], limits: {}, applicators: {}, combinators: {} };
     this.#loaded.set(json, schema);
     if (json instanceof Map) this.#pending.push([schema, new Keywords(json, scope)]);
     return schema;
@@ -145,15 +143,24 @@ class Loader {
     // Before 2019-09, `$ref` overrides its siblings.
     if (ref !== undefined && scope.draft < 2019) return;
     const dynamicRef = keywords.string('$dynamicRef') ?? keywords.string('$recursiveRef');
-    if (dynamicRef !== undefined) {
-      schema.refs.push(this.#schedule(this.#documents.resolveDynamic(dynamicRef, scope)));
-    }
+    if (dynamicRef !== undefined) this.#readDynamicRef(schema, dynamicRef);
     readType(schema, keywords);
     readLimits(schema, keywords);
     this.#readAssertions(schema, keywords);
     this.#readApplicators(schema, keywords);
     this.#readProperties(schema, keywords);
     this.#readDependencies(schema, keywords);
+  }
+
+  #readDynamicRef(schema: Subschema, ref: string): void {
+    const { target, candidates } = this.#documents.resolveDynamic(ref, schema.scope);
+    const initial = this.#schedule(target);
+    if (candidates === undefined) schema.refs.push(initial);
+    else {
+      const load = (): Map<string, Subschema> =>
+        new Map(candidates.entries().map(([uri, located]) => [uri, this.#schedule(located)]));
+      schema.dynamicRef = { initial, candidates: this.#candidates.getOrInsertComputed(candidates, load) };
+    }
   }
 
   #readAssertions(schema: Subschema, keywords: Keywords): void {
@@ -164,7 +171,7 @@ class Loader {
     const pattern = keywords.string('pattern');
     if (pattern !== undefined) schema.pattern = this.#pattern(pattern);
     const format = keywords.string('format');
-    if (format !== undefined && keywords.scope.draft < 2019) schema.format = format;
+    if (format !== undefined) schema.format = format;
     const uniqueItems = keywords.boolean('uniqueItems');
     if (uniqueItems !== undefined) schema.uniqueItems = uniqueItems;
   }
@@ -182,7 +189,7 @@ class Loader {
     for (const keyword of APPLICATORS) {
       const json = keywords.get(keyword);
       if (json === undefined || json === tuple) continue;
-      if (keyword === 'additionalItems' && keywords.scope.draft === 2020) continue;
+      if (keyword === 'additionalItems' && (keywords.scope.draft === 2020 || tuple === undefined)) continue;
       const isRest = keyword === 'items' && prefixItems !== undefined;
       schema.applicators[isRest ? 'additionalItems' : keyword] = this.#child(json, keywords);
     }
@@ -204,7 +211,8 @@ class Loader {
   }
 
   #readDependencies(schema: Subschema, keywords: Keywords): void {
-    const names = keywords.scope.draft < 2019 ? ['dependencies'] : ['dependentRequired', 'dependentSchemas'];
+    // Later drafts have split `dependencies`, but recommend supporting it.
+    const names = ['dependencies', 'dependentRequired', 'dependentSchemas'];
     if (names.every((keyword) => keywords.get(keyword) === undefined)) return;
     const required = new Map<string, ReadonlySet<string>>();
     const schemas = new Map<string, Subschema>();

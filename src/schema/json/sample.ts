@@ -47,10 +47,10 @@ export function sampleOf(schema: Subschema, walk = new SampleWalk<Subschema>()):
 /** Returns the schema, what it references or includes, and the first alternative that is not null. */
 function applicableParts(schema: Subschema): Subschema[] {
   const parts = new Set([schema]);
-  for (const { refs, combinators } of parts) {
+  for (const { refs, dynamicRef, combinators } of parts) {
     const { allOf = [], anyOf = [], oneOf = [] } = combinators;
     const alternative = [...oneOf, ...anyOf].filter(({ type }) => type !== 'null').slice(0, 1);
-    for (const part of [...refs, ...allOf, ...alternative])
+    for (const part of [...refs, ...(dynamicRef ? [dynamicRef.initial] : []), ...allOf, ...alternative])
       if (parts.size < MAX_MERGED_SUBSCHEMAS) parts.add(part);
   }
   return [...parts];

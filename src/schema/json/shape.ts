@@ -8,7 +8,8 @@ import { COMBINATORS, type Combinator, type JsonType, NUMBER_LIMITS, type Subsch
 export type Shape = SimpleShape | CombinedShape | RefShape;
 
 export interface SimpleShape {
-  readonly kind: JsonType | 'empty' | 'false' | 'enum' | 'const' | 'not' | 'conditional';
+  /** `enum` includes `const`. Unless the subschema has a `type`, a JSON type admits all others too. */
+  readonly kind: JsonType | 'empty' | 'false' | 'enum' | 'not' | 'conditional';
   readonly schema: Subschema;
 }
 
@@ -35,31 +36,37 @@ export function shapeOf(schema: Subschema): Shape {
   return shape;
 }
 
+/** Returns the `equalityKey` of each value that `enum` and `const` admit. */
+export function valuesOf(schema: Subschema): ReadonlySet<string> {
+  if (schema.const === undefined) return schema.enum ?? new Set();
+  return new Set(schema.enum?.has(schema.const) === false ? [] : [schema.const]);
+}
+
 function createShape(schema: Subschema): Shape {
   if (schema.source === false) return { kind: 'false', schema };
   const parts: Shape[] = schema.refs.map((target) => ({ kind: 'ref', schema, target }));
   const simple = (kind: SimpleShape['kind']): Shape => ({ kind, schema });
-  if (schema.enum !== undefined) parts.push(simple('enum'));
+  if (schema.dynamicRef !== undefined) {
+    // Comparing each possible target with its counterpart covers whichever one a path selects.
+    const targets = new Set([schema.dynamicRef.initial, ...schema.dynamicRef.candidates.values()]);
+    const options = [...targets].map((target): Shape => ({ kind: 'ref', schema, target }));
+    parts.push({ kind: 'combined', schema, combinator: 'anyOf', options });
+  }
+  if ((schema.enum ?? schema.const) !== undefined) parts.push(simple('enum'));
   for (const combinator of COMBINATORS) {
     const options = schema.combinators[combinator];
     if (options === undefined) continue;
-    parts.push({ kind: 'combined', schema, combinator, options: distinct(options).map(shapeOf) });
+    // Repeating an option of `oneOf` forbids it.
+    const relevant = combinator === 'oneOf' ? options : distinct(options);
+    parts.push({ kind: 'combined', schema, combinator, options: relevant.map(shapeOf) });
   }
   if (schema.applicators.not !== undefined) parts.push(simple('not'));
-  if (schema.const !== undefined) parts.push(simple('const'));
   if (typeof schema.type === 'string') parts.push(simple(schema.type));
   else if (schema.type !== undefined) {
     parts.push({ kind: 'combined', schema, combinator: 'anyOf', options: schema.type.map(simple) });
-  }
-  const declared: unknown[] = [schema.type].flat().map((type) => (type === 'integer' ? 'number' : type));
-  parts.push(
-    ...constrainedTypes(schema)
-      .filter((type) => !declared.includes(type))
-      .map(simple),
-  );
-  if ((['if', 'then', 'else'] as const).some((keyword) => keyword in schema.applicators)) {
-    parts.push(simple('conditional'));
-  }
+  } else parts.push(...constrainedTypes(schema).map(simple));
+  const { if: condition, then, else: otherwise } = schema.applicators;
+  if (condition !== undefined && (then ?? otherwise) !== undefined) parts.push(simple('conditional'));
   if (parts.length > 1) return { kind: 'combined', schema, combinator: 'allOf', options: parts };
   return parts[0] ?? simple('empty');
 }
@@ -100,7 +107,7 @@ function constrainedTypes(schema: Subschema): JsonType[] {
       ],
     ],
     ['number', NUMBER_LIMITS.map((keyword) => limits[keyword])],
-    ['string', [schema.pattern, schema.format, limits.minLength, limits.maxLength]],
+    ['string', [schema.pattern, schema.scope.assertsFormats ? schema.format : undefined, limits.minLength, limits.maxLength]],
   ];
   return keywords.filter(([, values]) => values.some((value) => value !== undefined)).map(([type]) => type);
 }

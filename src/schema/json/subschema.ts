@@ -2,6 +2,21 @@
 import type { Json, JsonNumber } from '../json-tree.ts';
 import type { Pattern } from './pattern.ts';
 
+export type Draft = 4 | 6 | 7 | 2019 | 2020;
+
+/** The rules by which a document's keywords are read. */
+export interface Dialect {
+  readonly draft: Draft;
+  readonly assertsFormats: boolean;
+  /** False if a custom meta-schema omits the vocabulary of `type`, `minimum` and the like. */
+  readonly hasValidation: boolean;
+}
+
+export interface Scope extends Dialect {
+  /** An absolute URI without a fragment. */
+  readonly baseUri: string;
+}
+
 export const JSON_TYPES = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object'] as const;
 export type JsonType = (typeof JSON_TYPES)[number];
 
@@ -46,18 +61,21 @@ export type Applicator = (typeof APPLICATORS)[number];
 export interface Subschema {
   /** `true`, `false` or the object that the keywords were read from. */
   readonly source: Json;
-  /** The targets of `$ref` and its dynamic variants. */
+  /** Meaningless for `true` and `false`, which are shared. */
+  readonly scope: Scope;
+  /** The targets of `$ref`, and of a dynamic reference that always has the same one. */
   readonly refs: Subschema[];
   readonly limits: Partial<Record<Limit, JsonNumber>>;
   readonly applicators: Partial<Record<Applicator, Subschema>>;
   readonly combinators: Partial<Record<Combinator, readonly Subschema[]>>;
+  /** The outermost resource in progress that has a candidate selects it, by its base URI. */
+  dynamicRef?: { readonly initial: Subschema; readonly candidates: ReadonlyMap<string, Subschema> };
   type?: JsonType | readonly JsonType[];
   /** The `equalityKey` of each value. */
   enum?: ReadonlySet<string>;
   /** The `equalityKey` of the value. */
   const?: string;
   pattern?: Pattern;
-  /** Only set in the drafts in which `format` is an assertion. */
   format?: string;
   uniqueItems?: boolean;
   tuple?: readonly Subschema[];

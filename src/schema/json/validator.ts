@@ -1,54 +1,46 @@
 /**
- * Validates values with ajv. Every draft is translated to one self-contained 2019-09 schema, so ajv
- * resolves no URIs and references may mix drafts. A custom keyword in each subschema bounds the work and
- * makes the checks that ajv would make with rounded numbers.
+ * Validates values by evaluating the loaded subschemas, so references may mix drafts, numbers stay exact and
+ * every step counts against a budget.
  */
-import ajv2019 from 'ajv/dist/2019.js';
-import type {
-  DataValidationCxt,
-  ErrorObject,
-  SchemaValidateFunction,
-  ValidateFunction,
-} from 'ajv/dist/types/index.js';
-import ajvFormats from 'ajv-formats';
+import * as formats from '@hyperjump/json-schema-formats';
 import { Budget } from '../budget.ts';
-import { SchemaError } from '../format.ts';
-import { excerpt, type Json, JsonNumber } from '../json-tree.ts';
+import { invalidValue } from '../format.ts';
+import { excerpt, type Json, JsonNumber, type JsonObject } from '../json-tree.ts';
 import { compareNumbers, equalityKey, isInteger, isMultipleOf } from './numbers.ts';
-import { PatternSet } from './pattern.ts';
-import { annotation, APPLICATORS, COUNT_LIMITS, type Subschema } from './subschema.ts';
+import type { Pattern } from './pattern.ts';
+import { annotation, type Draft, type JsonType, type Subschema } from './subschema.ts';
 
 const PATTERN_TIMEOUT_MS = 1_000;
-/** Maximum number of subschemas that are compiled. ajv's compile time grows faster than their number. */
-export const MAX_COMPILED_SUBSCHEMAS = 10_000;
 /** Maximum steps for one value, plus `MAX_STEPS_PER_CHARACTER` for each character of its text. */
 const MAX_BASE_STEPS = 1_000_000;
 const MAX_STEPS_PER_CHARACTER = 8;
 /** Reading this many characters of a value counts as one step. */
 const CHARACTERS_PER_STEP = 16;
-/** ajv copies all pending errors whenever a `$ref` fails. Copying this many counts as one step. */
-const ERRORS_PER_STEP = 1_024;
-/** ajv nests the code of each property in the previous one's, so thousands overflow the stack. */
-const PROPERTIES_PER_GROUP = 64;
+/** Maximum number of nested subschemas. A `$ref` cycle that never descends into the value exceeds it. */
+const MAX_EVALUATION_DEPTH = 1_000;
 /** Maximum number of violations in one error message. */
 const MAX_MESSAGES = 5;
 
-/** The formats that Confluent checks. */
-const FORMATS = [
-  'date',
-  'time',
-  'date-time',
-  'email',
-  'hostname',
-  'ipv4',
-  'ipv6',
-  'uri',
-  'uri-reference',
-  'uri-template',
-  'json-pointer',
-  'relative-json-pointer',
-  'regex',
-] as const;
+/** The formats of draft 7, with the names of their checks. Any other format accepts all text. */
+const FORMATS = new Map<string, keyof typeof formats & `is${string}`>([
+  ['date', 'isDate'],
+  ['time', 'isTime'],
+  ['date-time', 'isDateTime'],
+  ['email', 'isEmail'],
+  ['idn-email', 'isIdnEmail'],
+  ['hostname', 'isAsciiIdn'],
+  ['idn-hostname', 'isIdn'],
+  ['ipv4', 'isIPv4'],
+  ['ipv6', 'isIPv6'],
+  ['uri', 'isUri'],
+  ['uri-reference', 'isUriReference'],
+  ['iri', 'isIri'],
+  ['iri-reference', 'isIriReference'],
+  ['uri-template', 'isUriTemplate'],
+  ['json-pointer', 'isJsonPointer'],
+  ['relative-json-pointer', 'isRelativeJsonPointer'],
+  ['regex', 'isRegex'],
+]);
 
 const BOUNDS = [
   ['minimum', '>=', (order: number): boolean => order >= 0],
@@ -57,226 +49,279 @@ const BOUNDS = [
   ['exclusiveMaximum', '<', (order: number): boolean => order < 0],
 ] as const;
 
-type AjvSchema = boolean | Record<string, unknown>;
+type Member = string | number;
 
-/** The state of one validation. */
-interface Run {
-  readonly root: Json;
-  readonly budget: Budget;
-  /** The tree behind each array and object that ajv sees. */
-  readonly sources: Map<unknown, Json>;
+/** Collects the properties or items that have been evaluated. Null if no `unevaluated*` keyword asks. */
+type Evaluated = Set<Member> | null;
+
+interface Violation {
+  /** From the innermost member outward. */
+  readonly path: Member[];
+  /** Called only for the violation that is reported, because trying alternatives produces many. */
+  readonly messages: readonly (() => string)[];
 }
 
-export class Validator {
-  /** Indexed by the value of the custom keyword. */
-  readonly #checks: { readonly schema: Subschema; readonly steps: number }[] = [];
-  readonly #targets = new Map<Subschema, string>();
-  readonly #validate: ValidateFunction;
-  #run: Run | null = null;
+/** Null means valid. */
+type Result = Violation | null;
 
-  constructor(root: Subschema) {
-    const patterns = new PatternSet();
-    const regExp = (source: string): { test(text: string): boolean; toString(): string } => {
-      const pattern = patterns.get(source);
-      const spend = (steps: number): void => this.#run?.budget.spend(steps);
-      return { test: (text) => pattern.test(text, spend, PATTERN_TIMEOUT_MS), toString: () => source };
-    };
-    const ajv = new ajv2019.Ajv2019({
-      strict: false,
-      meta: false,
-      validateSchema: false,
-      inlineRefs: false,
-      logger: false,
-      code: { regExp: Object.assign(regExp, { code: 'Pattern' }), optimize: false },
-    });
-    ajvFormats.default(ajv, [...FORMATS]);
-    const check: SchemaValidateFunction = (index: number, data: unknown, _schema, context) => {
-      const message = this.#check(index, data, context);
-      check.errors = message === null ? [] : [{ message, params: {} }];
-      return message === null;
-    };
-    ajv.addKeyword({ keyword: 'exact', before: '$ref', validate: check });
-    const entry = this.#refTo(root);
-    const definitions: Record<string, AjvSchema> = {};
-    // Translating a target appends the targets that it references.
-    for (const [target, name] of this.#targets) definitions[name] = this.#translate(target);
-    // ajv compiles a target recursively, on first use. A branch that never runs uses them in reverse order,
-    // which keeps long chains of references off the stack.
-    const reversed = [...this.#targets.keys()].reverse().map((target) => this.#refTo(target));
-    const precompile = { if: true, else: { anyOf: reversed } };
-    this.#validate = ajv.compile({ allOf: [precompile, entry], $defs: definitions });
+/** @throws SchemaError `VALUE_INVALID`, or UnsupportedPatternError */
+export function validate(root: Subschema, json: Json, textLength: number): void {
+  const limit = MAX_BASE_STEPS + MAX_STEPS_PER_CHARACTER * textLength;
+  const budget = new Budget(limit, () => invalidValue(`Validation takes more than ${limit} steps`));
+  const result = new Evaluation(budget).evaluate(root, json, null);
+  if (result === null) return;
+  const tokens = result.path.map((member) => `/${String(member).replaceAll('~', '~0').replaceAll('/', '~1')}`);
+  const messages = new Set(result.messages.map((describe) => describe()));
+  throw invalidValue(`Invalid value at #${tokens.toReversed().join('')}: ${[...messages].join('; ')}`);
+}
+
+class Evaluation {
+  readonly #budget: Budget;
+  /** The dynamic scope: the base URI of each subschema in progress, outermost first. */
+  readonly #scope: string[] = [];
+
+  constructor(budget: Budget) {
+    this.#budget = budget;
   }
 
-  /** @throws SchemaError `VALUE_INVALID`, or another error if the schema cannot be evaluated */
-  validate(json: Json, textLength: number): void {
-    const limit = MAX_BASE_STEPS + MAX_STEPS_PER_CHARACTER * textLength;
-    const exhausted = (): Error =>
-      new SchemaError('VALUE_INVALID', `Validation takes more than ${limit} steps`);
-    const run: Run = { root: json, budget: new Budget(limit, exhausted), sources: new Map() };
-    this.#run = run;
-    try {
-      if (this.#validate(toPlain(json, run.sources))) return;
-      throw new SchemaError('VALUE_INVALID', describeErrors(this.#validate.errors ?? []));
-    } finally {
-      this.#run = null;
-      this.#validate.errors = null;
+  /** After a violation, `evaluated` may have gained members that do not count. */
+  evaluate(schema: Subschema, json: Json, evaluated: Evaluated): Result {
+    this.#budget.spend();
+    if (typeof schema.source === 'boolean') return schema.source ? null : violation(() => 'is not allowed');
+    if (this.#scope.push(schema.scope.baseUri) > MAX_EVALUATION_DEPTH)
+      throw invalidValue(`Cannot validate the value: more than ${MAX_EVALUATION_DEPTH} subschemas are nested`);
+    const { unevaluatedItems, unevaluatedProperties } = schema.applicators;
+    // These keywords see only what this subschema has evaluated, and not what its siblings have.
+    const own = (unevaluatedItems ?? unevaluatedProperties) === undefined ? evaluated : new Set<Member>();
+    let result = this.#assertions(schema, json) ?? this.#inPlace(schema, json, own);
+    if (Array.isArray(json)) result ??= this.#array(schema, json, own);
+    else if (json instanceof Map) result ??= this.#names(schema, json, own) ?? this.#object(schema, json, own);
+    if (own !== evaluated) this.#merge(own, evaluated);
+    this.#scope.pop();
+    return result;
+  }
+
+  #assertions(schema: Subschema, json: Json): Result {
+    const { type } = schema;
+    if (typeof type === 'string' ? !hasType(json, type) : type?.some((each) => hasType(json, each)) === false)
+      return violation(() => `must be ${[type].flat().join(' or ')}`);
+    if (schema.const !== undefined && schema.const !== this.#keyOf(json))
+      return violation(() => `must be ${excerpt(annotation(schema, 'const') ?? null)}`);
+    if (schema.enum?.has(this.#keyOf(json)) === false)
+      return violation(() => `must be one of ${excerpt(annotation(schema, 'enum') ?? null)}`);
+    if (json instanceof JsonNumber) return checkNumber(schema, json);
+    return typeof json === 'string' ? this.#string(schema, json) : null;
+  }
+
+  #string(schema: Subschema, text: string): Result {
+    const { pattern, format, limits } = schema;
+    this.#budget.spend(Math.floor(text.length / CHARACTERS_PER_STEP));
+    if (pattern !== undefined && !this.#matches(pattern, text))
+      return violation(() => `must match pattern ${excerpt(pattern.source)}`);
+    if (format !== undefined && schema.scope.assertsFormats && !hasFormat(text, format, schema.scope.draft))
+      return violation(() => `must match format "${format}"`);
+    if ((limits.minLength ?? limits.maxLength) === undefined) return null;
+    return checkCount(countCodePoints(text), limits.minLength, limits.maxLength, 'characters');
+  }
+
+  /** Applies the subschemas that describe the value itself. */
+  #inPlace(schema: Subschema, json: Json, evaluated: Evaluated): Result {
+    const { allOf = [], anyOf, oneOf } = schema.combinators;
+    for (const part of [...schema.refs, ...this.#dynamicTarget(schema), ...allOf]) {
+      const result = this.evaluate(part, json, evaluated);
+      if (result !== null) return result;
     }
-  }
-
-  #refTo(target: Subschema): { $ref: string } {
-    const name = this.#targets.get(target) ?? `s${this.#targets.size}`;
-    this.#targets.set(target, name);
-    return { $ref: `#/$defs/${name}` };
-  }
-
-  #translate(schema: Subschema): AjvSchema {
-    if (typeof schema.source === 'boolean') return schema.source;
-    if (this.#checks.length >= MAX_COMPILED_SUBSCHEMAS) {
-      const message = `Cannot validate with a schema of more than ${MAX_COMPILED_SUBSCHEMAS} subschemas`;
-      throw new SchemaError('VALUE_INVALID', message);
-    }
-    const lists = Object.values(schema.combinators);
-    if (
-      [schema.type, schema.combinators.anyOf, schema.combinators.oneOf].some((list) => list?.length === 0)
-    ) {
-      return false;
-    }
-    const width = lists.reduce((sum, list) => sum + list.length, 0);
-    const steps =
-      1 + width + stepsToFail(width) + (schema.properties?.size ?? 0) + (schema.required?.size ?? 0);
-    const result: Record<string, unknown> = { exact: this.#checks.push({ schema, steps }) - 1 };
-    const translate = (child: Subschema): AjvSchema => this.#translate(child);
-    if (schema.type !== undefined) result['type'] = schema.type;
-    if (schema.pattern !== undefined) result['pattern'] = schema.pattern.source;
-    if (FORMATS.some((format) => format === schema.format)) result['format'] = schema.format;
-    for (const keyword of COUNT_LIMITS) result[keyword] = schema.limits[keyword]?.value;
-    result['anyOf'] = schema.combinators.anyOf?.map(translate);
-    result['oneOf'] = schema.combinators.oneOf?.map(translate);
-    for (const keyword of APPLICATORS) {
-      const child = schema.applicators[keyword];
-      if (child !== undefined) result[keyword] = translate(child);
-    }
-    if (schema.tuple !== undefined) result['items'] = schema.tuple.map(translate);
-    result['allOf'] = [
-      ...schema.refs.map((ref) => this.#refTo(ref)),
-      ...(schema.combinators.allOf ?? []).map(translate),
-      ...this.#propertyGroups(schema),
-    ];
-    return { ...result, ...this.#translateProperties(schema) };
-  }
-
-  #propertyGroups(schema: Subschema): AjvSchema[] {
-    const properties = [...(schema.properties ?? [])].map(([name, child]) => [name, this.#translate(child)]);
-    return Array.from({ length: Math.ceil(properties.length / PROPERTIES_PER_GROUP) }, (_, group) => {
-      const start = group * PROPERTIES_PER_GROUP;
-      return { properties: Object.fromEntries(properties.slice(start, start + PROPERTIES_PER_GROUP)) };
-    });
-  }
-
-  #translateProperties(schema: Subschema): Record<string, unknown> {
-    const translateAll = (entries: Iterable<readonly [string, Subschema]>): object | undefined => {
-      const translated = [...entries].map(([key, child]) => [key, this.#translate(child)]);
-      return translated.length === 0 ? undefined : Object.fromEntries(translated);
-    };
-    const patterns = [...(schema.patternProperties ?? [])].map(
-      ([key, child]) => [`(?:${key.source})`, child] as const,
+    const { not, if: condition, then, else: otherwise } = schema.applicators;
+    if (not !== undefined && this.evaluate(not, json, null) === null)
+      return violation(() => 'must not match the schema in "not"');
+    const branch = condition && (this.#try(condition, json, evaluated) === null ? then : otherwise);
+    return (
+      (branch && this.evaluate(branch, json, evaluated)) ??
+      (anyOf && this.#alternatives('anyOf', anyOf, json, evaluated)) ??
+      (oneOf && this.#alternatives('oneOf', oneOf, json, evaluated)) ??
+      null
     );
-    // ajv ignores a property with this name.
-    const proto = schema.properties?.get('__proto__');
-    const protoPattern = proto && { '(?:^__proto__)$': this.#refTo(proto) };
-    const dependentRequired = [...(schema.dependentRequired ?? [])].map(([key, names]) => [key, [...names]]);
-    return {
-      required: schema.required && [...schema.required],
-      // The groups check the values; `additionalProperties` needs the names.
-      properties: Object.fromEntries([...(schema.properties?.keys() ?? [])].map((name) => [name, true])),
-      patternProperties: { ...translateAll(patterns), ...protoPattern },
-      dependentRequired: schema.dependentRequired && Object.fromEntries(dependentRequired),
-      dependentSchemas: translateAll(schema.dependentSchemas ?? []),
-    };
   }
 
-  /** Returns why the value is invalid, or null. */
-  #check(index: number, data: unknown, context: DataValidationCxt | undefined): string | null {
-    const run = this.#run as Run;
-    const { schema, steps } = this.#checks[index] as { schema: Subschema; steps: number };
-    const json = sourceOf(data, context, run);
-    const candidates = schema.applicators.contains !== undefined && Array.isArray(json) ? json.length : 0;
-    run.budget.spend(steps + stepsToScan(json) + stepsToFail(candidates));
-    const keyOf = (value: Json): string => {
-      const key = equalityKey(value);
-      run.budget.spend(Math.floor(key.length / CHARACTERS_PER_STEP));
-      return key;
-    };
-    if (schema.const !== undefined && schema.const !== keyOf(json)) {
-      return `must be ${excerpt(annotation(schema, 'const') ?? null)}`;
+  #dynamicTarget({ dynamicRef }: Subschema): Subschema[] {
+    if (dynamicRef === undefined) return [];
+    this.#budget.spend(this.#scope.length >> 4);
+    const outermost = this.#scope.find((uri) => dynamicRef.candidates.has(uri)) ?? '';
+    return [dynamicRef.candidates.get(outermost) ?? dynamicRef.initial];
+  }
+
+  /** Reports the violation at the deepest location, which usually belongs to the intended alternative. */
+  #alternatives(
+    keyword: 'anyOf' | 'oneOf',
+    options: readonly Subschema[],
+    json: Json,
+    evaluated: Evaluated,
+  ): Result {
+    let deepest: Result = null;
+    let matches = 0;
+    for (const option of options) {
+      const result = this.#try(option, json, evaluated);
+      if (result !== null) deepest = deeperOf(deepest, result);
+      else if (keyword === 'anyOf' && evaluated === null) return null;
+      else if (++matches > 1 && keyword === 'oneOf')
+        return violation(() => 'must match only one schema in oneOf');
     }
-    if (schema.enum?.has(keyOf(json)) === false)
-      return `must be one of ${excerpt(annotation(schema, 'enum') ?? null)}`;
-    if (schema.uniqueItems && Array.isArray(json) && new Set(json.map(keyOf)).size < json.length) {
-      return 'must not have duplicate items';
+    return matches > 0 ? null : (deepest ?? violation(() => `must match a schema in ${keyword}`));
+  }
+
+  /** Evaluates a subschema that may fail without consequence. */
+  #try(schema: Subschema, json: Json, evaluated: Evaluated): Result {
+    const own = evaluated && new Set<Member>();
+    const result = this.evaluate(schema, json, own);
+    if (result === null) this.#merge(own, evaluated);
+    return result;
+  }
+
+  #array(schema: Subschema, items: readonly Json[], evaluated: Evaluated): Result {
+    const { limits, applicators, tuple } = schema;
+    this.#budget.spend(items.length);
+    if (schema.uniqueItems && new Set(items.map((item) => this.#keyOf(item))).size < items.length)
+      return violation(() => 'must not have duplicate items');
+    let result =
+      checkCount(items.length, limits.minItems, limits.maxItems, 'items') ??
+      this.#contains(schema, items, evaluated);
+    for (const [index, item] of items.entries()) {
+      if (result !== null) break;
+      const declared = tuple?.[index] ?? applicators.additionalItems ?? applicators.items;
+      const child = declared ?? (evaluated?.has(index) ? undefined : applicators.unevaluatedItems);
+      if (child !== undefined) result = this.#member(child, item, index, evaluated);
     }
-    return json instanceof JsonNumber ? checkNumber(schema, json) : null;
+    return result;
+  }
+
+  #contains({ applicators, limits, scope }: Subschema, items: readonly Json[], evaluated: Evaluated): Result {
+    if (applicators.contains === undefined) return null;
+    let count = 0;
+    for (const [index, item] of items.entries()) {
+      if (this.evaluate(applicators.contains, item, null) !== null) continue;
+      count++;
+      if (scope.draft >= 2020) evaluated?.add(index);
+    }
+    const minimum = limits.minContains ?? new JsonNumber('1');
+    return checkCount(count, minimum, limits.maxContains, 'items that match "contains"');
+  }
+
+  /** Checks the keywords that depend on which properties an object has. */
+  #names(schema: Subschema, object: JsonObject, evaluated: Evaluated): Result {
+    const { limits, applicators } = schema;
+    this.#budget.spend(object.size);
+    let result =
+      checkCount(object.size, limits.minProperties, limits.maxProperties, 'properties') ??
+      this.#required(schema.required, object);
+    for (const name of object.keys()) {
+      if (result !== null) break;
+      if (applicators.propertyNames && this.evaluate(applicators.propertyNames, name, null) !== null)
+        return violation(() => `must not have the property name ${excerpt(name)}`);
+      const dependent = schema.dependentSchemas?.get(name);
+      result = this.#required(schema.dependentRequired?.get(name), object);
+      if (dependent !== undefined) result ??= this.evaluate(dependent, object, evaluated);
+    }
+    return result;
+  }
+
+  #required(names: ReadonlySet<string> | undefined, object: JsonObject): Result {
+    this.#budget.spend(names?.size ?? 0);
+    const missing = names?.values().find((name) => !object.has(name));
+    return missing === undefined ? null : violation(() => `must have the property ${excerpt(missing)}`);
+  }
+
+  #object(schema: Subschema, object: JsonObject, evaluated: Evaluated): Result {
+    const { additionalProperties, unevaluatedProperties } = schema.applicators;
+    for (const [name, value] of object) {
+      const declared = schema.properties?.get(name);
+      const children = declared === undefined ? [] : [declared];
+      for (const [pattern, child] of schema.patternProperties ?? [])
+        if (this.#matches(pattern, name)) children.push(child);
+      const rest = additionalProperties ?? (evaluated?.has(name) ? undefined : unevaluatedProperties);
+      if (children.length === 0 && rest !== undefined) {
+        if (rest.source === false)
+          return violation(() => `must not have additional properties (${excerpt(name)})`);
+        children.push(rest);
+      }
+      for (const child of children) {
+        const result = this.#member(child, value, name, evaluated);
+        if (result !== null) return result;
+      }
+    }
+    return null;
+  }
+
+  #member(schema: Subschema, json: Json, member: Member, evaluated: Evaluated): Result {
+    const result = this.evaluate(schema, json, null);
+    result?.path.push(member);
+    evaluated?.add(member);
+    return result;
+  }
+
+  #merge(source: Evaluated, target: Evaluated): void {
+    if (source === null || target === null) return;
+    this.#budget.spend(source.size);
+    for (const member of source) target.add(member);
+  }
+
+  #matches(pattern: Pattern, text: string): boolean {
+    return pattern.test(text, (steps) => this.#budget.spend(steps), PATTERN_TIMEOUT_MS);
+  }
+
+  #keyOf(json: Json): string {
+    const key = equalityKey(json);
+    this.#budget.spend(Math.floor(key.length / CHARACTERS_PER_STEP));
+    return key;
   }
 }
 
-function checkNumber(schema: Subschema, number: JsonNumber): string | null {
-  const types = [schema.type].flat();
-  if (types.includes('integer') && !types.includes('number') && !isInteger(number)) return 'must be integer';
+function violation(describe: () => string): Violation {
+  return { path: [], messages: [describe] };
+}
+
+/** Violations at the same location are combined. */
+function deeperOf(first: Result, second: Violation): Violation {
+  if (first === null || second.path.length > first.path.length) return second;
+  if (first.path.some((member, index) => member !== second.path[index])) return first;
+  return { path: first.path, messages: [...first.messages, ...second.messages].slice(0, MAX_MESSAGES) };
+}
+
+function hasType(json: Json, type: JsonType): boolean {
+  if (json instanceof JsonNumber) return type === 'number' || (type === 'integer' && isInteger(json));
+  if (json === null) return type === 'null';
+  return type === (Array.isArray(json) ? 'array' : typeof json);
+}
+
+function checkNumber({ limits }: Subschema, number: JsonNumber): Result {
   for (const [keyword, operator, holds] of BOUNDS) {
-    const limit = schema.limits[keyword];
+    const limit = limits[keyword];
     if (limit !== undefined && !holds(compareNumbers(number, limit)))
-      return `must be ${operator} ${limit.literal}`;
+      return violation(() => `must be ${operator} ${limit.literal}`);
   }
-  const divisor = schema.limits.multipleOf;
-  return divisor === undefined || isMultipleOf(number, divisor)
-    ? null
-    : `must be a multiple of ${divisor.literal}`;
+  const divisor = limits.multipleOf;
+  if (divisor === undefined || isMultipleOf(number, divisor)) return null;
+  return violation(() => `must be a multiple of ${divisor.literal}`);
 }
 
-/** The cost of collecting the errors of this many alternatives. */
-function stepsToFail(alternatives: number): number {
-  return Math.floor(alternatives ** 2 / ERRORS_PER_STEP);
+function checkCount(
+  count: number,
+  min: JsonNumber | undefined,
+  max: JsonNumber | undefined,
+  noun: string,
+): Result {
+  if (min !== undefined && count < min.value)
+    return violation(() => `must not have fewer than ${min.literal} ${noun}`);
+  if (max !== undefined && count > max.value)
+    return violation(() => `must not have more than ${max.literal} ${noun}`);
+  return null;
 }
 
-function stepsToScan(json: Json): number {
-  if (typeof json === 'string') return Math.floor(json.length / CHARACTERS_PER_STEP);
-  if (Array.isArray(json)) return json.length;
-  return json instanceof Map ? json.size : 0;
+function countCodePoints(text: string): number {
+  return text.replaceAll(/[\u{10000}-\u{10ffff}]/gu, ' ').length;
 }
 
-function toPlain(json: Json, sources: Map<unknown, Json>): unknown {
-  // Infinity would not count as an integer.
-  if (json instanceof JsonNumber) return Math.max(-Number.MAX_VALUE, Math.min(json.value, Number.MAX_VALUE));
-  if (json === null || typeof json !== 'object') return json;
-  const plain: unknown = Array.isArray(json)
-    ? json.map((item) => toPlain(item, sources))
-    : Object.setPrototypeOf(
-        Object.fromEntries([...json].map(([key, value]) => [key, toPlain(value, sources)])),
-        null,
-      );
-  sources.set(plain, json);
-  return plain;
-}
-
-/** The inverse of `toPlain`. A number's literal is found through its parent. */
-function sourceOf(data: unknown, context: DataValidationCxt | undefined, run: Run): Json {
-  if (typeof data !== 'number') return run.sources.get(data) ?? (data as Json);
-  const parent = run.sources.get(context?.parentData);
-  if (parent instanceof Map) return parent.get(String(context?.parentDataProperty)) ?? null;
-  return Array.isArray(parent) ? (parent[Number(context?.parentDataProperty)] ?? null) : run.root;
-}
-
-/** Reports the error at the deepest location, which in a union usually belongs to the intended branch. */
-function describeErrors(errors: readonly ErrorObject[]): string {
-  const depth = (error: ErrorObject): number => error.instancePath.split('/').length;
-  const deepest = errors.reduce((best, error) => (depth(error) > depth(best) ? error : best));
-  const messages = errors
-    .filter((error) => error.instancePath === deepest.instancePath)
-    .map(({ message = '', params }) => {
-      const name: unknown =
-        params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['propertyName'];
-      return typeof name === 'string' ? `${message} (${excerpt(name)})` : message;
-    });
-  const summary = [...new Set(messages)].slice(0, MAX_MESSAGES).join('; ');
-  return `Invalid value at #${deepest.instancePath}: ${summary}`;
+function hasFormat(text: string, format: string, draft: Draft): boolean {
+  // Earlier drafts do not apply IDNA's rules to host names.
+  const check = format === 'hostname' && draft < 7 ? 'isHostname' : FORMATS.get(format);
+  return check === undefined || formats[check](text);
 }

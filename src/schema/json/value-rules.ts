@@ -3,6 +3,7 @@ import type { Budget } from '../budget.ts';
 import type { JsonNumber } from '../json-tree.ts';
 import { COMPATIBLE, type Differences, difference, setChange } from './difference.ts';
 import { compareNumbers, isMultipleOf } from './numbers.ts';
+import { valuesOf } from './shape.ts';
 import type { Limit, Subschema } from './subschema.ts';
 
 type Limits = Partial<Record<Limit, JsonNumber | undefined>>;
@@ -27,21 +28,29 @@ export function compareNumberKeywords(writer: Subschema, reader: Subschema): Dif
 }
 
 export function compareStringKeywords(writer: Subschema, reader: Subschema): Differences {
-  const bounds = compareBounds(writer.limits, reader.limits, ['maxLength', 'minLength']);
-  if (reader.pattern === undefined || reader.pattern.source === writer.pattern?.source) return bounds;
-  if (writer.pattern === undefined) return [...bounds, ...added('pattern')];
-  return [...bounds, ...difference('PATTERN_CHANGED', '/pattern', 'The schemas have different patterns')];
+  return [
+    ...compareBounds(writer.limits, reader.limits, ['maxLength', 'minLength']),
+    ...compareOpaque('pattern', writer.pattern?.source, reader.pattern?.source),
+    // Even where `format` is only an annotation, the code that is generated from it rejects other text.
+    ...compareOpaque('format', writer.format, reader.format),
+  ];
 }
 
 export function compareEnums(writer: Subschema, reader: Subschema, budget: Budget): Differences {
-  const change = setChange(writer.enum ?? new Set(), reader.enum ?? new Set(), budget);
+  const change = setChange(valuesOf(writer), valuesOf(reader), budget);
   if (change === null || change === 'EXTENDED') return COMPATIBLE;
-  return difference(`ENUM_ARRAY_${change}`, '/enum', "The reader's enum lacks values of the writer's");
+  const keyword = reader.const === undefined ? 'enum' : 'const';
+  return difference(`ENUM_ARRAY_${change}`, `/${keyword}`, `The reader's ${keyword} lacks values of the writer's`);
 }
 
-export function compareConstants(writer: Subschema, reader: Subschema): Differences {
-  if (writer.const === reader.const) return COMPATIBLE;
-  return difference('ENUM_ARRAY_CHANGED', '/const', 'The schemas have different constants');
+/** A keyword whose values cannot be compared may only be kept or removed. */
+function compareOpaque(keyword: string, before: string | undefined, after: string | undefined): Differences {
+  if (after === undefined || after === before) return COMPATIBLE;
+  return before === undefined ? added(keyword) : changed(keyword);
+}
+
+export function changed(keyword: string): Differences {
+  return difference(`${typePrefix(keyword)}_CHANGED`, `/${keyword}`, `The schemas differ in ${keyword}`);
 }
 
 /** The difference for a constraint that only the reader has. */

@@ -1,4 +1,4 @@
-/** The files that a schema can import without a reference: the same set as in Confluent Schema Registry. */
+/** The files that a schema can import without a reference: Confluent's set, and the options of edition 2026. */
 import type { IEnum, IField, IType } from 'protobufjs';
 import descriptorJson from 'protobufjs/google/protobuf/descriptor.json' with { type: 'json' };
 import {
@@ -143,10 +143,24 @@ const SOURCES: Readonly<Record<string, string>> = {
   'confluent/types/decimal.proto': 'import public "confluent/type/decimal.proto";',
 };
 
+/** Options that ship with protoc. Clients register no file under `google/protobuf/` as a reference. */
+const OPTION_SOURCES: Readonly<Record<string, string>> = {
+  'google/protobuf/cpp_file_options.proto': `
+    package pb.file; import "${DESCRIPTOR_PATH}";
+    ${message('CppFileOptions', 'string namespace')}
+    extend google.protobuf.FileOptions { CppFileOptions cpp = 990; }`,
+  'google/protobuf/json_enumvalue_options.proto': `
+    package pb.enumvalue; import "${DESCRIPTOR_PATH}";
+    ${message('JsonEnumValueOptions', 'string string')}
+    extend google.protobuf.EnumValueOptions { JsonEnumValueOptions json = 998; }`,
+  'google/protobuf/json_options.proto': 'package pb; import public "google/protobuf/json_enumvalue_options.proto";',
+};
+
 export const BUILT_IN_PATHS: readonly string[] = Object.keys(SOURCES);
 
 export function builtInFile(path: string): FileNode | null {
   if (path === DESCRIPTOR_PATH) return descriptorFile();
+  if (Object.hasOwn(OPTION_SOURCES, path)) return parseProtoText(`edition = "2024"; ${OPTION_SOURCES[path]}`);
   if (!Object.hasOwn(SOURCES, path)) return null;
   const packageName = path.split('/').slice(0, -1).join('.');
   return parseProtoText(`syntax = "proto3"; package ${packageName}; ${SOURCES[path]}`);
@@ -185,6 +199,8 @@ function addTypes(parent: Declarations, types: object): void {
       );
     }
     const ranges = (type.extensions ?? []).map(([first = 0, last = 0]) => ({ first, last }));
+    // protobufjs's copy predates the range that protoc's own options use.
+    if (name.endsWith('Options') && ranges.every(({ first }) => first >= 1000)) ranges.push({ first: 990, last: 998 });
     node.extensionRanges.push({ ranges, options: [] });
     addTypes(node, type.nested ?? {});
     parent.messages.push(node);

@@ -1,6 +1,7 @@
 /** Turns a syntax tree into types: first it declares every name, then it resolves the types of the fields. */
 import { declare, declareType, resolveMessage, resolveType } from './scopes.ts';
 import {
+  customJsonName,
   type Declarations,
   defaultJsonName,
   type EnumNode,
@@ -146,6 +147,10 @@ class Linker {
     const scope = declareType(parent.scope, node.name, this.#file);
     // As in C++, the values are siblings of their enum.
     for (const value of node.values) declare(parent.scope, value.name, this.#file);
+    const custom = node.values.flatMap((value) => {
+      const name = customJsonName(value);
+      return name === null ? [] : [{ name, number: value.number }];
+    });
     const type: EnumType = {
       kind: 'enum',
       fullName: scope.fullName,
@@ -153,6 +158,8 @@ class Linker {
       isClosed: this.#inherit(features, node.options).enum_type === 'CLOSED',
       numbers: new Map(node.values.map(({ name, number }) => [name, number])),
       names: new Map(node.values.toReversed().map(({ name, number }) => [number, name])),
+      jsonNames: new Map(custom.toReversed().map(({ name, number }) => [number, name])),
+      jsonNumbers: new Map(custom.map(({ name, number }) => [name, number])),
     };
     scope.definition = type;
     parent.enums.push(type);

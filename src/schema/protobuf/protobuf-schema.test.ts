@@ -158,6 +158,17 @@ test('nesting and formatted size are limited', () => {
   assert.throws(() => proto3(wide), /formatted schema has more than/);
 });
 
+test("protoc's own options are accepted", () => {
+  const fields = 'int32 a_b = 1; int32 a__b = 2;';
+  for (const body of [
+    'import option "google/protobuf/cpp_file_options.proto"; option (pb.file.cpp).namespace = "n";',
+    `message M { option deprecated_legacy_json_field_conflicts = true; ${fields} }`,
+    `option features.json_format = LEGACY_BEST_EFFORT; message M { ${fields} }`,
+  ])
+    assert.equal(parse(`edition = "2026"; ${body}`).defect, null);
+  assert.throws(() => parse(`edition = "2026"; message M { ${fields} }`), /same JSON name/);
+});
+
 test('a MessageSet has 31-bit extension numbers', () => {
   const text = (option: string): string =>
     `message S { ${option} extensions 4 to max; } message M { extend S { optional M m = 2147483646; } }`;

@@ -77,6 +77,9 @@ export interface EnumType {
   readonly numbers: ReadonlyMap<string, number>;
   /** The first name of each number. */
   readonly names: ReadonlyMap<number, string>;
+  /** The numbers that have a custom string in JSON, and the inverse. */
+  readonly jsonNames: ReadonlyMap<number, string>;
+  readonly jsonNumbers: ReadonlyMap<string, number>;
 }
 
 export interface Field {

@@ -69,6 +69,15 @@ function extensionRangesOf({ node }: MessageType): NumberRange[] {
   return node.extensionRanges.flatMap(({ ranges }) => ranges.map((range) => extensionNumbers(node, range)));
 }
 
+function allowsJsonNameConflicts({ node, file }: MessageType): boolean {
+  const format = [node, file.node].map(({ options }) => literalOption(options, 'features', 'json_format'));
+  return (
+    (file.node.syntax ?? 'proto2') === 'proto2' ||
+    (format[0] ?? format[1]) === 'LEGACY_BEST_EFFORT' ||
+    literalOption(node.options, 'deprecated_legacy_json_field_conflicts') === 'true'
+  );
+}
+
 function validateMessage(type: MessageType, isProto3: boolean): void {
   const { node, fullName } = type;
   const claims: Claim[] = [];
@@ -76,7 +85,7 @@ function validateMessage(type: MessageType, isProto3: boolean): void {
     validateField(field, isProto3);
     claims.push({ first: field.number, last: field.number, owner: `field ${field.node.name}` });
     const other = type.fieldsByJsonName.get(field.jsonName);
-    if (other !== field && (type.file.node.syntax ?? 'proto2') !== 'proto2') {
+    if (other !== field && !allowsJsonNameConflicts(type)) {
       throw invalidSchema(`${field.fullName} and ${other?.fullName} have the same JSON name`);
     }
   }

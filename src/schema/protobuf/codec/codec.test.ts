@@ -107,6 +107,7 @@ test('groups, extensions and edition features determine the encoding', () => {
       '{"explicit":0,"expanded":[1,2],"packed":[1],"child":{}}',
       '001000180118022201012b2c',
     ],
+    ['edition2026.proto', '{"sizes":["SIZE_UNSPECIFIED","small","x large"]}', '000a03000102'],
   ] as const) {
     const schema = parse(EXAMPLES[name] ?? '');
     assert.equal(schema.encode(json).toString('hex'), hex);

@@ -185,7 +185,7 @@ function valueKind(json: Json): string {
 
 function enumValue(type: EnumType, json: Json): Value | null {
   if (json === null) return jsonFormOf(type) === 'null' ? 0 : null;
-  if (typeof json === 'string') return type.numbers.get(json) ?? null;
+  if (typeof json === 'string') return type.numbers.get(json) ?? type.jsonNumbers.get(json) ?? null;
   const number = scalar('int32', json);
   return type.isClosed && !type.names.has(Number(number ?? Number.NaN)) ? null : number;
 }

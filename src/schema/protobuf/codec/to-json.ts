@@ -85,7 +85,8 @@ class JsonPrinter {
     if (typeof value === 'bigint') return `"${value}"`;
     if (typeof value !== 'number') return JSON.stringify(value);
     if (type.kind === 'enum') {
-      return jsonFormOf(type) === 'null' ? 'null' : JSON.stringify(type.names.get(value) ?? value);
+      if (jsonFormOf(type) === 'null') return 'null';
+      return JSON.stringify(type.jsonNames.get(value) ?? type.names.get(value) ?? value);
     }
     if (!Number.isFinite(value)) return `"${value}"`;
     return floatText(value, type.kind === 'float' ? 'float' : 'double');

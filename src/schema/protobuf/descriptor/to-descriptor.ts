@@ -37,6 +37,7 @@ export const VISIBILITY_NUMBERS = { local: 1, export: 2 } as const;
 export const EDITION_NUMBERS: ReadonlyMap<string, number> = new Map([
   ['2023', 1000],
   ['2024', 1001],
+  ['2026', 1002],
 ]);
 
 type Members = Parameters<typeof Message.of>[1];

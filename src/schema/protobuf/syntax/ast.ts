@@ -17,7 +17,7 @@ export const LENIENT_IDENTIFIER = /^\w[\w-]*$/;
 export const LENIENT_TYPE_NAME = /^\.?\w[\w-]*(?:\.\w[\w-]*)*$/;
 
 export const IMPORT_KINDS = ['plain', 'public', 'weak', 'option'] as const;
-export const EDITIONS: readonly string[] = ['2023', '2024'];
+export const EDITIONS: readonly string[] = ['2023', '2024', '2026'];
 
 export interface FileNode extends Declarations {
   /** `proto2`, `proto3` or one of `EDITIONS`; null if the file does not say, which means `proto2`. */
@@ -187,6 +187,16 @@ export function literalOption(options: readonly OptionNode[], name: string, memb
     if (member !== undefined && path.length === 1 && value.kind === 'message')
       found = value.entries.get(member);
     if (found?.kind === 'literal') return found.text;
+  }
+  return null;
+}
+
+/** Returns the string that `(pb.enumvalue.json)` gives an enum value in JSON, since edition 2026. */
+export function customJsonName({ options }: EnumValueNode): string | null {
+  for (const { path, value } of options) {
+    if (!/^\(\.?pb\.enumvalue\.json\)$/.test(path[0])) continue;
+    const member = value.kind === 'message' ? value.entries.get('string') : value;
+    if (member?.kind === 'string') return member.bytes.toString();
   }
   return null;
 }

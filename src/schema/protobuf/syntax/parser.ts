@@ -85,7 +85,7 @@ class Parser {
   /** Returns false if the next statement is not an option, message, enum or `extend` block. */
   #declaration(parent: Declarations): boolean {
     const tokens = this.#tokens;
-    const hasVisibility = this.#file.syntax === '2024' && ['message', 'enum'].includes(tokens.peek(1));
+    const hasVisibility = Number(this.#file.syntax) >= 2024 && ['message', 'enum'].includes(tokens.peek(1));
     const visibility = hasVisibility ? tokens.acceptOneOf(['export', 'local']) : null;
     if (tokens.accept('option')) parent.options.push(parseOptionStatement(tokens));
     else if (tokens.accept('message')) parent.messages.push(this.#message(tokens.identifier(), visibility));
