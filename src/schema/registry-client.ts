@@ -1,6 +1,6 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
-import { DEFAULT_CONTEXT, joinSubject } from './subjects.ts';
+import { DEFAULT_CONTEXT, hasSurroundingWhitespace, joinSubject } from './subjects.ts';
 
 /**
  * Sends a request to a registry, in this process or over HTTP.
@@ -179,6 +179,8 @@ export class RegistryClient {
   /** Returns the schema's ID. Registering a schema that the subject already has changes nothing. */
   async register(subject: string, schema: Schema, options: RegisterOptions = {}): Promise<number> {
     const { normalize, ...assigned } = options;
+    // An import keeps the names of its source.
+    if (assigned.id === undefined) await this.#rejectStrayWhitespace(subject);
     const path = `${subjectPath(subject)}/versions${queryString({ normalize })}`;
     return (await this.request<{ id: number }>('POST', path, { ...toSchema(schema), ...assigned })).id;
   }
@@ -199,6 +201,7 @@ export class RegistryClient {
     schema: Schema,
     options: { readonly version?: VersionSelector; readonly normalize?: boolean } = {},
   ): Promise<CompatibilityResult> {
+    await this.#rejectStrayWhitespace(subject);
     const { version, normalize } = options;
     const versions = version === undefined ? 'versions' : `versions/${version}`;
     const result = await this.request<{ is_compatible: boolean; messages?: string[] }>(
@@ -209,12 +212,12 @@ export class RegistryClient {
     return { isCompatible: result.is_compatible, messages: result.messages ?? [] };
   }
 
-  /** Returns the deleted versions. With `permanent`, soft-deletes first if necessary. */
+  /** Returns the deleted versions. `permanent` needs no earlier soft deletion. */
   deleteSubject(subject: string, options: { readonly permanent?: boolean } = {}): Promise<number[]> {
     return this.#delete(subjectPath(subject), options.permanent === true);
   }
 
-  /** Returns the deleted version. With `permanent`, soft-deletes first if necessary. */
+  /** Returns the deleted version. `permanent` needs no earlier soft deletion. */
   async deleteVersion(
     subject: string,
     version: VersionSelector,
@@ -230,6 +233,7 @@ export class RegistryClient {
   }
 
   async setCompatibility(subject: string | null, compatibility: CompatibilityLevel): Promise<void> {
+    await this.#rejectStrayWhitespace(subject);
     await this.request('PUT', settingPath('/config', subject), { compatibility });
   }
 
@@ -248,6 +252,7 @@ export class RegistryClient {
     mode: RegistryMode,
     options: { readonly force?: boolean } = {},
   ): Promise<void> {
+    if (mode !== 'IMPORT') await this.#rejectStrayWhitespace(subject);
     await this.request('PUT', `${settingPath('/mode', subject)}${queryString({ ...options })}`, { mode });
   }
 
@@ -278,9 +283,25 @@ export class RegistryClient {
 
   async #delete<T>(path: string, permanent: boolean): Promise<T> {
     if (!permanent) return this.request('DELETE', path);
-    // If the soft deletion finds nothing, the permanent one either succeeds or reports what is missing.
-    await unlessNotFound(this.request('DELETE', path));
-    return this.request('DELETE', `${path}?permanent=true`);
+    const deleted = await unlessNotFound(this.request<T>('DELETE', `${path}?permanent=true&immediate=true`));
+    if (deleted !== null) return deleted;
+    // Other registries ignore `immediate`. If there is nothing to delete, the last request reports it.
+    const isSoftDeleted = (await unlessNotFound(this.request('DELETE', path))) !== null;
+    try {
+      return await this.request('DELETE', `${path}?permanent=true`);
+    } catch (cause) {
+      if (!isSoftDeleted || !(cause instanceof RegistryError)) throw cause;
+      const message = `The soft deletion succeeded, but the permanent one failed: ${cause.message}`;
+      throw new RegistryError(cause.status, cause.errorCode, message, { cause });
+    }
+  }
+
+  /** No serializer would ever ask for such a subject, but one that exists has to stay usable. */
+  async #rejectStrayWhitespace(subject: string | null): Promise<void> {
+    if (subject === null || !hasSurroundingWhitespace(subject)) return;
+    if ((await unlessNotFound(this.versions(subject, { deleted: true }))) !== null) return;
+    const message = `The subject ${JSON.stringify(subject)} starts or ends with whitespace; remove it`;
+    throw new RegistryError(422, RegistryErrorCode.INVALID_SUBJECT, message);
   }
 
   async #setting<T>(base: string, field: string, subject: string | null): Promise<EffectiveSetting<T>> {

@@ -68,6 +68,12 @@ export function isValidScope(scope: Scope): boolean {
   );
 }
 
+/** Includes the invisible characters that copying from a page can add, and the parts of a qualified name. */
+export function hasSurroundingWhitespace(subject: string): boolean {
+  const { context, name } = splitSubject(subject);
+  return [context.slice(1), name].some((part) => /^[\s\p{Cf}]|[\s\p{Cf}]$/u.test(part));
+}
+
 export function isValidSubject(subject: string): boolean {
   return isValidScope(subject) && !isContextScope(subject);
 }

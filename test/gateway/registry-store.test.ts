@@ -1,6 +1,7 @@
 /** The schema registry's use of its topic: the record format, compaction, concurrent writers and outages. */
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { Broker } from '../../src/index.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import {
@@ -127,6 +128,8 @@ test('an existing topic loads, whatever wrote it, and invalid records are skippe
       { keytype: 'DELETE_SUBJECT', subject: 'deleted', magic: 0 },
       { subject: 'deleted', version: 1 },
     ],
+    schemaRow('redpanda', 1, { id: 3, schema: C }),
+    [{ keytype: 'DELETE_SUBJECT', subject: 'redpanda', magic: 0, seq: 8, node: 0 }, { subject: 'redpanda' }],
     schemaRow(':.other:legacy', 1, { id: 1, schema: B }),
     schemaRow('cycle', 1, { id: 4, schema: B, references: [{ name: 'B', subject: 'cycle', version: 1 }] }),
     schemaRow('unparsable', 1, { id: 5, schema: '{' }),
@@ -138,10 +141,10 @@ test('an existing topic loads, whatever wrote it, and invalid records are skippe
   ]);
   const { api, logs } = open(t, 'existing');
   assert.deepEqual(await api.ok('GET /subjects'), [':.other:legacy', 'cycle', 'legacy', 'unparsable']);
-  assert.deepEqual(await api.ok('GET /subjects?deletedOnly=true'), ['deleted']);
+  assert.deepEqual(await api.ok('GET /subjects?deletedOnly=true'), ['deleted', 'redpanda']);
   assert.deepEqual(await api.ok('GET /config'), { compatibilityLevel: 'FORWARD' });
   const skipped = logs.filter(isEvent('registry.record_skipped')).map(({ fields }) => fields['offset']);
-  assert.deepEqual(skipped, [10, 11, 12, 13, 14]);
+  assert.deepEqual(skipped, [12, 13, 14, 15, 16]);
   assert.equal((await api.ok('GET /schemas/ids/1')).schema, spaced);
   assert.equal((await api.ok('GET /schemas/ids/1?subject=:.other:legacy')).schema, B);
   assert.equal((await api.register('legacy', A)).id, 1);
@@ -377,10 +380,23 @@ test('if the durability configs cannot be set at startup, reads work and the fir
   assert.equal(configs.get('min.compaction.lag.ms'), '9223372036854775807');
 });
 
-test('each rejected durability config is logged once', async (t) => {
+test('a registry that cannot disable compaction is read-only until someone else does', async (t) => {
   const fault = { error: 'TOPIC_AUTHORIZATION_FAILED', clientId: 'unalterable', times: 1_000 } as const;
   broker.failNext('IncrementalAlterConfigs', fault);
-  const { api, logs } = open(t, 'unalterable', 'unalterable');
+  const { api, admin, logs } = open(t, 'unalterable', 'unalterable');
+  assert.equal(await api.code('POST /subjects/a/versions', { schema: A }), 42205);
+  const { reason, ...mode } = await api.ok('GET /mode');
+  assert.deepEqual(mode, { mode: 'READONLY', restorable: false });
+  assert.match(String(reason), /Set min\.compaction\.lag\.ms and max/);
+  assert.deepEqual(await dump('unalterable'), []);
+  const changes = ['min', 'max'].map((bound) => ({
+    name: `${bound}.compaction.lag.ms`,
+    operation: ConfigOperation.SET,
+    value: '9223372036854775807',
+  }));
+  await alterConfigs(admin, [{ type: ResourceType.TOPIC, name: 'unalterable' }], changes);
+  const isWritable = async (): Promise<boolean> => (await api.ok('GET /mode'))['mode'] === 'READWRITE';
+  await eventually('the registry notices the lags', isWritable, WAIT);
   await api.register('a', A);
   assert.equal(logs.filter(isEvent('registry.flush_not_enabled')).length, 1);
   assert.equal(logs.filter(isEvent('registry.compaction_not_disabled')).length, 1);

@@ -132,6 +132,45 @@ test('soft-deleted versions stay readable until they are deleted permanently', a
   assert.equal((await gateway.api('GET', `/schemas/ids/${id}`)).status, 404);
 });
 
+test('a permanent deletion that a reference blocks changes nothing, and names the referrer', async () => {
+  await ok('POST', '/schemas', { subject: 'part', schema: avro('Part', ID) });
+  const references = [{ name: 'Part', subject: 'part', version: 1 }];
+  await ok('POST', '/schemas', { subject: 'whole', schema: avro('Whole', { name: 'p', type: 'Part' }), references });
+  await ok('DELETE', '/schemas/subject?subject=whole');
+  for (const target of ['subject?subject=part', 'version?subject=part&version=1']) {
+    const { body } = await gateway.api('DELETE', `/schemas/${target}&permanent=true`);
+    assert.match(JSON.stringify(body), /referenced by soft-deleted version 1 of whole/);
+    assert.equal((await listed('part'))?.isDeleted, false);
+  }
+  await ok('DELETE', '/schemas/subject?subject=whole&permanent=true');
+  await ok('DELETE', '/schemas/version?subject=part&version=1&permanent=true');
+  assert.equal(await listed('part', '?deleted=true'), undefined);
+});
+
+test('a registry that needs two requests for a permanent deletion gets both', async () => {
+  await ok('POST', '/schemas', { subject: 'twice', schema: '"string"' });
+  const older = new RegistryClient(async (method, path) => {
+    const { status, body } = await jsonClient(gateway.registryUrl)(method, path.replace('&immediate=true', ''));
+    return { status, body: JSON.stringify(body) };
+  });
+  assert.deepEqual(await older.deleteSubject('twice', { permanent: true }), [1]);
+  assert.equal(await listed('twice', '?deleted=true'), undefined);
+});
+
+test('a subject with surrounding whitespace is rejected unless it exists', async () => {
+  const draft = { subject: 'p-value ', schema: '"int"' };
+  for (const [method, path, request] of [
+    ['POST', '/schemas', draft],
+    ['POST', '/schemas', { ...draft, subject: ':.c:\u00a0p-value' }],
+    ['POST', '/schemas/check', draft],
+    ['PATCH', '/schemas/settings?subject=p-value%20', { compatibility: 'NONE' }],
+  ] as const)
+    assert.match(JSON.stringify((await gateway.api(method, path, request)).body), /ends with whitespace/);
+  await jsonClient(gateway.registryUrl)('POST', '/subjects/p-value%20/versions', { schema: draft.schema });
+  assert.equal((await ok('POST', '/schemas', { ...draft, schema: '"long"' })).version, 2);
+  await ok('DELETE', '/schemas/subject?subject=p-value%20&permanent=true');
+});
+
 test('the subject list is complete when the registry returns shorter pages than requested', async () => {
   for (const subject of ['p1', 'p2', 'p3']) await ok('POST', '/schemas', { subject, schema: '"string"' });
   const capped = new RegistryClient(async (method, path) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readableReasons } from './reasons.ts';
+import { readableReasons, splitRejection } from './reasons.ts';
 
 test('compatibility messages become sentences, and unknown ones are kept', () => {
   const messages = [
@@ -16,4 +16,10 @@ test('compatibility messages become sentences, and unknown ones are kept', () =>
     'The compatibility level is FULL',
     'Incompatible because of different schema type',
   ]);
+});
+
+test('a rejected registration is split into its messages', () => {
+  const messages = ["{errorType:'A', description:'a'}", `{oldSchema: '[{"a":1}, {"b":2}]'}`, "{compatibility: 'FULL'}"];
+  assert.deepEqual(splitRejection(`Schema is incompatible, details: [${messages.join(', ')}]`), messages);
+  assert.equal(splitRejection('Invalid schema'), null);
 });

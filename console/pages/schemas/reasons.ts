@@ -13,3 +13,9 @@ export function readableReasons(message: string): string[] {
   const level = /^\{.*\bcompatibility: '(\w+)'\}$/.exec(message)?.[1];
   return [level === undefined ? message : `The compatibility level is ${level}`];
 }
+
+/** Returns the compatibility messages in the text of a rejected registration, or null for another error. */
+export function splitRejection(message: string): string[] | null {
+  const details = /, details: \[(\{.*\})\]$/s.exec(message)?.[1];
+  return details?.split(/(?<=\}), (?=\{(?:errorType|oldSchema\w*|compatibility|validateFields):)/) ?? null;
+}

@@ -25,7 +25,7 @@ import { Page } from '../../ui/page.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { SCHEMAS_CRUMB, TYPE_LABELS } from './links.ts';
-import { readableReasons } from './reasons.ts';
+import { readableReasons, splitRejection } from './reasons.ts';
 import { formatSchema } from './schema-text.tsx';
 
 const TYPES = (Object.keys(TYPE_LABELS) as SchemaType[]).map((value) => ({
@@ -105,7 +105,7 @@ function Editor({ initial }: { readonly initial: SchemaDraft }): VNode {
           onChange={(schema) => change({ schema })}
         />
         <ReferencesEditor references={draft.references} onChange={(references) => change({ references })} />
-        {error && <Notice tone="danger">{error.message}</Notice>}
+        {error && <Failure message={error.message} />}
         {check.data?.draft === draft && <Verdict {...check.data} />}
         <div class="row">
           <Checkbox
@@ -136,6 +136,11 @@ function RegisterButton({ subject, busy }: { readonly subject: string; readonly 
       Register
     </Button>
   );
+}
+
+function Failure({ message }: { readonly message: string }): VNode {
+  const reasons = splitRejection(message);
+  return reasons === null ? <Notice tone="danger">{message}</Notice> : <Verdict isCompatible={false} reasons={reasons} />;
 }
 
 function Verdict({ isCompatible, reasons }: CompatibilityCheck): VNode {

@@ -17,6 +17,7 @@ export function StoreNotice({ onRestored }: { readonly onRestored: () => void })
   if (!data?.readOnlyReason) return null;
   if (data.mirror !== undefined)
     return <Notice action={<a href={mirrorLink(data.mirror)}>Open mirror</a>}>{data.readOnlyReason}</Notice>;
+  if (data.isRestorable === false) return <Notice tone="danger">{data.readOnlyReason}</Notice>;
   const restore = async (): Promise<void> => {
     await api.post('schemas/restore');
     toast('Restored the schemas');

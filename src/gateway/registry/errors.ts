@@ -1,5 +1,5 @@
 /** Confluent's error codes. The first three digits of a code are its HTTP status. */
-import { RegistryError } from '../../schema/registry-client.ts';
+import { RegistryError, type SubjectVersion } from '../../schema/registry-client.ts';
 
 const ERROR_CODES = {
   BAD_REQUEST: 400,
@@ -42,6 +42,17 @@ export type ErrorName = keyof typeof ERROR_CODES;
 export function registryError(name: ErrorName, message: string): RegistryError {
   const code = ERROR_CODES[name];
   return new RegistryError(Number(String(code).slice(0, 3)), code, message);
+}
+
+/** The message omits the referrers, because the caller may not be allowed to see them. */
+export class ReferencedError extends RegistryError {
+  readonly referrers: readonly (SubjectVersion & { readonly deleted: boolean })[];
+
+  constructor({ subject, version }: SubjectVersion, referrers: ReferencedError['referrers']) {
+    const message = `One or more references exist to the schema {subject=${subject},version=${version}}.`;
+    super(422, ERROR_CODES.REFERENCE_EXISTS, message);
+    this.referrers = referrers;
+  }
 }
 
 export function isRegistryError(error: unknown, name: ErrorName): error is RegistryError {

@@ -3,6 +3,7 @@ import { Environment, EvaluationError } from '@marcbachmann/cel-js';
 import { Duration } from '@marcbachmann/cel-js/evaluator';
 import type Big from 'big.js';
 import { JsonNumber } from '../../schema/json-tree.ts';
+import { printable, toDouble, toInt, toUint } from './conversions.ts';
 import { decimalOf } from './numbers.ts';
 import type { Pattern } from './pattern.ts';
 import { dayOfYear, durationMsOf, durationOf, Instant, inZone, toTimestamp } from './times.ts';
@@ -62,9 +63,10 @@ export function createEnvironment(): Environment {
     '_operand(dyn): dyn': operand,
     '_iterate(Evaluation, dyn): dyn': iterate,
     '_matches(Evaluation, int, dyn): bool': matches,
-    'int(Decimal): int': (value: JsonNumber) => BigInt(exact(value).toFixed(0, 0)),
-    'double(Decimal): double': (value: JsonNumber) => value.value,
-    'string(Decimal): string': (value: JsonNumber) => exact(value).toFixed(),
+    '_int(dyn): int': toInt,
+    '_uint(dyn): uint': toUint,
+    '_double(dyn): double': toDouble,
+    '_printable(dyn): dyn': printable,
   };
   for (const [signature, handler] of Object.entries(functions))
     environment.registerFunction(signature, handler, { async: false });

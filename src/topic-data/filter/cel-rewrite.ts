@@ -10,6 +10,7 @@ import { Pattern } from './pattern.ts';
 type Template = readonly (string | ASTNode)[];
 
 const ITERATING_MACROS = new Set(['all', 'exists', 'exists_one', 'map', 'filter']);
+const CONVERSIONS = new Set(['int', 'uint', 'double', 'timestamp']);
 const TIME_GETTER = /^get(?:FullYear|Month|Date|DayOf(?:Week|Month|Year)|Hours|Minutes|Seconds)$/;
 
 export class Rewrite {
@@ -105,7 +106,8 @@ export class Rewrite {
     if (args.every(({ op }) => op === 'value')) this.constantCalls.push(node);
     if (name === 'type') return ['type(', ...call('_rounded', args), ')'];
     if (rest.length > 0 || name === 'dyn') return call(name, args);
-    if (name === 'timestamp') return ['_timestamp(', ...required(first), ')'];
+    if (CONVERSIONS.has(name)) return [`_${name}(`, ...required(first), ')'];
+    if (name === 'string') return ['string(_printable(', ...required(first), '))'];
     return name === 'has' ? presenceTest(first) : [name, '(', ...required(first), ')'];
   }
 

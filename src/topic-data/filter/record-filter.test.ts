@@ -74,6 +74,22 @@ test('expressions give the same results with either JSON parser', async () => {
   }
 });
 
+test('conversions reject what CEL rejects', async () => {
+  for (const filter of [
+    'int("-12") == -12 && int(-1.9) == -1 && uint("7") == 7u && int(7u) == 7 && double(".5e1") == 5',
+    'int(timestamp) == 1769860800 && string(timestamp(timestamp)) == "2026-01-31T12:00:00Z"',
+    'string(duration("90s")) == "90s" && int(value.n) == 9223372036854775807',
+  ])
+    assert.equal(await evaluate(filter, '{"n":9223372036854775807}'), true, filter);
+  for (const [type, ...inputs] of [
+    ['int', '""', '" 1"', '"0b1"', '"0X1"', '"1.5"', '1e19', '9223372036854775808'],
+    ['uint', '""', '"0o7"', '-1'],
+    ['double', '""', '"0x10"', '"1e999"'],
+  ])
+    for (const input of inputs)
+      assert.match(String(await evaluate(`${type}(value.n) == 0`, `{"n":${input}}`)), /Cannot convert/, input);
+});
+
 test('ISO times are equal if they are the same instant, except in a key lookup', async () => {
   const json = '{"at":"2026-01-01T00:00:00.000Z"}';
   const truths = [

@@ -3,15 +3,13 @@ import { EvaluationError } from '@marcbachmann/cel-js';
 import { Duration } from '@marcbachmann/cel-js/evaluator';
 import Big from 'big.js';
 import { LRUCache } from 'lru-cache';
-import { isCalendarDate } from '../calendar-date.ts';
+import { parseInstant } from '../../base/time.ts';
 
-/** A zone name may follow the offset, as in Java's `ZonedDateTime`. */
-const ISO_TIME =
-  /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,99}))?)?(?:(?:Z|([+-]\d\d)(?::?(\d\d))?)(?:\[[\w/:+-]+\])?)?)?)?)?$/i;
 const UTC_OFFSET = /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/;
 /** The zone may come from the record, so this covers the time zone database. */
 const MAX_ZONES = 600;
 const DAY_MS = 86_400_000;
+const NANOS_PER_MS = 1_000_000n;
 const NANOS_PER_SECOND = 1_000_000_000n;
 
 /** What a Date omits, in [0, 1). The library would not recognize a subclass as a timestamp. */
@@ -31,6 +29,7 @@ export function timeMsOf(value: unknown): unknown {
 
 /** Replaces the library's `timestamp()`, which truncates, accepts February 30 and defaults to local time. */
 export function toTimestamp(value: unknown): Date {
+  if (value instanceof Date) return value;
   if (typeof value === 'bigint') return timestampAt(new Big(String(1000n * value)));
   const timeMs = typeof value === 'string' ? parseTimeMs(value) : null;
   if (timeMs === null) throw new EvaluationError('timestamp() requires a valid ISO 8601 string or an int');
@@ -85,16 +84,10 @@ export class Instant {
   }
 }
 
-/** The text is in UTC by default and may end after the year. */
 function parseTimeMs(text: string): number | string | null {
-  const match = ISO_TIME.exec(text);
-  if (match === null) return null;
-  const [, year, month = '01', day = '01', time = '00:00', seconds = '00', fraction = '', ...zone] = match;
-  const date = `${year}-${month}-${day}`;
-  const wholeMs = Date.parse(`${date}T${time}:${seconds}${zone[0] ?? '+00'}:${zone[1] ?? '00'}`);
-  if (Number.isNaN(wholeMs) || !isCalendarDate(date)) return null;
-  if (fraction.length <= 3) return wholeMs + Number(fraction.padEnd(3, '0'));
-  return new Big(`0.${fraction}e3`).plus(wholeMs).toFixed();
+  const nanos = parseInstant(text)?.epochNanoseconds;
+  if (nanos === undefined) return null;
+  return nanos % NANOS_PER_MS === 0n ? Number(nanos / NANOS_PER_MS) : new Big(`${nanos}e-6`).toFixed();
 }
 
 function exactMsOf(timestamp: Date): Big {

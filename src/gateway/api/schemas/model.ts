@@ -174,7 +174,8 @@ export const RegistryStatus = z.object({
   readOnlyReason: z
     .string()
     .nullable()
-    .describe('Set if the registry has lost its topic, or a mirror copies it'),
+    .describe('Set if the registry has lost or cannot protect its topic, or a mirror copies it'),
   mirror: z.string().optional(),
+  isRestorable: z.boolean().optional().describe('Whether a restore ends the read-only mode'),
 });
 export type RegistryStatus = z.infer<typeof RegistryStatus>;

@@ -205,11 +205,12 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     summary: 'Check whether the registry has made itself read-only',
     response: RegistryStatus,
     async handle({ registry }) {
-      const { reason = null, mirror } = await required(registry).request<{
+      const { reason = null, mirror, restorable } = await required(registry).request<{
         reason?: string;
         mirror?: string;
+        restorable?: boolean;
       }>('GET', '/mode');
-      return { readOnlyReason: reason, mirror };
+      return { readOnlyReason: reason, mirror, isRestorable: restorable };
     },
   }),
   jsonRoute({

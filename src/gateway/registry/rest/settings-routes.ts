@@ -73,7 +73,7 @@ async function getMode(call: Call): Promise<object> {
   const mode = call.flag('defaultToGlobal') ? state.effectiveMode(scope) : ownMode(state, scope);
   if (mode === undefined)
     throw registryError('MODE_NOT_FOUND', `Subject '${scope}' does not have subject-level mode configured`);
-  return reason === null ? { mode } : { mode: 'READONLY', reason };
+  return reason === null ? { mode } : { mode: 'READONLY', reason, restorable: call.reader.needsRestore };
 }
 
 async function putMode(call: Call): Promise<object> {

@@ -1,10 +1,10 @@
 /** `/subjects` and `/compatibility`. */
-import { isRegistryError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
+import { isRegistryError, ReferencedError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import { incompatibilities } from '../state/compatibility.ts';
-import { deleteSubject, deleteVersion } from '../state/deletion.ts';
+import { deleteSubject, deleteVersion, type Deletion } from '../state/deletion.ts';
 import { type Candidate, canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
 import { findRegistered, type Registered, register } from '../state/registration.ts';
-import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
+import { type Decision, LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
 import {
   CONTEXT_WILDCARD,
   DEFAULT_CONTEXT,
@@ -15,6 +15,7 @@ import {
 import { type Call, RawBody, type RestRoute } from './call.ts';
 import { readSchema, schemaJson, schemaText } from './schema-json.ts';
 
+const MAX_NAMED_REFERRERS = 10;
 const SUBJECT = '/subjects/:subject';
 const VERSION = `${SUBJECT}/versions/:version`;
 
@@ -128,13 +129,32 @@ async function listReferrers(call: Call): Promise<number[]> {
 
 async function removeSubject(call: Call): Promise<number[]> {
   const { subject } = await call.subject('DELETE');
-  return await call.write((state) => deleteSubject(state, subject, call.flag('permanent')));
+  return await remove(call, (state, deletion) => deleteSubject(state, subject, deletion));
 }
 
 async function removeVersion(call: Call): Promise<number> {
   const { version } = call;
   const { subject } = await call.subject('DELETE');
-  return await call.write((state) => deleteVersion(state, subject, version, call.flag('permanent')));
+  return await remove(call, (state, deletion) => deleteVersion(state, subject, version, deletion));
+}
+
+async function remove<T>(
+  call: Call,
+  decide: (state: RegistryState, deletion: Deletion) => Decision<T>,
+): Promise<T> {
+  const permanent = call.flag('immediate') ? 'immediate' : 'permanent';
+  try {
+    return await call.write((state) => decide(state, call.flag('permanent') ? permanent : 'soft'));
+  } catch (error) {
+    if (!(error instanceof ReferencedError)) throw error;
+    const names = (await call.readable(error.referrers))
+      .slice(0, MAX_NAMED_REFERRERS)
+      .map(({ subject, version, deleted }) => `${deleted ? 'soft-deleted ' : ''}version ${version} of ${subject}`);
+    if (names.length === 0) throw error;
+    const more = error.referrers.length - names.length;
+    const list = names.join(', ') + (more > 0 ? ` and ${more} more` : '');
+    throw registryError('REFERENCE_EXISTS', `${error.message} It is referenced by ${list}.`);
+  }
 }
 
 async function testCompatibility(call: Call): Promise<object> {

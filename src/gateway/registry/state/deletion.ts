@@ -1,17 +1,21 @@
-/** Soft and permanent deletion. Only a soft-deleted version can be deleted permanently. */
+/** Soft and permanent deletion. */
 import { registryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import { encodeRecord, schemaKey, schemaRecord, type StoreRecord } from './records.ts';
 import { type Decision, LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
 import { requireUnreferenced, requireWritable } from './settings.ts';
 import { contextOf } from '../../../schema/subjects.ts';
 
+/** As in Confluent, `permanent` requires an earlier soft deletion. `immediate` does both in one write. */
+export type Deletion = 'soft' | 'permanent' | 'immediate';
+
 /** Returns the number of the deleted version. */
 export function deleteVersion(
   state: RegistryState,
   subject: string,
   version: number,
-  permanent: boolean,
+  deletion: Deletion,
 ): Decision<number> {
+  const permanent = deletion !== 'soft';
   const all = state.versions(subject, true);
   if (all.length === 0) throw subjectNotFound(subject);
   const entry = state.version(subject, version, permanent || version !== LATEST);
@@ -25,7 +29,7 @@ export function deleteVersion(
   requireWritable(state, subject);
   requireUnreferenced(state, [entry], permanent);
   if (!permanent) return { records: [schemaRecord({ ...entry, deleted: true })], response: entry.version };
-  if (!entry.deleted)
+  if (!entry.deleted && deletion === 'permanent')
     throw registryError(
       'VERSION_NOT_SOFT_DELETED',
       `${name} was not deleted first before being permanently deleted`,
@@ -35,7 +39,8 @@ export function deleteVersion(
 }
 
 /** Returns the numbers of the deleted versions. */
-export function deleteSubject(state: RegistryState, subject: string, permanent: boolean): Decision<number[]> {
+export function deleteSubject(state: RegistryState, subject: string, deletion: Deletion): Decision<number[]> {
+  const permanent = deletion !== 'soft';
   const all = state.versions(subject, true);
   const live = state.versions(subject);
   const last = all.at(-1);
@@ -47,7 +52,7 @@ export function deleteSubject(state: RegistryState, subject: string, permanent: 
   requireWritable(state, subject);
   const targets = permanent ? all : live;
   requireUnreferenced(state, targets, permanent);
-  if (live.length > 0 && permanent) {
+  if (live.length > 0 && deletion === 'permanent') {
     const message = `Subject '${subject}' was not deleted first before being permanently deleted`;
     throw registryError('SUBJECT_NOT_SOFT_DELETED', message);
   }

@@ -85,7 +85,8 @@ const VALUES = {
   SCHEMA: SchemaValue,
   CONFIG: Config,
   MODE: z.object({ mode: Mode }),
-  DELETE_SUBJECT: z.object({ version: z.int32() }),
+  /** Redpanda omits the version. */
+  DELETE_SUBJECT: z.object({ version: z.int32().optional() }),
   CLEAR_SUBJECT: z.object({}),
   CONTEXT: z.object({}),
   MAX_ID: z.object({ id: z.int32() }),
@@ -97,7 +98,7 @@ export type RecordKey =
   | { readonly type: 'SCHEMA'; readonly subject: string; readonly version: number }
   | { readonly type: 'CONFIG'; readonly subject: Scope }
   | { readonly type: 'MODE'; readonly subject: Scope }
-  /** Soft-deletes the subject's versions up to the one in the value. */
+  /** Soft-deletes the subject's versions up to the one in the value, or else all of them. */
   | { readonly type: 'DELETE_SUBJECT'; readonly subject: string }
   /** Permanently deletes the soft-deleted versions in a scope. */
   | { readonly type: 'CLEAR_SUBJECT'; readonly subject: Scope }

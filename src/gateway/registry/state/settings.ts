@@ -1,5 +1,5 @@
 /** Changes to configs and modes, and the preconditions that all changes share. */
-import { registryError, subjectNotFound } from '../errors.ts';
+import { ReferencedError, registryError, subjectNotFound } from '../errors.ts';
 import { Config, encodeRecord, type Mode, schemaKey, type StoreRecord } from './records.ts';
 import {
   type Decision,
@@ -85,10 +85,8 @@ export function requireUnreferenced(
 ): void {
   const deleting = new Set(targets);
   for (const target of targets) {
-    if (state.referrers(target).some((other) => !deleting.has(other) && (permanent || !other.deleted))) {
-      const name = `{subject=${target.subject},version=${target.version}}`;
-      throw registryError('REFERENCE_EXISTS', `One or more references exist to the schema ${name}.`);
-    }
+    const referrers = state.referrers(target).filter((other) => !deleting.has(other) && (permanent || !other.deleted));
+    if (referrers.length > 0) throw new ReferencedError(target, referrers);
   }
 }
 

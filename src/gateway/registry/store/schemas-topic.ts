@@ -24,6 +24,7 @@ const BROKER_WAIT_MS = 15_000;
 /** States how many brokers the operator expects, even before they have registered. */
 const OFFSETS_REPLICATION = 'offsets.topic.replication.factor';
 const ADMIN_TIMEOUT_MS = 5_000;
+const RECHECK_INTERVAL_MS = 2_000;
 /** Leaves room for a schema of the maximum size after JSON escaping. */
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
 /** An ID must be on disk before it is returned, because records that use it may outlive a power failure. */
@@ -35,6 +36,7 @@ const UNLIMITED = String(2n ** 63n - 1n);
 const NEVER_COMPACT: Configs = { [MIN_LAG]: UNLIMITED, [MAX_LAG]: UNLIMITED };
 
 type Configs = Readonly<Record<string, string>>;
+type Values = ReadonlyMap<string, string | null>;
 
 export class SchemasTopic {
   readonly #name: string;
@@ -45,6 +47,8 @@ export class SchemasTopic {
   #brokerDeadlineMs: number | null = null;
   #hasLoggedWait = false;
   #missingConfigs = new Set<Configs>();
+  /** Why the compaction lags could not be set, and when to look at the topic's configs again. */
+  #lagFailure: { readonly reason: string; recheckAtMs: number } | null = null;
 
   constructor({ ports, clientOptions, topic, readOnly, logger }: RegistryOptions) {
     this.#isReadOnly = readOnly;
@@ -52,6 +56,16 @@ export class SchemasTopic {
     this.#admin = new Admin(ports, { ...clientOptions, timeoutMs: ADMIN_TIMEOUT_MS });
     this.#clock = ports.clock;
     this.#logger = logger;
+  }
+
+  /** Set while compaction could discard an acknowledged change. */
+  get readOnlyReason(): string | null {
+    if (this.#lagFailure === null) return null;
+    return (
+      `The registry is read-only because it cannot disable compaction of ${this.#name}, which could lose ` +
+      `schemas: ${this.#lagFailure.reason}. Set ${MIN_LAG} and ${MAX_LAG} to ${UNLIMITED} on the topic, or ` +
+      'set both to lower values to accept the risk.'
+    );
   }
 
   /** @throws ClientError, which is retriable while brokers are expected to join */
@@ -93,23 +107,18 @@ export class SchemasTopic {
         'STORE_ERROR',
         `Topic ${topic} must have 1 partition, but has ${partitions.length}`,
       );
-    const [result] = await this.#admin.describeTopicConfigs([topic]);
-    if (result?.error) throw result.error;
-    const configs = new Map(result?.configs.map(({ name, value }) => [name, value]));
+    const { configs, overrides } = await this.#describeConfigs();
     const policy = configs.get('cleanup.policy');
     if (policy !== 'compact') {
       const message = `Topic ${topic} has cleanup.policy=${policy}, which deletes schemas. Set it to compact.`;
       throw registryError('STORE_ERROR', message);
     }
+    this.#lagFailure = null;
     if (this.#isReadOnly || isMirror) return;
-    const overrides = new Map(
-      result?.configs.filter(({ isDefault }) => !isDefault).map(({ name, value }) => [name, value]),
-    );
-    this.#missingConfigs = new Set(
-      [FLUSH_EVERY_WRITE, this.#chooseLag(overrides)].filter((wanted) =>
-        Object.entries(wanted).some(([name, value]) => configs.get(name) !== value),
-      ),
-    );
+    const lags = chooseLags(overrides);
+    if (lags !== NEVER_COMPACT)
+      this.#logMissing(NEVER_COMPACT, `the topic has ${MAX_LAG}=${overrides.get(MAX_LAG)}`);
+    this.#missingConfigs = new Set([FLUSH_EVERY_WRITE, lags].filter((wanted) => !includes(configs, wanted)));
     try {
       await this.ensureDurability();
     } catch (error) {
@@ -119,8 +128,8 @@ export class SchemasTopic {
   }
 
   /**
-   * Sets the configs that must precede a write. A rejection is only logged, because the registry may lack the
-   * ACL and managed clusters may forbid the change.
+   * Sets the configs that must precede a write. The registry may lack the ACL, and managed clusters may forbid
+   * the change. Without the lags it turns read-only; without flushing it is as durable as any other topic.
    * @throws ClientError if the outcome is unknown
    */
   async ensureDurability(): Promise<void> {
@@ -128,8 +137,24 @@ export class SchemasTopic {
     for (const configs of missing) {
       const error = await this.#tryAlter(configs);
       if (error !== null && (error.retriable || error.reason === 'CLOSED')) throw error;
-      if (missing.delete(configs) && error !== null) this.#logMissing(configs, error.message);
+      if (!missing.delete(configs) || error === null) continue;
+      if (configs === FLUSH_EVERY_WRITE) this.#logMissing(configs, error.message);
+      else {
+        this.#lagFailure = { reason: error.message, recheckAtMs: 0 };
+        this.#logMissing(configs, this.readOnlyReason ?? '');
+      }
     }
+  }
+
+  /** Leaves read-only mode once someone else has set the lags. */
+  async recheckLags(): Promise<void> {
+    const failure = this.#lagFailure;
+    if (failure === null || this.#clock.monotonicMs() < failure.recheckAtMs) return;
+    failure.recheckAtMs = this.#clock.monotonicMs() + RECHECK_INTERVAL_MS;
+    const { configs, overrides } = await this.#describeConfigs();
+    if (!includes(configs, chooseLags(overrides))) return;
+    this.#lagFailure = null;
+    this.#logger.info('Schema registry recovered', { event: 'registry.recovered' });
   }
 
   /** Whether the mirror has completed the initial copy, or null if this client may not describe it. */
@@ -148,12 +173,12 @@ export class SchemasTopic {
     this.#admin.close();
   }
 
-  /** A maximum lag on the topic itself is the operator's request to compact it. */
-  #chooseLag(overrides: ReadonlyMap<string, string | null>): Configs {
-    const maxLag = overrides.get(MAX_LAG) ?? UNLIMITED;
-    if (maxLag === UNLIMITED) return NEVER_COMPACT;
-    this.#logMissing(NEVER_COMPACT, `the topic has ${MAX_LAG}=${maxLag}`);
-    return { [MIN_LAG]: overrides.get(MIN_LAG) ?? maxLag };
+  async #describeConfigs(): Promise<{ configs: Values; overrides: Values }> {
+    const [result] = await this.#admin.describeTopicConfigs([this.#name]);
+    if (result?.error) throw result.error;
+    const all = result?.configs ?? [];
+    const valuesOf = (entries: typeof all): Values => new Map(entries.map(({ name, value }) => [name, value]));
+    return { configs: valuesOf(all), overrides: valuesOf(all.filter(({ isDefault }) => !isDefault)) };
   }
 
   #logMissing(configs: Configs, reason: string): void {
@@ -235,4 +260,14 @@ export class SchemasTopic {
   #waitingForBrokers(reason = 'waiting for brokers to start'): ClientError {
     return responseError(`create topic ${this.#name}`, ErrorCode.NOT_ENOUGH_REPLICAS, reason);
   }
+}
+
+/** A maximum lag on the topic itself is the operator's request to compact it. */
+function chooseLags(overrides: Values): Configs {
+  const maxLag = overrides.get(MAX_LAG) ?? UNLIMITED;
+  return maxLag === UNLIMITED ? NEVER_COMPACT : { [MIN_LAG]: overrides.get(MIN_LAG) ?? maxLag };
+}
+
+function includes(configs: Values, wanted: Configs): boolean {
+  return Object.entries(wanted).every(([name, value]) => configs.get(name) === value);
 }

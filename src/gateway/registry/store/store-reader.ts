@@ -82,7 +82,7 @@ export class StoreReader {
     return this.#image;
   }
 
-  /** Why the registry is read-only, or null if there is neither a mirror nor a loss. */
+  /** Why the registry is read-only, or null if it is not. */
   get readOnlyReason(): string | null {
     const { mirror } = this.#image;
     if (mirror !== null)
@@ -90,12 +90,17 @@ export class StoreReader {
         `The registry is read-only because mirror ${mirror.name} copies ${this.#options.topic}. ` +
         "Use the source's registry, or promote the topic."
       );
-    if (this.#loss === null) return this.#describeUnknownKeys();
+    if (this.#loss === null) return this.#describeUnknownKeys() ?? this.#topic.readOnlyReason;
     return (
       `The registry is read-only because changes are missing from ${this.#options.topic}: ` +
       `${this.#loss.reason}. It serves them from memory. Send POST /restore to the registry to write them ` +
       'back; restarting it discards them.'
     );
+  }
+
+  /** Whether a restore is the remedy for `readOnlyReason`. */
+  get needsRestore(): boolean {
+    return this.#loss !== null || this.#describeUnknownKeys() !== null;
   }
 
   /** Runs until the registry is closed. */
@@ -171,7 +176,7 @@ export class StoreReader {
       if (this.#loss === null || this.#image.topicId !== null || isTransient(error)) return error;
       // The topic cannot be created or used. Without this warning, the operator would try a restart.
       this.#assessLoss(this.#loss);
-      const reason = this.readOnlyReason;
+      const reason = this.needsRestore ? this.readOnlyReason : null;
       return reason === null
         ? error
         : registryError('STORE_ERROR', `${reason} Fix this first: ${error.message}`);
@@ -196,6 +201,7 @@ export class StoreReader {
       const mirror = await this.#mirror.check(image);
       // The mirror has replaced the configs that writes need with those of its source.
       if (image.mirror !== null && mirror === null) await this.#topic.prepare(topic, false);
+      await this.#topic.recheckLags();
       image.mirror ??= mirror && { ...mirror, isCopied: false };
       // The IDs in mirrored records refer to the source's schemas, not to those of a deleted topic.
       if (mirror !== null) this.#loss = null;

@@ -221,6 +221,7 @@ export class StoreWriter {
     const writeId = secrets.random(16).toString('base64url');
     const commit = { writeId, restoredUpTo: reader.retainedPosition };
     const marked = [...records, encodeRecord({ type: 'COMMIT' }, commit)];
+    const wasWritable = this.#topic.readOnlyReason === null;
     let isCommitted = false;
     reader.onCommit = (id) => {
       isCommitted ||= id === writeId;
@@ -229,6 +230,8 @@ export class StoreWriter {
     while (clock.monotonicMs() < deadlineMs) {
       try {
         await this.#topic.ensureDurability();
+        // The writes are decided again, and then rejected.
+        if (wasWritable && this.#topic.readOnlyReason !== null) return false;
         await this.#partition.append(marked, sequence, baseOffset);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
