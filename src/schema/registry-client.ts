@@ -1,6 +1,6 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
-import { DEFAULT_CONTEXT, hasSurroundingWhitespace, joinSubject } from './subjects.ts';
+import { DEFAULT_CONTEXT, hasSurroundingWhitespace, joinSubject, qualify, scopeIncludes } from './subjects.ts';
 
 /**
  * Sends a request to a registry, in this process or over HTTP.
@@ -68,6 +68,7 @@ export const RegistryErrorCode = {
   SCHEMA_NOT_FOUND: 40403,
   SUBJECT_SOFT_DELETED: 40404,
   VERSION_SOFT_DELETED: 40406,
+  OPERATION_NOT_PERMITTED: 42205,
   INVALID_SUBJECT: 42208,
 } as const;
 
@@ -85,6 +86,8 @@ export interface EffectiveSetting<T> {
 
 export interface RegisterOptions {
   readonly normalize?: boolean;
+  /** Skips the compatibility check. */
+  readonly force?: boolean;
   /** The ID and version to assign, which requires IMPORT mode. */
   readonly id?: number;
   readonly version?: number;
@@ -178,10 +181,10 @@ export class RegistryClient {
 
   /** Returns the schema's ID. Registering a schema that the subject already has changes nothing. */
   async register(subject: string, schema: Schema, options: RegisterOptions = {}): Promise<number> {
-    const { normalize, ...assigned } = options;
+    const { normalize, force, ...assigned } = options;
     // An import keeps the names of its source.
     if (assigned.id === undefined) await this.#rejectStrayWhitespace(subject);
-    const path = `${subjectPath(subject)}/versions${queryString({ normalize })}`;
+    const path = `${subjectPath(subject)}/versions${queryString({ normalize, force })}`;
     return (await this.request<{ id: number }>('POST', path, { ...toSchema(schema), ...assigned })).id;
   }
 
@@ -253,6 +256,7 @@ export class RegistryClient {
     options: { readonly force?: boolean } = {},
   ): Promise<void> {
     if (mode !== 'IMPORT') await this.#rejectStrayWhitespace(subject);
+    else if (options.force !== true) await this.#rejectPurge(subject);
     await this.request('PUT', `${settingPath('/mode', subject)}${queryString({ ...options })}`, { mode });
   }
 
@@ -294,6 +298,19 @@ export class RegistryClient {
       const message = `The soft deletion succeeded, but the permanent one failed: ${cause.message}`;
       throw new RegistryError(cause.status, cause.errorCode, message, { cause });
     }
+  }
+
+  /** Entering IMPORT mode without `force` permanently deletes the soft-deleted schemas, which records may use. */
+  async #rejectPurge(scope: string | null): Promise<void> {
+    const inScope = async (deleted: boolean): Promise<string[]> =>
+      (await this.subjects({ deleted })).filter((subject) => scopeIncludes(scope && qualify(scope), subject));
+    const [first] = await inScope(true);
+    // With a live subject, the registry itself refuses.
+    if (first === undefined || (await inScope(false)).length > 0) return;
+    const message =
+      `IMPORT mode would permanently delete soft-deleted subjects such as ${first}. Delete them first, or ` +
+      'keep them with --force (force: true)';
+    throw new RegistryError(422, RegistryErrorCode.OPERATION_NOT_PERMITTED, message);
   }
 
   /** No serializer would ever ask for such a subject, but one that exists has to stay usable. */

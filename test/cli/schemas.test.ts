@@ -101,6 +101,8 @@ test('schemas are registered, checked, listed and deleted', async () => {
     await output('schemas delete orders --permanent --yes'),
     'Permanently deleted 2 versions of orders.\n',
   );
+  await output('schemas register forced', '"int"');
+  assert.match(await output('schemas register forced --force', '"string"'), /version 2 of forced/);
   await output('schemas mode imported --set import');
   assert.match(
     await output('schemas register imported --id 500 --schema-version 7', order('x')),
@@ -163,6 +165,7 @@ test('--follow decodes the next record with a schema that has replaced another u
   const replace = (): Promise<number> =>
     registry.register('replaced-value', avro('after'), { id, version: 2 });
   await registry.deleteSubject('replaced-value');
+  await assert.rejects(registry.setMode('replaced-value', 'IMPORT'), /would permanently delete.*--force/);
   await registry.setMode('replaced-value', 'IMPORT', { force: true });
   await assert.rejects(replace(), /Overwrite new schema/);
   await registry.deleteSubject('replaced-value', { permanent: true });

@@ -135,7 +135,11 @@ test('soft-deleted versions stay readable until they are deleted permanently', a
 test('a permanent deletion that a reference blocks changes nothing, and names the referrer', async () => {
   await ok('POST', '/schemas', { subject: 'part', schema: avro('Part', ID) });
   const references = [{ name: 'Part', subject: 'part', version: 1 }];
-  await ok('POST', '/schemas', { subject: 'whole', schema: avro('Whole', { name: 'p', type: 'Part' }), references });
+  await ok('POST', '/schemas', {
+    subject: 'whole',
+    schema: avro('Whole', { name: 'p', type: 'Part' }),
+    references,
+  });
   await ok('DELETE', '/schemas/subject?subject=whole');
   for (const target of ['subject?subject=part', 'version?subject=part&version=1']) {
     const { body } = await gateway.api('DELETE', `/schemas/${target}&permanent=true`);
@@ -150,7 +154,10 @@ test('a permanent deletion that a reference blocks changes nothing, and names th
 test('a registry that needs two requests for a permanent deletion gets both', async () => {
   await ok('POST', '/schemas', { subject: 'twice', schema: '"string"' });
   const older = new RegistryClient(async (method, path) => {
-    const { status, body } = await jsonClient(gateway.registryUrl)(method, path.replace('&immediate=true', ''));
+    const { status, body } = await jsonClient(gateway.registryUrl)(
+      method,
+      path.replace('&immediate=true', ''),
+    );
     return { status, body: JSON.stringify(body) };
   });
   assert.deepEqual(await older.deleteSubject('twice', { permanent: true }), [1]);

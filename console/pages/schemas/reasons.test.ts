@@ -19,7 +19,11 @@ test('compatibility messages become sentences, and unknown ones are kept', () =>
 });
 
 test('a rejected registration is split into its messages', () => {
-  const messages = ["{errorType:'A', description:'a'}", `{oldSchema: '[{"a":1}, {"b":2}]'}`, "{compatibility: 'FULL'}"];
+  const messages = [
+    "{errorType:'A', description:'a'}",
+    `{oldSchema: '[{"a":1}, {"b":2}]'}`,
+    "{compatibility: 'FULL'}",
+  ];
   assert.deepEqual(splitRejection(`Schema is incompatible, details: [${messages.join(', ')}]`), messages);
   assert.equal(splitRejection('Invalid schema'), null);
 });

@@ -140,7 +140,11 @@ function RegisterButton({ subject, busy }: { readonly subject: string; readonly 
 
 function Failure({ message }: { readonly message: string }): VNode {
   const reasons = splitRejection(message);
-  return reasons === null ? <Notice tone="danger">{message}</Notice> : <Verdict isCompatible={false} reasons={reasons} />;
+  return reasons === null ? (
+    <Notice tone="danger">{message}</Notice>
+  ) : (
+    <Verdict isCompatible={false} reasons={reasons} />
+  );
 }
 
 function Verdict({ isCompatible, reasons }: CompatibilityCheck): VNode {

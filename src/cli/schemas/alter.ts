@@ -29,7 +29,7 @@ interface SettingFlags extends RegistryFlags {
 export async function registerSchema(
   subject: string,
   file: string | undefined,
-  flags: SchemaFlags & { readonly id?: string; readonly schemaVersion?: string },
+  flags: SchemaFlags & { readonly id?: string; readonly schemaVersion?: string; readonly force?: boolean },
 ): Promise<void> {
   const normalize = flags.normalize ?? false;
   const assigned = {
@@ -42,7 +42,7 @@ export async function registerSchema(
   await withRegistry(flags, null, async (session) => {
     const { registry } = session;
     const before = (await unlessNotFound(registry.versions(subject))) ?? [];
-    const id = await registry.register(subject, schema, { normalize, ...assigned });
+    const id = await registry.register(subject, schema, { normalize, force: flags.force ?? false, ...assigned });
     const { version } = await registry.lookUp(subject, schema, { normalize });
     const created = !before.includes(version);
     const outcome = created ? 'Registered' : 'Already registered as';

@@ -54,6 +54,7 @@ export function schemasCommand(): Command {
   withSchemaOptions(add('register <subject> [file]', 'Register a schema from a file or standard input.'))
     .option('--id <id>', 'schema ID to assign, in IMPORT mode')
     .option('--schema-version <version>', 'version to assign, in IMPORT mode')
+    .option('--force', 'skip the compatibility check')
     .action(registerSchema);
   withSchemaOptions(add('check <subject> [file]', "Check a schema's compatibility without registering it."))
     .option('--against <version>', 'check only this version, or latest (default: as when registering)')

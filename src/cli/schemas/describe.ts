@@ -1,5 +1,6 @@
 /** The subcommands of `odradek schemas` that only read. */
 import { printable } from '../../base/printable.ts';
+import { writeBytes } from '../../io/process/output.ts';
 import { MAX_SCHEMA_BYTES } from '../../schema/format.ts';
 import { type RegisteredSchema, unlessNotFound } from '../../schema/registry-client.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
@@ -107,7 +108,9 @@ export async function getSchema(
       subject === undefined
         ? { id, ...(await registry.schemaById(id)) }
         : await registry.version(subject, version, { deleted: flags.deleted ?? false });
-    session.print(schema, [schema.schema.trimEnd()]);
+    // The text must stay exact when it is redirected to a file.
+    if (flags.json === true) session.print(schema, []);
+    else await writeBytes(Buffer.from(`${schema.schema.trimEnd()}\n`), new AbortController().signal);
   });
 }
 

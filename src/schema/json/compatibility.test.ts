@@ -89,7 +89,10 @@ test('patterns, multiples, enums and constants may only admit more', () => {
     [{ enum: [{ a: 1, b: 2 }] }, { enum: [null, { b: 2, a: 1 }] }],
     [{ enum: [1, 2] }, { enum: [1] }, 'ENUM_ARRAY_NARROWED #/enum'],
     [{ enum: [1, 2] }, { enum: [1, 3] }, 'ENUM_ARRAY_CHANGED #/enum'],
-    [{ ...STRING, const: 'a' }, { ...STRING, enum: ['a', 'b'] }],
+    [
+      { ...STRING, const: 'a' },
+      { ...STRING, enum: ['a', 'b'] },
+    ],
     [{ ...STRING, const: 'a' }, { anyOf: [{ ...STRING, const: 'a' }, { type: 'null' }] }],
     [{ enum: [1, 2] }, { const: 1 }, 'ENUM_ARRAY_NARROWED #/const'],
     [{ const: 1 }, { const: '1' }, 'ENUM_ARRAY_CHANGED #/const'],
@@ -259,11 +262,18 @@ test('the options of combined schemas are matched regardless of their order', ()
 test('every keyword that constrains a value has a rule', () => {
   const when = (condition: object, consequence: object): object => ({ if: condition, else: consequence });
   const names = (propertyNames: object): object => open({}, { propertyNames });
-  const extending = (base: object): object => ({ ...MODERN, allOf: [open(base)], unevaluatedProperties: false });
+  const extending = (base: object): object => ({
+    ...MODERN,
+    allOf: [open(base)],
+    unevaluatedProperties: false,
+  });
   check([
     [{ ...STRING, format: 'date' }, STRING],
     [STRING, { ...STRING, format: 'date' }, 'FORMAT_ADDED #/format'],
-    [{ ...INTEGER, format: 'int32' }, { ...INTEGER, format: 'int64' }],
+    [
+      { ...INTEGER, format: 'int32' },
+      { ...INTEGER, format: 'int64' },
+    ],
     [names({ maxLength: 2 }), names({ maxLength: 3 })],
     [open({}), names({ maxLength: 2 }), 'PROPERTY_NAMES_ADDED #/propertyNames'],
     [names({ enum: ['a', 'b'] }), names({ enum: ['a'] }), 'ENUM_ARRAY_NARROWED #/propertyNames/enum'],

@@ -17,13 +17,7 @@ import { areDistinct } from './overlap.ts';
 import { UnsupportedPatternError } from './pattern.ts';
 import { type CombinedShape, type Shape, shapeOf } from './shape.ts';
 import { annotation, JSON_TYPES, type Subschema } from './subschema.ts';
-import {
-  added,
-  changed,
-  compareEnums,
-  compareNumberKeywords,
-  compareStringKeywords,
-} from './value-rules.ts';
+import { added, changed, compareEnums, compareNumberKeywords, compareStringKeywords } from './value-rules.ts';
 
 export function findIncompatibilities(reader: Subschema, writer: Subschema): string[] {
   try {
@@ -105,7 +99,12 @@ class Comparison implements Comparer {
     if (writer.kind === 'combined' && (writer.combinator === 'allOf' || writer.options.length === 1)) {
       if (writer.options.some((option) => this.#accepts(option, reader))) return COMPATIBLE;
     }
-    if (isTyped(writer) && isTyped(reader) && writer.schema.type === undefined && reader.schema.type !== undefined)
+    if (
+      isTyped(writer) &&
+      isTyped(reader) &&
+      writer.schema.type === undefined &&
+      reader.schema.type !== undefined
+    )
       return difference('TYPE_NARROWED', '', `The type changed from any to ${reader.kind}`);
     if (isNumeric(writer) && isNumeric(reader)) {
       const keywords = compareNumberKeywords(writer.schema, reader.schema);
@@ -169,7 +168,8 @@ class Comparison implements Comparer {
     const [before, after] = [writer.options.length, reader.options.length];
     // An empty `allOf` accepts everything, and the other empty lists nothing.
     if (before === 0 || after === 0) {
-      const isCompatible = before === 0 && writer.combinator !== 'allOf' || after === 0 && reader.combinator === 'allOf';
+      const isCompatible =
+        (before === 0 && writer.combinator !== 'allOf') || (after === 0 && reader.combinator === 'allOf');
       return isCompatible ? COMPATIBLE : changed(reader.combinator);
     }
     const isAllowed =
@@ -204,7 +204,9 @@ class Comparison implements Comparer {
     return readers.some((reader, index) => {
       const owner = owners.get(index);
       if (owner !== undefined && this.#accepts(reader, owner)) return false;
-      return owners.entries().some(([other, writer]) => other !== index && !areDistinct(writer, reader, this.budget));
+      return owners
+        .entries()
+        .some(([other, writer]) => other !== index && !areDistinct(writer, reader, this.budget));
     });
   }
 

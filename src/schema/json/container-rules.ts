@@ -34,7 +34,8 @@ export function compareObjects(writer: Subschema, reader: Subschema, comparer: C
     const updated = reader.properties?.get(name);
     if (updated === undefined) {
       const { additionalProperties, unevaluatedProperties } = reader.applicators;
-      const model = patternFor(reader, name, comparer) ?? contentModel(additionalProperties ?? unevaluatedProperties);
+      const model =
+        patternFor(reader, name, comparer) ?? contentModel(additionalProperties ?? unevaluatedProperties);
       differences.push(removedMember({ noun: 'property', path, schema }, model, comparer));
       continue;
     }
@@ -99,10 +100,16 @@ function comparePatterns(writer: Subschema, reader: Subschema, comparer: Compare
   }
   for (const [pattern, schema] of reader.patternProperties ?? []) {
     if (before.has(pattern.source)) continue;
-    const member: Member = { noun: 'property', path: propertyPath('patternProperties', pattern.source), schema };
+    const member: Member = {
+      noun: 'property',
+      path: propertyPath('patternProperties', pattern.source),
+      schema,
+    };
     const model = writtenModel(writer, 'unevaluatedProperties', null, comparer);
     differences.push(
-      model === 'open' ? addedToOpenModel(member, 'PATTERN_PROPERTY') : addedToUnopenModel(member, model, comparer),
+      model === 'open'
+        ? addedToOpenModel(member, 'PATTERN_PROPERTY')
+        : addedToUnopenModel(member, model, comparer),
     );
     const declared = [...(writer.properties ?? [])].filter(([name]) => matches(pattern, name, comparer));
     for (const [, written] of [...declared, ...before])
@@ -131,7 +138,8 @@ function compareOptional(
 function compareContains(writer: Subschema, reader: Subschema, comparer: Comparer): Differences {
   const differences = compareOptional('contains', writer, reader, comparer);
   const [before, after] = [writer.applicators.contains, reader.applicators.contains];
-  if (before === undefined || after === undefined || reader.limits.maxContains === undefined) return differences;
+  if (before === undefined || after === undefined || reader.limits.maxContains === undefined)
+    return differences;
   return comparer.compare(after, before, '').length === 0 ? differences : changed('contains');
 }
 
@@ -151,7 +159,8 @@ function addedProperty(
   comparer: Comparer,
 ): Differences {
   const member: Member = { noun: 'property', path: propertyPath('properties', name), schema };
-  const model = patternFor(writer, name, comparer) ?? writtenModel(writer, 'unevaluatedProperties', name, comparer);
+  const model =
+    patternFor(writer, name, comparer) ?? writtenModel(writer, 'unevaluatedProperties', name, comparer);
   const isMandatory = needsValue(reader, name) && !writer.required?.has(name);
   if (model === 'open') {
     const prefix = reader.required?.has(name) ? 'REQUIRED_PROPERTY' : 'OPTIONAL_PROPERTY';
@@ -309,7 +318,8 @@ function compareTuples(writer: Subschema, reader: Subschema, comparer: Comparer)
   return (before.length > after.length ? before : after).flatMap((schema, index) => {
     const member: Member = { noun: 'item', path: `/items/${index}`, schema };
     const [written, read] = [before[index], after[index]];
-    if (read === undefined) return removedMember(member, contentModel(additionalItems ?? items ?? unevaluatedItems), comparer);
+    if (read === undefined)
+      return removedMember(member, contentModel(additionalItems ?? items ?? unevaluatedItems), comparer);
     if (written !== undefined) return comparer.compare(written, read, member.path);
     const model = writtenModel(writer, 'unevaluatedItems', String(index), comparer);
     return model === 'open' ? addedToOpenModel(member, 'ITEM') : addedToUnopenModel(member, model, comparer);

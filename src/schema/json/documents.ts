@@ -113,7 +113,9 @@ export class Documents {
     const candidates = this.#dynamicAnchors.get(splitFragment(ref)[1]);
     if (candidates?.get(target.scope.baseUri)?.json !== target.json) return { target };
     const outermost = candidates.get(this.root.scope.baseUri);
-    return outermost !== undefined || candidates.size === 1 ? { target: outermost ?? target } : { target, candidates };
+    return outermost !== undefined || candidates.size === 1
+      ? { target: outermost ?? target }
+      : { target, candidates };
   }
 
   #metaSchema(uri: string): Located | undefined {
@@ -177,7 +179,8 @@ export class Documents {
       if (typeof anchor === 'string' && anchor !== '')
         this.#register(`${scope.baseUri}#${anchor}`, { json, scope });
     }
-    const isRecursive = json.get('$recursiveAnchor') === true && this.#byUri.get(scope.baseUri)?.json === json;
+    const isRecursive =
+      json.get('$recursiveAnchor') === true && this.#byUri.get(scope.baseUri)?.json === json;
     const dynamicAnchor = isRecursive ? '' : json.get('$dynamicAnchor');
     if (typeof dynamicAnchor === 'string')
       this.#dynamicAnchors.getOrInsert(dynamicAnchor, new Map()).getOrInsert(scope.baseUri, { json, scope });

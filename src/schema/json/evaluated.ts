@@ -36,7 +36,10 @@ export function indirectSelectors(root: Subschema, keyword: UnevaluatedKeyword, 
   return selectors;
 }
 
-function* directSelectors(schema: Subschema, keyword: UnevaluatedKeyword): Generator<[string | null, string]> {
+function* directSelectors(
+  schema: Subschema,
+  keyword: UnevaluatedKeyword,
+): Generator<[string | null, string]> {
   const members = keyword === 'unevaluatedItems' ? schema.tuple : schema.properties;
   for (const member of members?.keys() ?? []) yield [String(member), `member:${member}`];
   if (keyword === 'unevaluatedItems') return;

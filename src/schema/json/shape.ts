@@ -107,7 +107,15 @@ function constrainedTypes(schema: Subschema): JsonType[] {
       ],
     ],
     ['number', NUMBER_LIMITS.map((keyword) => limits[keyword])],
-    ['string', [schema.pattern, schema.scope.assertsFormats ? schema.format : undefined, limits.minLength, limits.maxLength]],
+    [
+      'string',
+      [
+        schema.pattern,
+        schema.scope.assertsFormats ? schema.format : undefined,
+        limits.minLength,
+        limits.maxLength,
+      ],
+    ],
   ];
   return keywords.filter(([, values]) => values.some((value) => value !== undefined)).map(([type]) => type);
 }

@@ -14,7 +14,15 @@ const VALUES = [
   ...SCALARS,
   [],
   {},
-  ...[1, 'a', 1.5, [], {}].flatMap((x) => [[x], [x, x], [1, x], [x, 'a', 2], { a: x }, { b: x }, { a: 1, b: x }]),
+  ...[1, 'a', 1.5, [], {}].flatMap((x) => [
+    [x],
+    [x, x],
+    [1, x],
+    [x, 'a', 2],
+    { a: x },
+    { b: x },
+    { a: 1, b: x },
+  ]),
 ].map((value) => JSON.stringify(value));
 
 /** Omits `default` and a `required` within `oneOf`, for which the rules deliberately trust the schema's author. */
@@ -28,7 +36,12 @@ function randomKeyword(random: Random, depth: number, mayRequire: boolean): [str
     () => ['const', random.pick(SCALARS)],
     () => ['enum', several(() => random.pick(SCALARS))],
     () => [random.pick([...COUNT_LIMITS, 'minimum', 'exclusiveMaximum', 'multipleOf']), random.between(1, 2)],
-    () => random.pick<[string, unknown]>([['pattern', name()], ['format', 'date'], ['uniqueItems', true]]),
+    () =>
+      random.pick<[string, unknown]>([
+        ['pattern', name()],
+        ['format', 'date'],
+        ['uniqueItems', true],
+      ]),
     () => (mayRequire ? ['required', several(name)] : ['dependentRequired', { a: ['b'] }]),
   ];
   const branches: (() => [string, unknown])[] = [
@@ -82,8 +95,15 @@ test('a compatible schema accepts every value that its predecessor accepts', () 
     const draft = random.pick([{}, { $schema: 'https://json-schema.org/draft/2020-12/schema' }]);
     const original = randomSchema(random, 2, true);
     const schemas = [parse(original, draft), parse(edit(random, original), draft)];
-    const [writer, reader] = (random.chance(0.5) ? schemas : schemas.toReversed()) as [ParsedSchema, ParsedSchema];
-    assert.deepEqual(reader.incompatibilitiesWith(parse(JSON.parse(reader.canonicalText).allOf[0], draft)), [], reader.canonicalText);
+    const [writer, reader] = (random.chance(0.5) ? schemas : schemas.toReversed()) as [
+      ParsedSchema,
+      ParsedSchema,
+    ];
+    assert.deepEqual(
+      reader.incompatibilitiesWith(parse(JSON.parse(reader.canonicalText).allOf[0], draft)),
+      [],
+      reader.canonicalText,
+    );
     if (reader.incompatibilitiesWith(writer).length > 0) continue;
     compatible++;
     const lost = VALUES.find((value) => accepts(writer, value) && !accepts(reader, value));

@@ -21,27 +21,6 @@ const MAX_EVALUATION_DEPTH = 1_000;
 /** Maximum number of violations in one error message. */
 const MAX_MESSAGES = 5;
 
-/** The formats of draft 7, with the names of their checks. Any other format accepts all text. */
-const FORMATS = new Map<string, keyof typeof formats & `is${string}`>([
-  ['date', 'isDate'],
-  ['time', 'isTime'],
-  ['date-time', 'isDateTime'],
-  ['email', 'isEmail'],
-  ['idn-email', 'isIdnEmail'],
-  ['hostname', 'isAsciiIdn'],
-  ['idn-hostname', 'isIdn'],
-  ['ipv4', 'isIPv4'],
-  ['ipv6', 'isIPv6'],
-  ['uri', 'isUri'],
-  ['uri-reference', 'isUriReference'],
-  ['iri', 'isIri'],
-  ['iri-reference', 'isIriReference'],
-  ['uri-template', 'isUriTemplate'],
-  ['json-pointer', 'isJsonPointer'],
-  ['relative-json-pointer', 'isRelativeJsonPointer'],
-  ['regex', 'isRegex'],
-]);
-
 const BOUNDS = [
   ['minimum', '>=', (order: number): boolean => order >= 0],
   ['maximum', '<=', (order: number): boolean => order <= 0],
@@ -70,7 +49,9 @@ export function validate(root: Subschema, json: Json, textLength: number): void 
   const budget = new Budget(limit, () => invalidValue(`Validation takes more than ${limit} steps`));
   const result = new Evaluation(budget).evaluate(root, json, null);
   if (result === null) return;
-  const tokens = result.path.map((member) => `/${String(member).replaceAll('~', '~0').replaceAll('/', '~1')}`);
+  const tokens = result.path.map(
+    (member) => `/${String(member).replaceAll('~', '~0').replaceAll('/', '~1')}`,
+  );
   const messages = new Set(result.messages.map((describe) => describe()));
   throw invalidValue(`Invalid value at #${tokens.toReversed().join('')}: ${[...messages].join('; ')}`);
 }
@@ -89,13 +70,16 @@ class Evaluation {
     this.#budget.spend();
     if (typeof schema.source === 'boolean') return schema.source ? null : violation(() => 'is not allowed');
     if (this.#scope.push(schema.scope.baseUri) > MAX_EVALUATION_DEPTH)
-      throw invalidValue(`Cannot validate the value: more than ${MAX_EVALUATION_DEPTH} subschemas are nested`);
+      throw invalidValue(
+        `Cannot validate the value: more than ${MAX_EVALUATION_DEPTH} subschemas are nested`,
+      );
     const { unevaluatedItems, unevaluatedProperties } = schema.applicators;
     // These keywords see only what this subschema has evaluated, and not what its siblings have.
     const own = (unevaluatedItems ?? unevaluatedProperties) === undefined ? evaluated : new Set<Member>();
     let result = this.#assertions(schema, json) ?? this.#inPlace(schema, json, own);
     if (Array.isArray(json)) result ??= this.#array(schema, json, own);
-    else if (json instanceof Map) result ??= this.#names(schema, json, own) ?? this.#object(schema, json, own);
+    else if (json instanceof Map)
+      result ??= this.#names(schema, json, own) ?? this.#object(schema, json, own);
     if (own !== evaluated) this.#merge(own, evaluated);
     this.#scope.pop();
     return result;
@@ -320,8 +304,30 @@ function countCodePoints(text: string): number {
   return text.replaceAll(/[\u{10000}-\u{10ffff}]/gu, ' ').length;
 }
 
+let formatChecks: ReadonlyMap<string, (text: string) => boolean> | undefined;
+
+/** Checks the formats of draft 7, whose library is loaded on first use. Any other accepts all text. */
 function hasFormat(text: string, format: string, draft: Draft): boolean {
   // Earlier drafts do not apply IDNA's rules to host names.
-  const check = format === 'hostname' && draft < 7 ? 'isHostname' : FORMATS.get(format);
-  return check === undefined || formats[check](text);
+  if (format === 'hostname' && draft < 7) return formats.isHostname(text);
+  formatChecks ??= new Map([
+    ['date', formats.isDate],
+    ['time', formats.isTime],
+    ['date-time', formats.isDateTime],
+    ['email', formats.isEmail],
+    ['idn-email', formats.isIdnEmail],
+    ['hostname', formats.isAsciiIdn],
+    ['idn-hostname', formats.isIdn],
+    ['ipv4', formats.isIPv4],
+    ['ipv6', formats.isIPv6],
+    ['uri', formats.isUri],
+    ['uri-reference', formats.isUriReference],
+    ['iri', formats.isIri],
+    ['iri-reference', formats.isIriReference],
+    ['uri-template', formats.isUriTemplate],
+    ['json-pointer', formats.isJsonPointer],
+    ['relative-json-pointer', formats.isRelativeJsonPointer],
+    ['regex', formats.isRegex],
+  ]);
+  return formatChecks.get(format)?.(text) ?? true;
 }

@@ -40,7 +40,11 @@ export function compareEnums(writer: Subschema, reader: Subschema, budget: Budge
   const change = setChange(valuesOf(writer), valuesOf(reader), budget);
   if (change === null || change === 'EXTENDED') return COMPATIBLE;
   const keyword = reader.const === undefined ? 'enum' : 'const';
-  return difference(`ENUM_ARRAY_${change}`, `/${keyword}`, `The reader's ${keyword} lacks values of the writer's`);
+  return difference(
+    `ENUM_ARRAY_${change}`,
+    `/${keyword}`,
+    `The reader's ${keyword} lacks values of the writer's`,
+  );
 }
 
 /** A keyword whose values cannot be compared may only be kept or removed. */

@@ -153,7 +153,8 @@ const OPTION_SOURCES: Readonly<Record<string, string>> = {
     package pb.enumvalue; import "${DESCRIPTOR_PATH}";
     ${message('JsonEnumValueOptions', 'string string')}
     extend google.protobuf.EnumValueOptions { JsonEnumValueOptions json = 998; }`,
-  'google/protobuf/json_options.proto': 'package pb; import public "google/protobuf/json_enumvalue_options.proto";',
+  'google/protobuf/json_options.proto':
+    'package pb; import public "google/protobuf/json_enumvalue_options.proto";',
 };
 
 export const BUILT_IN_PATHS: readonly string[] = Object.keys(SOURCES);
@@ -200,7 +201,8 @@ function addTypes(parent: Declarations, types: object): void {
     }
     const ranges = (type.extensions ?? []).map(([first = 0, last = 0]) => ({ first, last }));
     // protobufjs's copy predates the range that protoc's own options use.
-    if (name.endsWith('Options') && ranges.every(({ first }) => first >= 1000)) ranges.push({ first: 990, last: 998 });
+    if (name.endsWith('Options') && ranges.every(({ first }) => first >= 1000))
+      ranges.push({ first: 990, last: 998 });
     node.extensionRanges.push({ ranges, options: [] });
     addTypes(node, type.nested ?? {});
     parent.messages.push(node);

@@ -39,7 +39,9 @@ export function printable(value: unknown): unknown {
   if (value instanceof JsonNumber) return decimalOf(value)?.toFixed() ?? value.literal;
   if (!(value instanceof Date || value instanceof Duration)) return value;
   // CEL omits the trailing zeros of a fraction.
-  return printValue(value).slice(1, -1).replace(/\.?0*Z$/, 'Z');
+  return printValue(value)
+    .slice(1, -1)
+    .replace(/\.?0*Z$/, 'Z');
 }
 
 function truncated(value: unknown): bigint | null {

@@ -87,7 +87,11 @@ test('conversions reject what CEL rejects', async () => {
     ['double', '""', '"0x10"', '"1e999"'],
   ])
     for (const input of inputs)
-      assert.match(String(await evaluate(`${type}(value.n) == 0`, `{"n":${input}}`)), /Cannot convert/, input);
+      assert.match(
+        String(await evaluate(`${type}(value.n) == 0`, `{"n":${input}}`)),
+        /Cannot convert/,
+        input,
+      );
 });
 
 test('ISO times are equal if they are the same instant, except in a key lookup', async () => {

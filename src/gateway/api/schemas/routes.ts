@@ -205,7 +205,11 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     summary: 'Check whether the registry has made itself read-only',
     response: RegistryStatus,
     async handle({ registry }) {
-      const { reason = null, mirror, restorable } = await required(registry).request<{
+      const {
+        reason = null,
+        mirror,
+        restorable,
+      } = await required(registry).request<{
         reason?: string;
         mirror?: string;
         restorable?: boolean;

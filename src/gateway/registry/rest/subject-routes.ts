@@ -1,5 +1,11 @@
 /** `/subjects` and `/compatibility`. */
-import { isRegistryError, ReferencedError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
+import {
+  isRegistryError,
+  ReferencedError,
+  registryError,
+  subjectNotFound,
+  versionNotFound,
+} from '../errors.ts';
 import { incompatibilities } from '../state/compatibility.ts';
 import { deleteSubject, deleteVersion, type Deletion } from '../state/deletion.ts';
 import { type Candidate, canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
@@ -149,7 +155,10 @@ async function remove<T>(
     if (!(error instanceof ReferencedError)) throw error;
     const names = (await call.readable(error.referrers))
       .slice(0, MAX_NAMED_REFERRERS)
-      .map(({ subject, version, deleted }) => `${deleted ? 'soft-deleted ' : ''}version ${version} of ${subject}`);
+      .map(
+        ({ subject, version, deleted }) =>
+          `${deleted ? 'soft-deleted ' : ''}version ${version} of ${subject}`,
+      );
     if (names.length === 0) throw error;
     const more = error.referrers.length - names.length;
     const list = names.join(', ') + (more > 0 ? ` and ${more} more` : '');

@@ -195,7 +195,8 @@ export class RegistryState {
       this.#observeId(record.context, record.value?.id ?? 0);
     } else if (record.type === 'DELETE_SUBJECT' && record.value !== null) {
       for (const entry of this.versions(record.subject))
-        if (entry.version <= (record.value.version ?? Infinity)) this.#replace(entry, { ...entry, deleted: true });
+        if (entry.version <= (record.value.version ?? Infinity))
+          this.#replace(entry, { ...entry, deleted: true });
     } else if (record.type === 'CLEAR_SUBJECT' && record.value !== null) {
       // Confluent clears every context for a null subject.
       const { subject: scope } = record;

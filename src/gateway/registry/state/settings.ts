@@ -85,7 +85,9 @@ export function requireUnreferenced(
 ): void {
   const deleting = new Set(targets);
   for (const target of targets) {
-    const referrers = state.referrers(target).filter((other) => !deleting.has(other) && (permanent || !other.deleted));
+    const referrers = state
+      .referrers(target)
+      .filter((other) => !deleting.has(other) && (permanent || !other.deleted));
     if (referrers.length > 0) throw new ReferencedError(target, referrers);
   }
 }

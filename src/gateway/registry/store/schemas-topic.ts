@@ -177,7 +177,8 @@ export class SchemasTopic {
     const [result] = await this.#admin.describeTopicConfigs([this.#name]);
     if (result?.error) throw result.error;
     const all = result?.configs ?? [];
-    const valuesOf = (entries: typeof all): Values => new Map(entries.map(({ name, value }) => [name, value]));
+    const valuesOf = (entries: typeof all): Values =>
+      new Map(entries.map(({ name, value }) => [name, value]));
     return { configs: valuesOf(all), overrides: valuesOf(all.filter(({ isDefault }) => !isDefault)) };
   }
 
