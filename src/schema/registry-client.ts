@@ -1,6 +1,12 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
-import { DEFAULT_CONTEXT, hasSurroundingWhitespace, joinSubject, qualify, scopeIncludes } from './subjects.ts';
+import {
+  DEFAULT_CONTEXT,
+  hasSurroundingWhitespace,
+  joinSubject,
+  qualify,
+  scopeIncludes,
+} from './subjects.ts';
 
 /**
  * Sends a request to a registry, in this process or over HTTP.

@@ -266,7 +266,10 @@ test('logical types, integer keys and a context apply to produce and consume', a
 test("a registry's response that was saved in Windows-1252 registers the schema inside it", async () => {
   const schema = '{"type":"enum","name":"E","doc":"\x80 \x96 caf\xe9","symbols":["A"]}';
   const saved = file('saved.json', Buffer.from(JSON.stringify({ version: 1, schema }), 'latin1'));
-  assert.match((await odradek(`schemas register saved ${saved}`, '', 2)).stderr, /not valid UTF-8.*--encoding/);
+  assert.match(
+    (await odradek(`schemas register saved ${saved}`, '', 2)).stderr,
+    /not valid UTF-8.*--encoding/,
+  );
   await output(`schemas register saved ${saved} --encoding windows-1252`);
   assert.partialDeepStrictEqual(JSON.parse(await output('schemas get saved')), {
     type: 'enum',

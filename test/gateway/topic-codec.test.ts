@@ -217,9 +217,9 @@ test('an export and import keep unknown fields, invalid strings and the bytes of
   const file = { base64: btoa(await exportOf('lossy', 'format=jsonl')), useLatestSchema: ['value'] };
   const record = { topic: 'lossy', partition: 0, offset: '1', value: { encoding: 'schema', data: '{}' } };
   for (const [source, warning] of [
-    [{ file }, /keeps its schema ID/],
+    [{ file }, /would keep a schema ID/],
     [{ record }, /The edit loses data/],
-    [{ record: { ...record, offset: '0' } }, /The edit drops fields/],
+    [{ record: { ...record, offset: '0' } }, /It drops fields/],
   ] as const) {
     const { body } = await gateway.api('POST', '/replays/preview', { ...source, to: 'lossy' });
     assert.match(JSON.stringify(body), warning);

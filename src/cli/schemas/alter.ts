@@ -42,7 +42,11 @@ export async function registerSchema(
   await withRegistry(flags, null, async (session) => {
     const { registry } = session;
     const before = (await unlessNotFound(registry.versions(subject))) ?? [];
-    const id = await registry.register(subject, schema, { normalize, force: flags.force ?? false, ...assigned });
+    const id = await registry.register(subject, schema, {
+      normalize,
+      force: flags.force ?? false,
+      ...assigned,
+    });
     const { version } = await registry.lookUp(subject, schema, { normalize });
     const created = !before.includes(version);
     const outcome = created ? 'Registered' : 'Already registered as';

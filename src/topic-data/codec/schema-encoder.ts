@@ -16,7 +16,6 @@ export interface EncoderSpec {
   readonly version?: VersionSelector | undefined;
   readonly messageName?: string | undefined;
   readonly logicalTypes?: boolean | undefined;
-  readonly strictDecimals?: boolean | undefined;
 }
 
 export interface Encoder {
