@@ -29,6 +29,18 @@ test('deleting a topic on a terminal proceeds only if the user confirms', async 
   assert.doesNotMatch(await cli.text(['topics', 'list']), /^asked/m);
 });
 
+test("a record's control characters are escaped on a terminal, and unchanged in a pipe", async (t) => {
+  const script = toolOrSkip(t, 'script');
+  if (script === null) return;
+  const cli = await startCli(t);
+  const line = 'a\x1b]0;title\x07b\n';
+  await cli.text(['produce', 'raw'], { input: line });
+  assert.equal(await cli.text(['consume', 'raw']), line);
+  const command = [process.execPath, ...cli.arguments(['consume', 'raw'])].join(' ');
+  const { stdout } = await run(script, ['-qec', command, '/dev/null'], { timeoutMs: 60_000 });
+  assert.ok(stdout.includes(String.raw`a\u001b]0;title\u0007b`), stdout);
+});
+
 async function startCli(t: TestContext): Promise<Cli> {
   const target = await startTarget(t);
   return new Cli(target.process.bootstrap);

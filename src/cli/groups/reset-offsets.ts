@@ -83,16 +83,21 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       current,
       offset,
     }));
+    const failed = new Set<string>();
     if (flags.execute === true) {
       const group = { groupId, type: isShare ? 'share' : 'classic' } as const;
       const results = await applyOffsetReset(
         { admin: session.admin, clock: session.ports.clock, groups, group },
         plan,
       );
-      for (const { error } of results) if (error !== null) session.fail(error);
+      for (const result of results) {
+        if (result.error === null) continue;
+        failed.add(partitionKeyOf(result));
+        session.fail(result.error);
+      }
     }
-    // The plan would read as a report of offsets that were not stored.
-    if (!session.hasFailed()) printPlan(session, planned, flags);
+    const applied = planned.filter((entry) => !failed.has(partitionKeyOf(entry)));
+    if (applied.length > 0 || failed.size === 0) printPlan(session, applied, flags);
   });
 }
 

@@ -30,8 +30,12 @@ async function manage({ page, goto, checkPage, api }: ConsoleFixture): Promise<v
   await page.getByRole('button', { name: 'Create ACLs' }).click();
   await dialog.getByRole('radio', { name: 'Custom' }).check();
   await dialog.getByLabel('Permission').selectOption('Deny');
-  await dialog.getByLabel('Resource', { exact: true }).fill('acl-secrets');
+  await dialog.getByLabel('Resource', { exact: true }).fill('acl-secrets,acl-keys');
   await dialog.getByLabel('All', { exact: true }).check();
+  await dialog.getByRole('button', { name: 'Create 1 ACL' }).click();
+  await dialog.getByText('is one topic, not a list').waitFor();
+  await dialog.getByLabel('Force this change').waitFor();
+  await dialog.getByLabel('Resource', { exact: true }).fill('acl-secrets');
   await checkPage('acls-create-custom');
   await dialog.getByRole('button', { name: 'Create 1 ACL' }).click();
   const deny = page.getByRole('row').filter({ hasText: 'acl-secrets' });
@@ -55,6 +59,13 @@ async function manage({ page, goto, checkPage, api }: ConsoleFixture): Promise<v
       'DENY ALL TOPIC LITERAL acl-secrets',
     ],
   );
+  await api('POST', 'acls', { acls: [{ ...acls.at(-1), principal: 'User:*', resourceName: 'acl-vault' }] });
+  await goto('acls?principal=acl-app');
+  await page.getByRole('button', { name: /^Delete: .*acl-vault/ }).click();
+  assert.ok(await dialog.getByRole('button', { name: 'Delete ACL' }).isDisabled());
+  await dialog.getByLabel('Type deny to confirm').fill('deny');
+  await dialog.getByRole('button', { name: 'Delete ACL' }).click();
+  await dialog.waitFor({ state: 'hidden' });
 }
 
 async function denied({ openAs }: ConsoleFixture): Promise<void> {
