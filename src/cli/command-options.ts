@@ -142,8 +142,6 @@ export function parseAddresses(
     });
 }
 
-export { parseDurationMs };
-
 /**
  * Converts a size such as `10MB` (powers of 1000) or `1.5GiB` (powers of 1024) to bytes.
  * @returns null if `text` is not a number followed by a unit
