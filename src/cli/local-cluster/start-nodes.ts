@@ -1,5 +1,6 @@
 /** Implements `odradek start --nodes N`, which runs a development cluster with one process per node. */
 import { printable } from '../../base/printable.ts';
+import { shellQuote } from '../../base/shell-quote.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatAddress } from '../../config/endpoints.ts';
@@ -108,13 +109,13 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       const lines = instructions?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
       [...lines, ...gatewayHints(gateway?.urls)].forEach((line) => out(line));
       out(`  Data directory: ${directory}. Press Ctrl-C to stop all nodes.`);
-      out(`  To simulate a node crash: kill -9 $(cat ${directory}/${nodeDirectoryName(1)}.pid)`);
+      out(`  To simulate a node crash: kill -9 $(cat ${shellQuote(`${directory}/${nodeDirectoryName(1)}.pid`)})`);
     },
   });
   supervisor.start(
     configs.map(({ nodeId }) => ({
       nodeId,
-      command: `odradek start --config ${settingsFile(directory, nodeId)}`,
+      command: `odradek start --config ${shellQuote(settingsFile(directory, nodeId))}`,
     })),
   );
 }

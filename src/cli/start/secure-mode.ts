@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
+import { shellQuote } from '../../base/shell-quote.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatAddress, isWildcard, type ListenerEndpoint } from '../../config/endpoints.ts';
 import { unauthenticatedListeners } from '../../config/validation/unauthenticated-listeners.ts';
@@ -91,16 +92,16 @@ export class SecureMode {
   #formatInstructions(servers: readonly string[], saslServers: readonly string[]): string[] {
     const { ADMIN } = SecureProfileUser;
     const certificates = this.#certificates;
-    const properties = certificates.propertiesPath(ADMIN);
+    const properties = shellQuote(certificates.propertiesPath(ADMIN));
     const pem = `readFileSync('${certificates.pemPath(ADMIN)}')`;
     const lines = [
       `  Clients of ${servers.join()} need a certificate. To connect as the super user ${ADMIN}:`,
       `    odradek     odradek cluster --command-config ${properties}`,
       `    Java        load the client properties from ${properties}`,
-      `    librdkafka  kcat -F ${certificates.librdkafkaPath(ADMIN)} -L`,
+      `    librdkafka  kcat -F ${shellQuote(certificates.librdkafkaPath(ADMIN))} -L`,
       `    kafkajs     ssl: { ca: readFileSync('${certificates.caCertificatePath}'), cert: ${pem}, key: ${pem} }`,
       `  To save these settings as a profile: odradek profile create secured --from-file ${properties}`,
-      `  To issue another certificate: odradek certificates anna --directory ${certificates.path}`,
+      `  To issue another certificate: odradek certificates anna --directory ${shellQuote(certificates.path)}`,
     ];
     if (saslServers.length > 0)
       lines.push(
