@@ -25,7 +25,18 @@ test('cluster health reports a stopped node, its partitions and a lost quorum', 
     nodes: [1, 2, 3].map((id) => ({ id, roles: 'broker,controller', program: ODRADEK_NODE })),
   });
   const cli = new Cli(cluster.node(1).process.bootstrap);
-  await cli.text(['topics', 'create', 'single', '-p', '3', '-r', '1', '-c', 'min.insync.replicas=2', '--force']);
+  await cli.text([
+    'topics',
+    'create',
+    'single',
+    '-p',
+    '3',
+    '-r',
+    '1',
+    '-c',
+    'min.insync.replicas=2',
+    '--force',
+  ]);
   await cli.text(['topics', 'create', 'strict', '-p', '1', '-r', '3', '-c', 'min.insync.replicas=3']);
   await cli.text(['topics', 'create', 'safe', '-p', '1', '-r', '3']);
   await retryUntilPasses(async () =>

@@ -109,7 +109,9 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       const lines = instructions?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
       [...lines, ...gatewayHints(gateway?.urls)].forEach((line) => out(line));
       out(`  Data directory: ${directory}. Press Ctrl-C to stop all nodes.`);
-      out(`  To simulate a node crash: kill -9 $(cat ${shellQuote(`${directory}/${nodeDirectoryName(1)}.pid`)})`);
+      out(
+        `  To simulate a node crash: kill -9 $(cat ${shellQuote(`${directory}/${nodeDirectoryName(1)}.pid`)})`,
+      );
     },
   });
   supervisor.start(

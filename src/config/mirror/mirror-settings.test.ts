@@ -161,5 +161,7 @@ test("a bucket uses the broker's S3 settings only if it has none of its own", ()
 
 test('the lines of a pasted key are not quoted as setting names', () => {
   const settings = { 'bootstrap.servers': 'h:1', MIIEs3cretA: '', s3cretB: '=' };
-  assert.throws(() => parseMirrorSettings(settings), { message: /^The settings contain text that is not[^\n]*$/ });
+  assert.throws(() => parseMirrorSettings(settings), {
+    message: /^The settings contain text that is not[^\n]*$/,
+  });
 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerError } from '../../base/broker-error.ts';
 import { BrokerConfig } from '../broker-config.ts';
-import { BrokerSynonyms } from '../dynamic/config-synonyms.ts';
 import { developmentSettings } from '../sources/development-profile.ts';
 import { overlay } from '../settings.ts';
 import { fileSettings } from '../sources/load-settings.ts';
@@ -177,12 +176,6 @@ test('secrets in the wrong place appear in no warning, error or listing', () => 
     'sasl.oauthbearer.jwks.endpoint.url=https://id.example.com/keys?api_key=s3cret',
   ])
     assert.doesNotMatch(output(text), /s3cret/, text);
-});
-
-test('DescribeConfigs hides the credentials in a URL', () => {
-  const name = 'sasl.oauthbearer.token.endpoint.url';
-  const synonyms = new BrokerSynonyms(configFrom(`${name}=https://app:s3cret@id/token`), new Map(), new Map());
-  assert.equal(synonyms.of(name)[0]?.value, 'https://[hidden]@id/token');
 });
 
 test('a listener that asks for client certificates needs a truststore', () => {

@@ -94,8 +94,3 @@ export function exit(code: number): never {
   clearStatus();
   process.exit(code);
 }
-
-/** Emits a Node process warning, which is printed to standard error unless the program handles it. */
-export function emitWarning(message: string, code: string): void {
-  process.emitWarning(message, { code });
-}

@@ -18,6 +18,7 @@ import {
 } from '../../../config/dynamic/config-synonyms.ts';
 import { parseConfigValue, type ConfigDefinition, defaultOf } from '../../../config/definition.ts';
 import type { DynamicBrokerConfigs } from '../../../config/dynamic/dynamic-broker-configs.ts';
+import { redactUrls } from '../../../config/redaction.ts';
 import { clientMetricsConfigs } from '../../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from '../../../config/tables/group.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../../../config/tables/topic.ts';
@@ -166,7 +167,8 @@ class ConfigDescriber {
         builtIn !== undefined && !builtIn.internal && builtIn.updateMode !== 'dynamic-only';
       if (!isAlwaysListed && !this.#synonyms.isSet(name)) return null;
       const hasValue = builtIn !== undefined && builtIn.updateMode !== 'dynamic-only';
-      const value = hasValue ? this.#config.text(name as BrokerConfigName) : (synonyms[0]?.value ?? null);
+      const text = hasValue ? this.#config.text(name as BrokerConfigName) : (synonyms[0]?.value ?? null);
+      const value = text && redactUrls(text);
       return { name, value, definition: brokerConfigDefinition(name), synonyms, readOnly: isReadOnly(name) };
     });
   }
