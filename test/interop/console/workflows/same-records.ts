@@ -38,7 +38,7 @@ const QUERIES = [
 ];
 
 async function sameRecords(fixture: ConsoleFixture): Promise<void> {
-  await writeRecords(fixture);
+  const avro = await writeRecords(fixture);
   for (const { flags, params, expected } of QUERIES) {
     const query = new URLSearchParams({ from: 'beginning', ...params }).toString();
     assert.deepEqual(await readWithCli(fixture, flags), expected, `CLI: ${query}`);
@@ -48,10 +48,23 @@ async function sameRecords(fixture: ConsoleFixture): Promise<void> {
       assert.deepEqual(await readTable(fixture), expected, `console: ${query}`),
     );
   }
+  // The JSON of a padded decimal would import as another key, so both exports keep its bytes.
+  const key = avro('06003130').toString('base64');
+  const records = [{ key: { encoding: 'base64', data: key }, value: 'v' }];
+  await fixture.api('POST', `topics/${TOPIC}/records`, { records });
+  const flags = ['--schema-registry-url', fixture.cluster.registryUrl, '--json', '--offset', '10'];
+  for (const line of [
+    await fixture.cli(['consume', TOPIC, ...flags]),
+    await fixture.api<string>('GET', `topics/${TOPIC}/records/export?format=jsonl&offset=10`),
+  ])
+    assert.equal(JSON.parse(line).keyBase64, key);
 }
 
-/** The payloads are written as bytes, so that the expectations do not depend on our encoders. */
-async function writeRecords(fixture: ConsoleFixture): Promise<void> {
+/**
+ * The payloads are written as bytes, so that the expectations do not depend on our encoders.
+ * @returns a function that frames an Avro payload
+ */
+async function writeRecords(fixture: ConsoleFixture): Promise<(hex: string) => Buffer> {
   const { t, api, cluster } = fixture;
   await api('POST', 'topics', { name: TOPIC, partitionCount: 1 });
   const framer = async (type: string, schema: string) => {
@@ -80,6 +93,7 @@ async function writeRecords(fixture: ConsoleFixture): Promise<void> {
   }
   // The last marker is written after the commit has returned.
   await retryUntilPasses(async () => assert.equal((await readWithApi(fixture, '')).at(-1)?.[0], '8'));
+  return avro;
 }
 
 async function readWithCli({ cli, cluster }: ConsoleFixture, flags: readonly string[]): Promise<unknown[][]> {
