@@ -8,11 +8,14 @@ import type { Settings } from '../harness/cluster/virtual-node.ts';
 const CONTROLLER = 9;
 
 function start(controllerFile: Settings, brokerFile: Settings): Promise<VirtualBrokers> {
-  return VirtualBrokers.startWith({
-    brokers: [1, 2, 3, 4],
-    controllers: [CONTROLLER],
-    nodeSettings: (id) => (id === CONTROLLER ? controllerFile : brokerFile),
-  });
+  const cluster = new VirtualBrokers({ brokers: [1, 2, 3, 4], controllers: [CONTROLLER] });
+  for (const { id, settings } of cluster.nodes) {
+    // The harness sets these on every node.
+    delete settings['default.replication.factor'];
+    delete settings['min.insync.replicas'];
+    Object.assign(settings, id === CONTROLLER ? controllerFile : brokerFile);
+  }
+  return cluster.startAll();
 }
 
 /** Creates the topic `automatic` with a Metadata request, and `requested` with a CreateTopics request. */

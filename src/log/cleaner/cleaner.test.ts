@@ -429,9 +429,12 @@ test('an output that several groups share, because the log has rolled, has no em
   for (let i = 0; i < 6; i++) put(harness, 'hot', 'v'.repeat(1_500));
   put(harness, 'cold', 'v'.repeat(1_500));
   const log = harness.log();
-  log.highWatermark = log.logEndOffset;
+  // Excludes the cold record, so that no second pass follows and removes the empty batches.
+  log.highWatermark = log.logEndOffset - 1;
   let resume = null as (() => void) | null;
-  interceptJobs(harness, (_job, start) => (resume === null ? (resume = start) : start()));
+  interceptJobs(harness, ({ phase }, start) =>
+    phase === 'filter' && resume === null ? (resume = start) : start(),
+  );
   harness.clock.runUntilTrue(() => resume !== null);
   put(harness, 'next', 'v'.repeat(1_500));
   resume?.();
