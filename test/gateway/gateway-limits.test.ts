@@ -236,7 +236,10 @@ test("an external registry's shared credentials do not exceed a user's ACLs", as
   const mine = await asAlice('POST', '/schemas', { ...SCHEMA, subject: 'mine-value' });
   assert.deepEqual([hidden.status, mine.status], [200, 200]);
   const references = [{ name: 'a', subject: 'a-value', version: 1 }];
+  const registry = jsonClient(broker.schemaRegistryUrl);
+  assert.equal((await registry('PUT', '/config/mine', { alias: 'a-value' }, NODE)).status, 200);
   const denied: [string, string, object?][] = [
+    ['GET', '/schemas/version?subject=mine&version=1'],
     ['GET', '/schemas/subject?subject=a-value'],
     ['GET', `/schemas/ids/${hidden.body.id}`],
     ['POST', '/schemas', { ...SCHEMA, subject: 'b-value' }],

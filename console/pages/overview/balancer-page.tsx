@@ -56,7 +56,7 @@ const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
   { id: 'disk', header: 'Disk used', align: 'right', cell: (b) => b.logs?.diskUsed ?? MISSING },
   {
     id: 'planned',
-    header: 'After running moves',
+    header: 'After reassignments',
     align: 'right',
     cell: ({ load }) =>
       load === undefined ? (

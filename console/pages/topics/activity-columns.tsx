@@ -43,7 +43,7 @@ export const ACTIVITY_COLUMNS: readonly Column<TopicRow>[] = [
     id: 'written',
     header: 'Last write',
     align: 'right',
-    width: '132px',
+    width: '120px',
     sort: ({ activity }) => activity?.lastWriteMs,
     cell({ activity }) {
       const wallMs = activity?.lastWriteMs ?? null;

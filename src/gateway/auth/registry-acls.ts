@@ -7,6 +7,7 @@ import {
   type RegistryTransport,
   type Schema,
   type SubjectVersion,
+  unlessNotFound,
 } from '../../schema/registry-client.ts';
 import type { AccessControl, SubjectOperation } from '../registry/access.ts';
 import { registryError } from '../registry/errors.ts';
@@ -83,9 +84,21 @@ export class AuthorizingRegistryClient extends RegistryClient {
     if (!isValidSubject(subject) || mode === 'IMPORT' || id !== undefined)
       await this.#acls.requireAdmin(this.#caller);
     if (isValidSubject(subject))
-      await this.#acls.require(this.#caller, operationOf(method, path), [qualify(subject)]);
+      await this.#acls.require(this.#caller, operationOf(method, path), [
+        qualify(subject),
+        ...(await this.#aliasTargets(path, encoded)),
+      ]);
     const referenced = references.map((reference) => qualify(reference.subject, contextOf(subject)));
     await this.#acls.require(this.#caller, 'DESCRIBE', referenced);
+  }
+
+  /** The registry redirects a request for an alias to another subject, except for its own settings. */
+  async #aliasTargets(path: string, encodedSubject: string): Promise<string[]> {
+    if (/^\/(config|mode)\//.test(path)) return [];
+    const config = await unlessNotFound(
+      super.request<{ alias?: string | null }>('GET', `/config/${encodedSubject}`),
+    );
+    return config?.alias ? [qualify(config.alias, contextOf(decodeURIComponent(encodedSubject)))] : [];
   }
 
   #readable<T extends SubjectVersion>(items: readonly T[]): Promise<T[]> {

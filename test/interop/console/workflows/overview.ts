@@ -37,12 +37,14 @@ export const KILLED_NODE_WORKFLOW: Workflow = {
     }
 
     // The move cannot complete, so broker 1 keeps a replica that the balancer no longer counts there.
-    await api('POST', 'topics/stranded/reassignment', { partitions: [{ partition: 0, replicas: [3] }] });
+    await api('POST', 'topics/stranded/reassignment?force=true', {
+      partitions: [{ partition: 0, replicas: [3] }],
+    });
     const { logDirs } = await api<LogDirList>('GET', 'cluster/log-dirs');
     const stored = logDirs.find(({ nodeId }) => nodeId === 1)?.replicas ?? assert.fail();
     await goto('balancer');
     const row = page.getByRole('table', { name: 'Broker loads' }).getByRole('row', { name: /Broker 1/ });
-    await row.getByText(`${stored - 1} replicas`).waitFor();
+    await row.getByText(new RegExp(`^${stored - 1} replicas?,`)).waitFor();
     await row.getByRole('cell', { name: String(stored), exact: true }).waitFor();
     await checkPage('balancer-moving');
   },
