@@ -7,6 +7,7 @@ import { Cli } from '../../harness/clients/cli.ts';
 import { launchBrowser, withSessions } from '../../harness/console/browser.ts';
 import { startConsole } from '../../harness/console/console-cluster.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
+import { OpenTransactions } from '../../harness/gateway/open-transactions.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 
 test('the console shows the overview, topics, records and groups of an Apache Kafka cluster', async (t) => {
@@ -17,6 +18,7 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
   t.after(directory.remove);
   const { process: kafka } = await prepareKafka(tools, directory.path, {
     'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
     'group.initial.rebalance.delay.ms': '0',
   });
   await kafka.start();
@@ -70,5 +72,18 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
     await page.getByRole('region', { name: 'Record to skip' }).getByText('third order').waitFor();
     await page.getByRole('button', { name: 'Skip this record' }).click();
     await page.getByText('Skipped record 2 of orders-0').waitFor();
+    await page.getByRole('button', { name: 'Reset offsets' }).click();
+    await page.getByText('consume up to 3 records again').waitFor();
+    await page.getByRole('button', { name: 'Apply reset' }).click();
+    await page.getByText('Reset the offsets of 1 partition').waitFor();
+
+    const transactions = new OpenTransactions({ bootstrap: [kafka.bootstrap] });
+    t.after(() => transactions.close());
+    const producer = await transactions.ongoing('checkout', 'orders');
+    await goto('transactions/detail?id=checkout');
+    await page.getByRole('button', { name: 'Abort transaction' }).click();
+    await page.getByRole('button', { name: 'Abort and fence producer' }).click();
+    await page.getByText('Aborted the transaction of checkout').waitFor();
+    await assert.rejects(producer.commit(), { reason: 'PRODUCER_FENCED' });
   });
 });
