@@ -400,8 +400,8 @@ test('every export format imports with the original bytes', async () => {
     'raw',
     'jsonl',
     'csv',
-    'jsonl&logicalTypes=true',
-    'csv&logicalTypes=true',
+    'jsonl&logicalTypes=false',
+    'csv&logicalTypes=false',
     'csv&keyFormat=hex',
   ].entries()) {
     const to = `imported-${i}`;
@@ -409,7 +409,6 @@ test('every export format imports with the original bytes', async () => {
     const report = await run({
       file: {
         base64: (await exportOf('exported', `format=${format}`)).toString('base64'),
-        logicalTypes: false,
       },
       to,
       partitioning: 'keep',
