@@ -14,8 +14,6 @@ export interface FileRecord extends OutgoingRecord {
 /** Options that apply to every record of a file. */
 export interface RecordTemplate {
   readonly topic: string;
-  readonly partition?: null;
-  readonly repartition?: boolean;
   readonly key: Buffer | null;
   readonly keySeparator: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer }[];

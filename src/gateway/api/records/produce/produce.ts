@@ -1,6 +1,6 @@
 /** Produces the records of one request. Nothing is sent unless all of them can be encoded. */
 import type { Random } from '../../../../base/random.ts';
-import { type ClientError, UnknownOutcomeError } from '../../../../client/client-error.ts';
+import { ClientError, UnknownOutcomeError } from '../../../../client/client-error.ts';
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
 import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../../../io/compute.ts';
@@ -63,9 +63,7 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
       results = await Promise.all(records.map((record) => send(producer, record, errors)));
       return errors.length === 0;
     });
-  // An error response must not say that nothing was written unless that is certain.
-  if (errors.length === records.length)
-    throw errors.find((error) => error instanceof UnknownOutcomeError) ?? (errors[0] as ClientError);
+  if (errors.length === records.length) throw requestErrorOf(errors);
   return { results, failed: errors.length };
 }
 
@@ -135,6 +133,13 @@ function spreadKeylessRecords(
     stickyBytes += record.sizeBytes;
     return { ...record, partition: sticky };
   });
+}
+
+/** A client that gets an error instead of results must still learn that a retry could write duplicates. */
+function requestErrorOf(errors: readonly ClientError[]): ClientError {
+  const unknown = errors.find((error) => error instanceof UnknownOutcomeError);
+  if (unknown === undefined) return errors[0] as ClientError;
+  return new ClientError(unknown.reason, `${unknown.message}; the records may have been written`, unknown);
 }
 
 function send(producer: Producer, record: ProducerRecord, errors: ClientError[]): Promise<ProduceResult> {
