@@ -147,12 +147,10 @@ async function afterReassignment(
   const topics = await admin.describeTopics(topicsOf(placements));
   const current = new Map(topics.map(({ name, partitions }) => [name, partitions]));
   const live = new Set(admin.knownBrokers.map(({ nodeId }) => nodeId));
-  const registered = new Set((await describeBrokers(admin)).map(({ nodeId }) => nodeId));
   const reduced = placements.flatMap(({ topic, partition, replicas }) => {
     const before = current.get(topic)?.[partition]?.replicas ?? [];
-    // The reassignment itself reports an unknown broker.
-    if (replicas.some((id) => !registered.has(id) && !before.includes(id))) return [];
-    const inSync = replicas.filter((id) => live.has(id)).length;
+    // A new replica that is down delays the reassignment, which completes only once it is in sync.
+    const inSync = replicas.filter((id) => live.has(id) || !before.includes(id)).length;
     return inSync < before.length ? [{ topic, replicas: replicas.length, inSync }] : [];
   });
   const configs = await fetchTopicConfig(admin, topicsOf(reduced), MIN_ISR);
