@@ -43,6 +43,8 @@ export class JsonNumber {
 export interface JsonSyntax {
   /** Accept line and block comments. */
   readonly comments?: boolean;
+  /** Reject an object that repeats a key. */
+  readonly uniqueKeys?: boolean;
   /** Maximum nesting of arrays and objects. Defaults to `MAX_SCHEMA_DEPTH`. */
   readonly maxDepth?: number;
 }
@@ -105,6 +107,7 @@ class JsonParser {
   readonly #text: string;
   readonly #code: SchemaError['code'];
   readonly #comments: boolean;
+  readonly #uniqueKeys: boolean;
   readonly #maxDepth: number;
   #position = 0;
 
@@ -112,6 +115,7 @@ class JsonParser {
     this.#text = text;
     this.#code = code;
     this.#comments = syntax.comments ?? false;
+    this.#uniqueKeys = syntax.uniqueKeys ?? false;
     this.#maxDepth = syntax.maxDepth ?? MAX_SCHEMA_DEPTH;
   }
 
@@ -138,6 +142,7 @@ class JsonParser {
     do {
       if (this.#peek() !== '"') throw this.#error('expected a quoted key');
       const key = this.#string();
+      if (this.#uniqueKeys && object.has(key)) throw this.#error(`the key ${excerpt(key)} is repeated`);
       if (!this.#accept(':')) throw this.#error("expected ':'");
       object.set(key, this.#value(depth));
     } while (this.#accept(','));

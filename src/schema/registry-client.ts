@@ -306,7 +306,7 @@ export class RegistryClient {
     }
   }
 
-  /** Entering IMPORT mode without `force` permanently deletes the soft-deleted schemas, which records may use. */
+  /** Entering IMPORT mode without `force` purges the soft-deleted schemas, which records may use. */
   async #rejectPurge(scope: string | null): Promise<void> {
     const inScope = async (deleted: boolean): Promise<string[]> =>
       (await this.subjects({ deleted })).filter((subject) => scopeIncludes(scope && qualify(scope), subject));

@@ -210,7 +210,7 @@ class Comparison implements Comparer {
     });
   }
 
-  /** Finds a maximum matching with augmenting paths. Maps the index of a reader to a writer that it accepts. */
+  /** Finds a maximum matching with augmenting paths. Maps a reader's index to a writer it accepts. */
   #match(writers: readonly Shape[], readers: readonly Shape[]): Map<number, Shape> {
     const owners = new Map<number, Shape>();
     const assign = (writer: Shape, start: number, tried: Set<number>): boolean => {

@@ -25,7 +25,7 @@ const VALUES = [
   ]),
 ].map((value) => JSON.stringify(value));
 
-/** Omits `default` and a `required` within `oneOf`, for which the rules deliberately trust the schema's author. */
+/** Omits `default` and a `required` within `oneOf`, for which the rules trust the schema's author. */
 function randomKeyword(random: Random, depth: number, mayRequire: boolean): [string, unknown] {
   const child = (): Schema => randomSchema(random, depth - 1, mayRequire);
   const name = (): string => random.pick(['a', 'b']);

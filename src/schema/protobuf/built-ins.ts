@@ -1,4 +1,4 @@
-/** The files that a schema can import without a reference: Confluent's set, and the options of edition 2026. */
+/** The files that a schema can import without a reference: Confluent's set, and protoc's own options. */
 import type { IEnum, IField, IType } from 'protobufjs';
 import descriptorJson from 'protobufjs/google/protobuf/descriptor.json' with { type: 'json' };
 import {

@@ -170,7 +170,8 @@ class ProtobufSchema implements ParsedSchema {
   encode(json: string, { messageName }: ValueOptions = {}): Buffer {
     return guarded('VALUE_INVALID', '', () => {
       const { type, indexes } = findMessage(this.#recordFile, messageName);
-      const message = messageFromJson(this.#pool, type, parseJson(json, 'VALUE_INVALID'));
+      const tree = parseJson(json, 'VALUE_INVALID', { uniqueKeys: true });
+      const message = messageFromJson(this.#pool, type, tree);
       return Buffer.concat([encodeMessageIndexes(indexes), encodeMessage(message)]);
     });
   }

@@ -1,4 +1,4 @@
-/** CEL's type conversions. The library's accept whatever JavaScript does, such as "" for 0 and "0b1" for 1. */
+/** CEL's type conversions. The library's accept whatever JavaScript does, such as "" for 0. */
 import { isUtf8 } from 'node:buffer';
 import { EvaluationError } from '@marcbachmann/cel-js';
 import { Duration, UnsignedInt } from '@marcbachmann/cel-js/evaluator';

@@ -128,8 +128,8 @@ export class SchemasTopic {
   }
 
   /**
-   * Sets the configs that must precede a write. The registry may lack the ACL, and managed clusters may forbid
-   * the change. Without the lags it turns read-only; without flushing it is as durable as any other topic.
+   * Sets the configs that must precede a write. The registry may lack the ACL, and managed clusters may
+   * forbid the change. Without the lags it turns read-only; without flushing it is as durable as any topic.
    * @throws ClientError if the outcome is unknown
    */
   async ensureDurability(): Promise<void> {

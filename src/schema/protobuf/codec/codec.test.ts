@@ -92,6 +92,7 @@ test('a value that does not match is rejected with its path', () => {
   }
   const oneof = proto3('message M { oneof o { int32 a = 1; int32 b = 2; } }');
   assert.throws(() => oneof.encode('{"a":1,"b":2}'), /only one of a and b/);
+  assert.throws(() => oneof.encode('{"a":1,"a":2}'), /"a" is repeated/);
   assert.throws(() => parse(EXAMPLES['proto2.proto'] ?? '').encode('{}'), /required field id is missing/);
 });
 
@@ -107,11 +108,27 @@ test('groups, extensions and edition features determine the encoding', () => {
       '{"explicit":0,"expanded":[1,2],"packed":[1],"child":{}}',
       '001000180118022201012b2c',
     ],
-    ['edition2026.proto', '{"sizes":["SIZE_UNSPECIFIED","small","x large"]}', '000a03000102'],
   ] as const) {
     const schema = parse(EXAMPLES[name] ?? '');
     assert.equal(schema.encode(json).toString('hex'), hex);
     assert.equal(decodeHex(schema, hex), json);
+  }
+});
+
+test('edition 2026 gives enum values custom JSON strings, also after a trip through the descriptor', () => {
+  const schema = parse(`
+    edition = "2026";
+    import "google/protobuf/json_enumvalue_options.proto";
+    export message Parcel { repeated Size sizes = 1; }
+    local enum Size {
+      SIZE_UNSPECIFIED = 0;
+      SIZE_SMALL = 1 [(pb.enumvalue.json).string = "small"];
+      SIZE_LARGE = 2 [(pb.enumvalue.json) = { string: "x large" }];
+    }`);
+  const json = '{"sizes":["SIZE_UNSPECIFIED","small","x large"]}';
+  for (const each of [schema, parse(schema.formattedText('serialized') ?? '')]) {
+    assert.equal(each.encode(json).toString('hex'), '000a03000102');
+    assert.equal(decodeHex(each, '000a03000102'), json);
   }
 });
 

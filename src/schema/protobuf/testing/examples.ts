@@ -108,14 +108,4 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
     option (acme.options.owner) = "latest";
     export message Shared { string name = 1; }
     local enum Hidden { HIDDEN_UNSPECIFIED = 0; }`,
-  'edition2026.proto': `
-    edition = "2026";
-    package acme.styled;
-    import "google/protobuf/json_enumvalue_options.proto";
-    export message Parcel { repeated Size sizes = 1; }
-    local enum Size {
-      SIZE_UNSPECIFIED = 0;
-      SIZE_SMALL = 1 [(pb.enumvalue.json).string = "small"];
-      SIZE_LARGE = 2 [(pb.enumvalue.json) = { string: "x large" }];
-    }`,
 };
