@@ -7,6 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
@@ -86,6 +87,14 @@ test('a node starts from directories formatted with --standalone', async (t) => 
     wrongCluster.stderr,
     /belongs to cluster 4L6g3nShT-eMCtK--X86sw according to its meta.properties, not another/,
   );
+});
+
+test('the sample server.properties needs one format, without initial voters', async (t) => {
+  const { call, data, port } = await prepare(t);
+  const sample = ['--config', join(ROOT_DIRECTORY, 'deploy/server.properties'), '--set', `log.dirs=${data}`];
+  const start = await call(['start', ...sample, '--port', String(port), '--admin-port', '0']);
+  assert.match(start.stderr, /is not formatted/);
+  assert.match((await call(['format', ...sample, '--cluster-id', CLUSTER_ID])).stdout, /kraft\.version 0$/m);
 });
 
 test('an invalid command line or config exits with status 2 and writes nothing', async (t) => {
