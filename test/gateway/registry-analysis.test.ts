@@ -276,8 +276,9 @@ test('a schema with thousands of large patterns can evolve', async (t) => {
   const patternProperties = Object.fromEntries(
     Array.from({ length: 2_500 }, (_, i) => [`^a${i}[a-z]{900}`, {}]),
   );
-  await api.register('patterns', JSON.stringify({ patternProperties }), JSON_SCHEMA);
-  const next = JSON.stringify({ patternProperties, properties: { x: { type: 'string' } } });
+  const closed = { patternProperties, additionalProperties: false };
+  await api.register('patterns', JSON.stringify(closed), JSON_SCHEMA);
+  const next = JSON.stringify({ ...closed, properties: { x: { type: 'string' } } });
   assert.equal((await api.register('patterns', next, JSON_SCHEMA)).version, 2);
 });
 
