@@ -177,9 +177,11 @@ export class Input {
   #place(records: readonly InputRecord[], beforeWriting: boolean): InputRecord[] {
     const { target, clock } = this.#options;
     const nowMs = clock.wallMs();
-    return records.map(({ record, lineNumber }) => {
+    return records.map((input) => {
+      const { lineNumber } = input;
       try {
-        return { record: target.place(record, nowMs), lineNumber };
+        const record = target.place(input.record, nowMs);
+        return record === input.record ? input : { record, lineNumber };
       } catch (error) {
         throw error instanceof WriteRefusal ? unwritable(lineNumber, error.message, beforeWriting) : error;
       }

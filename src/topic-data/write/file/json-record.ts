@@ -32,7 +32,7 @@ function parseObject(text: string): Fields {
 
 /** Replaces a nested key or value with its text from the line, and rejects duplicate fields. */
 function flattenPayloads(fields: Fields, line: string, template: RecordTemplate): Fields {
-  const flat = { ...fields };
+  let flat = fields;
   const seen = new Set<string | null>();
   for (const { key: name, text } of childrenOf(line)) {
     const isPayload = name === 'key' || name === 'value';
@@ -42,7 +42,7 @@ function flattenPayloads(fields: Fields, line: string, template: RecordTemplate)
     if (duplicate !== null)
       throw new InvalidLineError(`has a duplicate field ${quote(duplicate)}`, duplicate);
     seen.add(name);
-    if (isPayload && isNested(fields, name, template)) flat[name] = text;
+    if (isPayload && isNested(fields, name, template)) flat = { ...flat, [name]: text };
   }
   return flat;
 }

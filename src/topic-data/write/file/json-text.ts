@@ -16,6 +16,7 @@ const WHITESPACE: ReadonlySet<string> = new Set([' ', '\t', '\r', '\n']);
 
 /** Returns the first duplicate key in any object of the document, or null. */
 export function findDuplicateKey(json: string): string | null {
+  if (!json.includes('{')) return null;
   const objectStack: Set<string>[] = [];
   for (let i = 0; i < json.length; i++) {
     const character = json[i];
@@ -25,7 +26,7 @@ export function findDuplicateKey(json: string): string | null {
     const start = i;
     i = findStringEnd(json, start);
     if (!isFollowedByColon(json, i + 1)) continue;
-    const name = String(JSON.parse(json.slice(start, i + 1)));
+    const name = parseString(json, start, i);
     const names = objectStack.at(-1);
     if (names?.has(name) === true) return name;
     names?.add(name);
@@ -38,20 +39,22 @@ export function childrenOf(json: string): JsonChild[] {
   const children: JsonChild[] = [];
   let depth = 0;
   let start = 0;
-  let key: Pick<JsonChild, 'key' | 'keyIndex'> = { key: null, keyIndex: -1 };
+  let key: string | null = null;
+  let keyIndex = -1;
   for (let i = 0; i < json.length; i++) {
     const character = json[i];
     if (character === QUOTE) {
-      const keyIndex = i;
+      const stringIndex = i;
       i = findStringEnd(json, i);
       if (depth > 1 || !isFollowedByColon(json, i + 1)) continue;
-      key = { key: String(JSON.parse(json.slice(keyIndex, i + 1))), keyIndex };
+      keyIndex = stringIndex;
+      key = parseString(json, keyIndex, i);
       start = json.indexOf(':', i) + 1;
     } else if (character === '{' || character === '[') {
       if (depth++ === 0) start = i + 1;
     } else if (character === ',' ? depth === 1 : (character === '}' || character === ']') && --depth === 0) {
       const text = json.slice(start, i).trim();
-      if (text !== '') children.push({ ...key, text });
+      if (text !== '') children.push({ key, keyIndex, text });
       start = i + 1;
     }
   }
@@ -68,6 +71,12 @@ export function compactJson(json: string): string {
     start = findStringEnd(json, quote) + 1;
     compact += json.slice(quote, start);
   }
+}
+
+/** @param start the index of the opening quote, and `end` that of the closing one */
+function parseString(json: string, start: number, end: number): string {
+  const text = json.slice(start + 1, end);
+  return text.includes('\\') ? String(JSON.parse(`"${text}"`)) : text;
 }
 
 /** Returns the index of the closing quote of the string that opens at `start`. */

@@ -81,7 +81,7 @@ function encodingOf(fields: Fields, part: Part, template: RecordTemplate): Encod
   if (fields[`${part}Base64`] !== undefined) return undefined;
   const chosen = template.encodings?.[part];
   if (fields[`${part}SchemaId`] === undefined)
-    return fields[`${part}Format`] === undefined ? chosen : undefined;
+    return chosen && fields[`${part}Format`] === undefined ? chosen : undefined;
   checkType(fields, 'logicalTypes', 'boolean');
   checkType(fields, `${part}MessageName`, 'string');
   checkType(fields, `${part}SchemaContext`, 'string');
@@ -99,7 +99,8 @@ function encodingOf(fields: Fields, part: Part, template: RecordTemplate): Encod
 
 /** Converts text in a format such as `hex` or `int64`, but leaves JSON for a schema as it is. */
 function readPart(fields: Fields, part: Part): Buffer | null | undefined {
-  const [base64Name, formatName] = [`${part}Base64`, `${part}Format`];
+  const base64Name = part === 'key' ? 'keyBase64' : 'valueBase64';
+  const formatName = part === 'key' ? 'keyFormat' : 'valueFormat';
   const bytes = inField(part in fields ? part : base64Name, () => readBytesField(fields, part, `a ${part}`));
   if (fields[formatName] === undefined || (fields[base64Name] ?? fields[`${part}SchemaId`]) !== undefined)
     return bytes;

@@ -12,6 +12,9 @@ import { decodeUtf8, NOT_UTF8, Utf8Converter } from './text-encoding.ts';
 /** Maximum input size with `--whole`. */
 const MAX_WHOLE_INPUT_BYTES = 1024 * 1024 * 1024;
 
+const SPACE = 0x20;
+const TAB = 0x09;
+
 export interface InputFormat {
   /**
    * `json`: one JSON record per line. `lines`: one value, and optionally a key, per line. `whole`: the entire
@@ -151,9 +154,8 @@ export class RecordReader {
   }
 
   *#parseJson(text: Buffer): Generator<InputRecord, void, void> {
-    for (const line of splitAtCarriageReturns([
-      text.at(-1) === CARRIAGE_RETURN ? text.subarray(0, -1) : text,
-    ])) {
+    const trimmed = text.at(-1) === CARRIAGE_RETURN ? text.subarray(0, -1) : text;
+    for (const line of trimmed.includes(CARRIAGE_RETURN) ? splitAtCarriageReturns([trimmed]) : [trimmed]) {
       if (!isBlank(line)) {
         this.#jsonLine = line;
         yield { record: parseJsonRecord(line, this.#template), lineNumber: this.#lineNumber };
@@ -193,7 +195,5 @@ function rejectNul(firstLine: Buffer, alternative: string): void {
 }
 
 function isBlank(line: Buffer): boolean {
-  // The length check avoids converting every large record to a string. A longer blank line is rejected as
-  // invalid JSON.
-  return line.length < 100 && /^[ \t\r]*$/.test(line.toString('latin1'));
+  return line.every((byte) => byte === SPACE || byte === TAB || byte === CARRIAGE_RETURN);
 }
