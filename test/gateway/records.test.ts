@@ -208,7 +208,10 @@ test('a search looks only in the selected fields and range, and never across two
   assert.equal(await found('q=term&in=key'), '0');
   assert.equal(await found('q=term&in=value&in=headers'), '1,2,3');
   assert.equal(await found('q=term&offset=1&endOffset=3'), '1,2');
-  assert.equal(await found('q=term&timestamp=3&endTimestamp=4'), '2');
+  assert.equal(
+    await found('q=term&timestamp=1970-01-01T00:00:00.003Z&endTimestamp=1970-01-01T00:00:00.004Z'),
+    '2',
+  );
   assert.equal(await found('q=te%04rm'), '');
   await fixture.api.fails(/^400 INVALID_PATTERN/, 'GET /topics/fields/records/search?match=regex&q=(a)%5C1');
   const tooLarge = 'GET /topics/fields/records/search?match=regex&q=a{999}b{999}c{999}';

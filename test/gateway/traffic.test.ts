@@ -15,6 +15,7 @@ test('client traffic requires Describe on the cluster, but record rates do not',
     bytesOutPerSecond: null,
     growthBytesPerSecond: null,
     lastWriteMs: null,
+    isLastWriteObserved: false,
   };
   assert.deepEqual(topics, [
     { name: 'open', recordsInPerSecond: 0, growthWindowMs: 0, isEmpty: true, ...unknown },
@@ -64,4 +65,5 @@ test('traffic names only the topics that the caller may describe', async (t) => 
   assert.equal(Math.round(Number(busy.bytesInPerSecond) / Number(busy.recordsInPerSecond)), batchBytes);
   assert.equal(Math.round((Number(busy.growthBytesPerSecond) * busy.growthWindowMs) / 1_000), batchBytes);
   assert.ok(Number(busy.lastWriteMs) >= startMs);
+  assert.equal(busy.isLastWriteObserved, true);
 });
