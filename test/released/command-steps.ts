@@ -34,6 +34,12 @@ const FILES: Readonly<Record<string, string>> = {
   'plan.json': '{"version":1,"partitions":[{"topic":"s","partition":0,"replicas":[1]}]}',
   'money.proto': 'syntax = "proto3"; message Money { int32 cents = 1; }',
   'payment.proto': 'syntax = "proto3"; import "money.proto"; message Payment { Money amount = 1; }',
+  'records.jsonl': ['a', 'b']
+    .map(
+      (key) =>
+        `{"key":"${key}","value":"first ${key}","partition":0,"timestampMs":1767225600000,"headers":[{"key":"h","value":"x"}]}\n`,
+    )
+    .join(''),
   'password.txt': 'secret\n',
   'client.properties': 'security.protocol=PLAINTEXT\n',
   'server.properties': [
@@ -52,7 +58,7 @@ const VOLATILE =
 const TIMEOUT_MS = 60_000;
 /** Commands that do not connect to a broker. */
 const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion|schemas)\b/;
-const USES_REGISTRY = /^(schemas |produce .*-schema|consume .*--decode)/;
+const USES_REGISTRY = /^(schemas |produce .*-schema|replay .*-schema|consume .*(--decode|-schema))/;
 const UUID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
 /** Settings of the broker that the steps run against. */
@@ -73,10 +79,18 @@ const JSON_RECORDS = [
   { key: null, value: null, partition: 1, timestampMs: 1_767_225_602_000 },
 ];
 
-/**
- * A release may only append steps, so that one run of the newest list can be compared with the output of
- * every release.
- */
+const FORMAT_OPTIONS =
+  '--logical-types --schema-context . --key-format schema --key-subject money --key-message Money ' +
+  '--value-format schema --value-subject s-value --value-message Payment';
+const RANGE_OPTIONS = '-p 0 -o 0 --end-offset 2 --grep a --key a --filter offset>=0';
+const TIME_OPTIONS = '--since 2026-01-01T00:00:00Z --until 2026-01-02T00:00:00Z';
+const WRITE_OPTIONS = '--partitioning keep --timestamps keep -z gzip --rate 1000 --yes';
+const MIRROR_OPTIONS =
+  '--source SOURCE --source-config client.properties --topic _schemas --exclude-topic x --group g.* ' +
+  '--exclude-group x --skip-expired x --throttle 50MB --sync-interval 1s --replication-factor 1 ' +
+  '--topic-config segment.ms=600000 --retention source --set topic.config.flush.ms=1000';
+
+/** `SOURCE` stands for the address of a second cluster. */
 export const STEPS: readonly Step[] = [
   { line: 'topics create t -p 3 -r 1 -c retention.ms=-1 --config min.insync.replicas=1 --json' },
   { line: 'topics create t --if-not-exists --json' },
@@ -257,6 +271,62 @@ export const STEPS: readonly Step[] = [
   {
     line: 'console --host 127.0.0.1 -p 0 --read-only --path-prefix /k --allowed-hosts a --tls-keystore none.p12 --schema-registry --schema-registry-port 0 --schema-registry-topic r',
   },
+  { line: 'start --check --host 127.0.0.1 --topics a,b --workers 2 --remote-storage .' },
+  { line: 'schemas register money money.proto --encoding utf-8 --json' },
+  { line: 'schemas check money money.proto --encoding utf-8 --json' },
+  { line: 'topics create from to -p 1 -c retention.ms=-1 --json' },
+  {
+    line: 'replay import records.jsonl --to from --encoding utf-8 --no-logical-types ' + WRITE_OPTIONS,
+  },
+  { line: 'replay import records.jsonl --to s --schema --key-schema --logical-types --dry-run' },
+  { line: `replay copy from --to to ${RANGE_OPTIONS} ${WRITE_OPTIONS}` },
+  { line: `replay copy s --to to ${TIME_OPTIONS} ${FORMAT_OPTIONS} --dry-run` },
+  {
+    line: `replay record from -p 0 -o 0 --to to --set-key k --set-value v --set-header n=1 --remove-header h ${WRITE_OPTIONS}`,
+  },
+  { line: `replay record s -p 0 -o 0 --tombstone ${FORMAT_OPTIONS} --dry-run` },
+  { line: `replay dead-letters from --to to ${RANGE_OPTIONS} ${WRITE_OPTIONS} --dry-run` },
+  { line: `replay dead-letters s ${TIME_OPTIONS} ${FORMAT_OPTIONS} --dry-run` },
+  ...['record from -p 0 -o 0', 'copy from', 'dead-letters from', 'import records.jsonl'].map((command) => ({
+    line: `replay ${command} --to to --resume malformed --yes`,
+  })),
+  { line: 'consume to -f %o|%T|%k|%s\\n' },
+  { line: `consume from ${TIME_OPTIONS} --grep first --oldest-first --field key --field offset --csv` },
+  { line: 'consume from --filter offset>0 --newest-first --skip-errors -f %o\\n' },
+  { line: 'consume from --key a --latest' },
+  { line: 'consume from -g filtered --key a --discard-unmatched -n 1' },
+  { line: `consume s ${FORMAT_OPTIONS} -n 1` },
+  { line: 'produce to -K = --key-format int32 --value-format hex', input: '7=ff00\n' },
+  { line: 'produce s --schema --schema-message Payment --schema-context . --logical-types', input: '{}\n' },
+  { line: 'produce s --schema --schema-message Payment --no-logical-types', input: '{}\n' },
+  { line: 'groups describe filtered --time-lag' },
+  { line: 'top --by client,topic --sort out --principal User:ANONYMOUS --client c --topic t --once' },
+  { line: 'top --replication -n 1 --window 1s --interval 1s --once' },
+  { line: 'policies set p topics=p-* partitions.max=2 --dry-run --json' },
+  { line: 'policies set p topics=p-* partitions.max=2 --json' },
+  { line: 'policies list --json' },
+  { line: 'policies check --json' },
+  { line: 'policies delete p --dry-run --json' },
+  { line: 'cluster balancer --mode advise' },
+  { line: 'cluster balancer --end-drain 1' },
+  { line: 'cluster maintenance enter 1 --max-wait 1s --allow-unavailable' },
+  { line: 'cluster maintenance status --allow-unavailable' },
+  { line: 'cluster maintenance leave 1 --max-wait 1s --no-wait' },
+  { line: `mirror check ${MIRROR_OPTIONS}` },
+  { line: `mirror create m ${MIRROR_OPTIONS}` },
+  { line: 'mirror alter m --unset throttle.bytes.per.second' },
+  { line: `mirror alter m ${MIRROR_OPTIONS}` },
+  // These fail, because this source is neither a bucket nor a former mirror.
+  { line: 'mirror check --source SOURCE --acls User:.* --failback --backup none' },
+  { line: 'mirror create n --source SOURCE --acls User:.* --failback --backup none' },
+  { line: 'mirror alter n --acls User:.* --failback' },
+  { line: 'mirror status m --wait --timeout 30s' },
+  { line: 'mirror verify m --topic _schemas --source SOURCE --source-config client.properties' },
+  { line: 'mirror pause m --topic _schemas' },
+  { line: 'mirror resume m --topic _schemas --accept-loss --yes' },
+  { line: 'mirror promote n --topic _schemas --dry-run --yes' },
+  { line: 'mirror failover m --topic _schemas --dry-run --yes' },
+  { line: 'mirror delete m --delete-topics --yes' },
 ];
 
 /** Runs the steps with a checkout's CLI against a new broker of that checkout. */
@@ -270,7 +340,9 @@ export async function runSteps(steps: readonly Step[], checkout: string): Promis
     await Promise.all([broker.start(), registry.start()]);
     const results: StepResult[] = [];
     for (const { line, input } of steps) {
-      const commandWords = line.split(' ').map((word) => word.replaceAll('~', ' '));
+      const commandWords = line
+        .split(' ')
+        .map((word) => (word === 'SOURCE' ? registry.broker.bootstrap : word.replaceAll('~', ' ')));
       const args = [join(checkout, 'dist/odradek.mjs'), ...commandWords];
       if (!OFFLINE.test(line)) args.push('--bootstrap-server', broker.bootstrap);
       if (USES_REGISTRY.test(line)) args.push('--schema-registry-url', registry.registryUrl);

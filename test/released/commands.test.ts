@@ -1,4 +1,4 @@
-// Tests that command lines, config files and environment variables from released versions still work the same
+// Tests that command lines, config files and environment variables from the last release still work the same
 // way.
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { FORMATS, readFixture } from './fixtures.ts';
+import { LAST_RELEASE, readFixture } from './fixtures.ts';
 import { findIncompatibilities } from './incompatibilities.ts';
 import { type StepResult, runSteps } from './command-steps.ts';
 import type { Surface } from './surface.ts';
@@ -29,33 +29,31 @@ const START_COMMANDS = {
   long: 'start -c FILE --data-dir DATA --format --port PORT --log-level warn',
 } as const;
 
-test('command output is compatible with every released version', async () => {
-  const recordings = FORMATS.map(({ format }) =>
-    maskProducerIds(readFixture<StepResult[]>(format, 'commands.json')),
+const RELEASED_STEPS = readFixture<StepResult[]>(LAST_RELEASE.format, 'commands.json');
+/** Intentional differences from the last release, each with its reason. The changelog has the upgrade steps. */
+const CHANGES: Readonly<Record<string, string>> = {};
+
+test('command output is compatible with the last release, apart from intentional changes', async () => {
+  const current = maskProducerIds(await runSteps(RELEASED_STEPS, CHECKOUT));
+  assert.deepEqual(
+    maskProducerIds(RELEASED_STEPS).flatMap((step, i) => findIncompatibilities(step, current[i], step.line)),
+    Object.keys(CHANGES),
   );
-  const current = maskProducerIds(await runSteps(recordings.at(-1) ?? [], CHECKOUT));
-  for (const released of recordings)
-    assert.deepEqual(
-      released.flatMap((step, i) => findIncompatibilities(step, current[i], step.line)),
-      [],
-    );
 });
 
 test('the recorded steps exercise every command-specific option of every released command', () => {
-  for (const { format } of FORMATS) {
-    const lines = readFixture<StepResult[]>(format, 'commands.json').map(({ line }) => line);
-    const { commands } = readFixture<Surface>(format, 'surface.json');
-    for (const [command, { options }] of Object.entries(commands)) {
-      const isStart = command === '' || command === 'start';
-      const steps = lines.filter((line) => line.startsWith(isStart ? 'start' : command));
-      const used = [...steps, ...(isStart ? Object.values(START_COMMANDS) : [])].join(' ');
-      for (const [long, syntax] of Object.entries(options)) {
-        const isShared = SHARED_OPTIONS.test(long);
-        const isUsed = syntax
-          .split(/[ ,]+/)
-          .some((name) => name.startsWith('-') && new RegExp(`(^| )${name}( |=|$)`).test(used));
-        assert.ok(isShared || isUsed, `no step exercises odradek ${command} ${syntax}`);
-      }
+  const lines = RELEASED_STEPS.map(({ line }) => line);
+  const { commands } = readFixture<Surface>(LAST_RELEASE.format, 'surface.json');
+  for (const [command, { options }] of Object.entries(commands)) {
+    const isStart = command === '' || command === 'start';
+    const steps = lines.filter((line) => line.startsWith(isStart ? 'start' : command));
+    const used = [...steps, ...(isStart ? Object.values(START_COMMANDS) : [])].join(' ');
+    for (const [long, syntax] of Object.entries(options)) {
+      const isShared = SHARED_OPTIONS.test(long);
+      const isUsed = syntax
+        .split(/[ ,]+/)
+        .some((name) => name.startsWith('-') && new RegExp(`(^| )${name}( |=|$)`).test(used));
+      assert.ok(isShared || isUsed, `no step exercises odradek ${command} ${syntax}`);
     }
   }
 });

@@ -15,7 +15,7 @@ import { realPorts } from '../harness/clients/real-ports.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { IS_FULL } from '../harness/rounds.ts';
 import { type ClusterContent, hashOf, readCluster, type TopicContent } from './content.ts';
-import { FORMATS, unpackDirectories } from './fixtures.ts';
+import { FORMATS, LAST_RELEASE, unpackDirectories } from './fixtures.ts';
 import { FAR_FUTURE_MS } from './topics.ts';
 import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './write-directories.ts';
 
@@ -32,7 +32,7 @@ const BATCH_RECORDS = 3;
 
 for (const { format, commit } of FORMATS)
   for (const exitMode of ['stopped', 'killed'] as const) {
-    if (exitMode === 'stopped' && format !== FORMATS.at(-1)?.format && !IS_FULL) continue;
+    if (exitMode === 'stopped' && format !== LAST_RELEASE.format && !IS_FULL) continue;
     test(`a broker reads and appends to the data of a ${exitMode} broker of format ${format} (${commit.slice(0, 7)})`, (t) =>
       checkDirectories(t, format, exitMode));
   }

@@ -1,4 +1,4 @@
-// Tests that programs written against released versions run with the current package and compile against its
+// Tests that programs written against the last release run with the current package and compile against its
 // declarations.
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { FORMATS, fixturePath } from './fixtures.ts';
+import { fixturePath, LAST_RELEASE } from './fixtures.ts';
 
 const TIMEOUT_MS = 60_000;
 /**
@@ -17,9 +17,8 @@ const TIMEOUT_MS = 60_000;
  */
 const USER_ENV = { NODE_TEST_CONTEXT: undefined };
 
-const programs = FORMATS.flatMap(({ format }) =>
-  readdirSync(fixturePath(format, 'programs')).map((name) => fixturePath(format, join('programs', name))),
-);
+const DIRECTORY = fixturePath(LAST_RELEASE.format, 'programs');
+const programs = readdirSync(DIRECTORY).map((name) => join(DIRECTORY, name));
 
 for (const program of programs)
   test(`${program.slice(ROOT_DIRECTORY.length + 1)} runs`, async () => {

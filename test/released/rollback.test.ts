@@ -16,7 +16,7 @@ import { retryUntilPasses } from '../harness/wait.ts';
 import { errorsIn } from '../requests/schema-values.ts';
 import { resume } from '../share/parked-group.ts';
 import { ShareSessionClient } from '../share/share-member.ts';
-import { FORMATS } from './fixtures.ts';
+import { LAST_RELEASE } from './fixtures.ts';
 import { prepareGatewayBroker } from './gateway-broker.ts';
 import { readServices, SETTINGS, SHARE_GROUP, writeServices } from './services-content.ts';
 
@@ -27,7 +27,7 @@ const TOPIC = 'input';
 const RETENTION_MS_BY_GROUP = { plain: -1, expiring: 3_600_000 };
 
 test('records, offsets, share state and producer IDs survive a rollback and another upgrade', async (t) => {
-  const released = buildCommit(FORMATS.at(-1)?.commit ?? assert.fail()).directory;
+  const released = buildCommit(LAST_RELEASE.commit).directory;
   const { path, remove } = temporaryDirectory('rollback');
   t.after(remove);
   let services = await writeServices(ROOT_DIRECTORY, path);

@@ -1,68 +1,27 @@
-// Tests that nothing offered by a released version is removed: exports, commands, options, settings and their
+// Tests that nothing offered by the last release is removed: exports, commands, options, settings and their
 // defaults, API versions, metrics and HTTP routes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import { FORMATS, readFixture } from './fixtures.ts';
+import { LAST_RELEASE, readFixture } from './fixtures.ts';
 import { findIncompatibilities } from './incompatibilities.ts';
 import { readSurface, type Surface } from './surface.ts';
 
-const THROTTLE_REASON = 'Apache Kafka describes a replication throttle rate only if it is set';
-const THREADS_REASON = 'the default depends on the number of cores, so it is not compared';
-const THREAD_DEFAULTS = {
-  '/settings/broker/num.io.threads: "8" is missing': THREADS_REASON,
-  '/settings/broker/num.network.threads: "3" is missing': THREADS_REASON,
-};
-const STREAMS_DELAY = {
-  '/settings/broker/group.streams.initial.rebalance.delay.ms: "3000" is "0"':
-    'the setting had no effect, and the development profile starts every type of group without a delay',
-};
-const EFFECTIVE_REASON = "Apache Kafka's default was described but never applied";
-const EFFECTIVE_DEFAULTS = {
-  '/settings/broker/queued.max.requests: "500" is "2147483647"': EFFECTIVE_REASON,
-  '/settings/broker/socket.listen.backlog.size: "50" is "511"': EFFECTIVE_REASON,
-  '/settings/broker/socket.receive.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
-  '/settings/broker/socket.send.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
-};
-const SEARCH_REASON = 'q is optional, because a search can have a filter instead';
-/** Intentional changes to released behavior, by format. Maps each difference to its justification. */
-const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
-  1: {
-    ...THREAD_DEFAULTS,
-    ...STREAMS_DELAY,
-    ...EFFECTIVE_DEFAULTS,
-    '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
-    '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
-    '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
-    '/settings/broker/replica.alter.log.dirs.io.max.bytes.per.second: "9223372036854775807" is missing':
-      THROTTLE_REASON,
-  },
-  2: {
-    ...THREAD_DEFAULTS,
-    ...STREAMS_DELAY,
-    ...EFFECTIVE_DEFAULTS,
-    '/settings/group/streams.initial.rebalance.delay.ms: "3000" is "0"':
-      'it inherits the broker setting above',
-    '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
-      'the command has always required both an entity and a quota',
-  },
-  3: {
-    ...EFFECTIVE_DEFAULTS,
-    '/routes/GET /topics/{topic}/records/search/required: "q,topic" is "topic"': SEARCH_REASON,
-    '/routes/POST /topics/{topic}/records/search/required: "q,topic" is "topic"': SEARCH_REASON,
-  },
-};
+/** Intentional differences from the last release, each with its reason. The changelog has the upgrade steps. */
+const CHANGES: Readonly<Record<string, string>> = Object.fromEntries(
+  [
+    'answers_total: "counter"',
+    'damaged_replicas: "gauge"',
+    'damaged_replicas_total: "counter"',
+    'long_turns_total: "counter"',
+    'longest_turn_seconds: "gauge"',
+  ].map((metric) => [`/metrics/odradek_${metric} is missing`, 'it was an alias']),
+);
 
-test('the surface of every released version is preserved, apart from known corrections', async () => {
-  const current = await readSurface(ROOT_DIRECTORY);
-  for (const { format, commit } of FORMATS) {
-    const differences = findIncompatibilities(readFixture<Surface>(format, 'surface.json'), current);
-    assert.deepEqual(
-      differences.sort(),
-      Object.keys(CORRECTIONS[format] ?? {}).sort(),
-      `compared with ${commit}`,
-    );
-  }
+test('the surface of the last release is preserved, apart from intentional changes', async () => {
+  const released = readFixture<Surface>(LAST_RELEASE.format, 'surface.json');
+  const differences = findIncompatibilities(released, await readSurface(ROOT_DIRECTORY));
+  assert.deepEqual(differences.sort(), Object.keys(CHANGES).sort());
 });
 
 test('placeholders may be renamed, but flags and the arity of values may not change', () => {

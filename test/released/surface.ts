@@ -43,8 +43,8 @@ export interface Surface {
   readonly apis: Table<readonly [number, number]>;
   /** Metric types by metric name. */
   readonly metrics: Table<string>;
-  /** The HTTP API, by method and path. Formats 1 and 2 have none. */
-  readonly routes?: Table<RouteSurface>;
+  /** The HTTP API, by method and path. */
+  readonly routes: Table<RouteSurface>;
 }
 
 const HELP_TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 /** Uses a released build to generate the data directories of a secured three-node cluster. */
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync } from 'node:fs';
+import { globSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Admin } from '../../src/client/admin/admin.ts';
@@ -82,6 +82,8 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
       readdirSync(metadata).some((name) => /[1-9].*\.checkpoint$/.test(name));
     await eventually('a metadata snapshot exists', hasSnapshot, { timeoutMs: TIMEOUT_MS });
     await Promise.all(nodes.nodes.map((node) => node.process.stop()));
+    // Only replicated logs have this kind of evidence.
+    assert.notDeepEqual(globSync('**/header-evidence_*', { cwd: root }), []);
     // The config files contain paths and ports specific to this run.
     for (const { propertiesFile } of nodes.nodes) rmSync(propertiesFile);
     return { content, token };

@@ -47,8 +47,9 @@ export async function prepareBroker(
   checkout: string,
   root: string,
   settings: Readonly<Record<string, string>>,
+  fixedPort?: number,
 ): Promise<BrokerProcess> {
-  const port = await freePort();
+  const port = fixedPort ?? (await freePort());
   const directories = LOG_DIRECTORIES.map((name) => join(root, name)).join(',');
   const args = ['start', '--port', String(port), '--data-dir', directories];
   for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);

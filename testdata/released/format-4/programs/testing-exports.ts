@@ -1,4 +1,4 @@
-// Uses every export that this release added, with its types.
+// Uses the testing methods of the package, with their types.
 import assert from 'node:assert/strict';
 import {
   Broker,

@@ -1,4 +1,4 @@
-// A broker inside this process, and kafkajs talking to it over TCP as it would to any Kafka:
+// Starts an in-process broker and produces to it with KafkaJS over TCP.
 //   npm run build && node examples/embedded-broker.mjs
 import { Kafka, logLevel } from 'kafkajs';
 import { Broker } from 'odradek';

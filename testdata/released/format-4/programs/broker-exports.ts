@@ -1,4 +1,4 @@
-// Uses everything that the package exports, with its types.
+// Uses the options and members that start and stop a broker, with their types.
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';

@@ -1,4 +1,4 @@
-// Uses every option and member that this release added, with its types.
+// Uses the options and members for the console and the schema registry, with their types.
 import assert from 'node:assert/strict';
 import { Broker, type ClusterOptions, type StartOptions } from 'odradek';
 
