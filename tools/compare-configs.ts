@@ -30,6 +30,8 @@ const INTENDED_DIFFERENCES: ReadonlySet<string> = new Set([
   'group.share.enable',
   'internal.metadata.max.fetch.size.in.bytes',
   'share.coordinator.snapshot.update.records.per.snapshot valid',
+  // A member cannot tell an aborted record from a committed one, so a share group delivers none by default.
+  'share.isolation.level default',
   // The default is only the first element of the broker's list.
   'streams.assignor.name serverDefault',
 ]);

@@ -92,11 +92,15 @@ export class FeatureNode {
     return (await run(nodeOf(this.#checkout), command, { input, timeoutMs: WAIT.timeoutMs })).stdout;
   }
 
-  /** Returns the number of committed records, and a hash of their positions and contents. */
-  async records(topic: string): Promise<string> {
-    const text = await this.cli(`consume ${topic} --isolation read_committed -f %p|%o|%T|%k|%s\\n`);
-    const lines = text.trimEnd().split('\n').sort();
-    return `${lines.length} ${hashOf(lines.join('\n'))}`;
+  /**
+   * Returns the number of committed records, and a hash of their positions and contents.
+   * @param isLatestOnly counts only the last record of each key, so that the cleaner's progress does not matter
+   */
+  async records(topic: string, isLatestOnly = false): Promise<string> {
+    const text = await this.cli(`consume ${topic} --isolation read_committed -f %k|%p|%o|%T|%s\\n`);
+    const all = text.trimEnd().split('\n');
+    const lines = isLatestOnly ? [...new Map(all.map((line) => [line.split('|')[0], line])).values()] : all;
+    return `${lines.length} ${hashOf(lines.sort().join('\n'))}`;
   }
 
   async offsets(group: string): Promise<string> {
@@ -142,7 +146,7 @@ export async function readFeatures(node: FeatureNode) {
 export async function readRestorable(node: FeatureNode) {
   return {
     tiered: await node.records('tiered'),
-    compacted: await node.records('compacted'),
+    compacted: await node.records('compacted', true),
     offsets: await node.offsets('readers'),
     acls: JSON.parse(await node.cli('acls list --json')) as unknown,
   };

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 import {
   FeatureNode,
   type FeaturesContent,
@@ -59,7 +60,8 @@ for (const { format, commit } of FORMATS.filter((released) => released.format >=
     const [, lost = assert.fail()] = globSync(join(root, 'node/**/compacted-0/*.log')).sort();
     for (const path of globSync(lost.replace(/log$/, '*'))) rmSync(path);
     const node = await start(FeatureNode.tiered(ROOT_DIRECTORY, root));
-    await assert.rejects(node.cli('consume compacted --timeout 5s'), /CORRUPT_MESSAGE|KAFKA_STORAGE_ERROR/);
+    const health = () => node.cli('cluster health');
+    await retryUntilPasses(() => assert.rejects(health(), /corrupt or missing records in compacted:0/));
   });
 }
 

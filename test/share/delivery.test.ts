@@ -154,7 +154,7 @@ test('a full window still redelivers the released records in its middle', async 
 });
 
 test('read_committed skips aborted records and markers, and stops at an open transaction', async () => {
-  await cluster.createQueue('txn', { group: { 'share.isolation.level': 'read_committed' } });
+  await cluster.createQueue('txn');
   const producer = brokers.producer({ transactionalId: 'txn' });
   for (const end of ['abort', 'commit', 'abort', 'commit', null] as const) {
     await brokers.wait(producer.begin());

@@ -100,6 +100,10 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('interop-cluster', ['--cluster'], { ODRADEK_ROUNDS: 'full' }),
     tests('third-party', ['--third-party']),
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
+    ...['json-schema', 'protobuf-files', 'protobuf-conformance'].map((name) => ({
+      name: `public-${name}`,
+      args: ['--test', `test/public-suites/${name}.suite.ts`],
+    })),
     ...chaosRuns(seedArgs),
     ...(referenceDirectory ? referenceComparisons(referenceDirectory) : []),
   ];

@@ -139,7 +139,7 @@ export const dynamicGroupConfigs = {
     serverMin: null,
     serverMax: null,
     ...string({
-      default: 'read_uncommitted',
+      default: 'read_committed',
       rule: oneOf('read_committed', 'read_uncommitted'),
       importance: 'MEDIUM',
       doc: 'Whether records of open and aborted transactions are delivered.',
