@@ -90,7 +90,7 @@ Odradek uses the setting names of Apache Kafka 4.4. It reads these sources, from
 | option | setting |
 | --- | --- |
 | \`--port\` | the port of the first non-controller listener in \`listeners\`, and its advertised port if the two were equal |
-| \`--host\` | the address of the non-controller listeners and of the HTTP servers |
+| \`--host\` | the address of the non-controller listeners |
 | \`--data-dir\` | \`log.dirs\` |
 | \`--workers\` | \`odradek.workers\` |
 | \`--remote-storage\` | \`odradek.remote.storage\` |
@@ -106,7 +106,8 @@ Relative data directories are resolved against the working directory.
 ## Validation
 
 Startup fails if a value is invalid or conflicts with another setting. The error names the setting, its value, its source and
-the problem. Unknown settings are ignored with a warning.
+the problem. An unknown setting is ignored with a warning. One that resembles a security or durability setting, or such a
+setting with a wrong listener prefix, prevents startup unless \`odradek.ignored.settings\` lists it.
 
 \`odradek --config server.properties --check\` validates the configuration without starting the node. It also loads the keystores,
 JAAS login modules and principal mapping rules, and checks that each data directory belongs to this node and cluster. If anything would
@@ -121,9 +122,8 @@ except for the single-node \`share.coordinator.state.topic.*\` values from Kafka
 startup fails instead. This applies to an unsupported authorizer, SASL mechanism, group assignor,
 replica selector or tiered storage plugin.
 
-Odradek does not load Java classes. \`--check\` fails if a custom principal builder, topic or config policy, quota callback or SASL server
-callback handler is configured. Startup fails only for a custom principal builder combined with an authorizer. To run without such a
-class, list its setting in \`odradek.ignored.plugins\`.
+Odradek does not load Java classes. Startup fails if a custom principal builder, topic or config policy, quota callback or SASL server
+callback handler is configured. To run without such a class, list its setting in \`odradek.ignored.plugins\`.
 
 [Topic policies](../guides/topic-policies.md) replace the policy classes. They are dynamic configs named
 \`odradek.topic.policy.*\`.`;

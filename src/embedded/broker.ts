@@ -34,7 +34,7 @@ import {
   type StartOptions,
   type TopicOptions,
 } from './start-options.ts';
-import { warnUnknownOptions } from './unknown-options.ts';
+import { rejectUnknownOptions } from './unknown-options.ts';
 import { requireSingleWorker } from './single-worker.ts';
 import { defaultCacheRoot } from '../config/remote-storage.ts';
 
@@ -102,7 +102,7 @@ export class Broker {
    * @throws BrokerError if a setting is invalid, the data directory is locked or the port is in use
    */
   static async start(options: StartOptions = {}): Promise<Broker> {
-    warnUnknownOptions('Broker.start', options, START_OPTIONS);
+    rejectUnknownOptions('Broker.start', options, START_OPTIONS);
     const keepAlive = new ProcessKeepAlive();
     return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);

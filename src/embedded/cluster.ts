@@ -43,7 +43,7 @@ import {
   type StartOptions,
   type TopicOptions,
 } from './start-options.ts';
-import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, rejectUnknownOptions } from './unknown-options.ts';
 import { requireSingleWorker } from './single-worker.ts';
 
 /** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
@@ -115,7 +115,7 @@ export class Cluster {
 
   /** Use `Broker.startCluster` instead. */
   static async start(options: ClusterOptions): Promise<Cluster> {
-    warnUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
+    rejectUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
     const keepAlive = new ProcessKeepAlive();
     return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);

@@ -24,7 +24,7 @@ import {
 } from './records.ts';
 import { checkClockRuns } from './start-checks.ts';
 import { topicConfigError } from './start-options.ts';
-import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, rejectUnknownOptions } from './unknown-options.ts';
 
 const PRODUCE_OPTIONS: OptionNames<ProduceOptions> = { timestamps: true };
 const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
@@ -112,7 +112,7 @@ export class EmbeddedClient {
     input: Producible | readonly Producible[],
     options: ProduceOptions,
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    warnUnknownOptions('produce', options, PRODUCE_OPTIONS);
+    rejectUnknownOptions('produce', options, PRODUCE_OPTIONS);
     const isArray = isRecordArray(input);
     const records = (isArray ? input : [input]).map((item) => toProducerRecord(topic, item));
     const produced = await this.#produce(topic, records, options);
@@ -163,7 +163,7 @@ export class EmbeddedClient {
    * @throws BrokerError
    */
   records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
-    warnUnknownOptions('records', options, RECORDS_OPTIONS);
+    rejectUnknownOptions('records', options, RECORDS_OPTIONS);
     const read = this.#lastRead.then(() => asBrokerErrors(() => this.#read(topic, options)));
     this.#lastRead = read.catch(() => undefined);
     return read;

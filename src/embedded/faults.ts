@@ -7,7 +7,7 @@ import { API_KEYS } from '../protocol/api-keys.ts';
 import { mentionsTopic } from '../server/faults/error-response.ts';
 import type { PendingFault as Registration } from '../server/faults/fault-injector.ts';
 import { EMBEDDED_CLIENT_ID } from './embedded-client.ts';
-import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, rejectUnknownOptions } from './unknown-options.ts';
 
 /** A Kafka error name, such as `NOT_LEADER_OR_FOLLOWER`. */
 export type ErrorName = Exclude<keyof typeof ErrorCode, 'NONE'>;
@@ -90,7 +90,7 @@ export class Faults {
 
   /** @throws BrokerError `FAULT_INVALID` */
   add(apiName: string, options: FaultOptions): PendingFault {
-    warnUnknownOptions('failNext', options, FAULT_OPTIONS);
+    rejectUnknownOptions('failNext', options, FAULT_OPTIONS);
     const nodes = [...this.#nodes.values()];
     const api = findApi(nodes, apiName);
     checkOptions(options);

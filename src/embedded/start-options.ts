@@ -6,7 +6,7 @@ import { configError, settingsFrom } from '../config/settings.ts';
 import { topicConfigs } from '../config/tables/topic.ts';
 import type { NewTopic } from '../client/admin/admin.ts';
 import type { LoggerLike } from './logger-adapter.ts';
-import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, rejectUnknownOptions } from './unknown-options.ts';
 
 /** A config value. Numbers and booleans are converted to strings. */
 export type SettingValue = string | number | boolean;
@@ -118,7 +118,7 @@ export function toNewTopics(topics: NonNullable<StartOptions['topics']>): NewTop
       throw configError([
         'topics must be a list of names, or an object such as { orders: { partitions: 3 } }',
       ]);
-    warnUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
+    rejectUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
     const { partitions, configs = {} } = options;
     const { strings, problems } = stringifyValues(configs);
     const unknown = Object.keys(strings).filter((config) => !Object.hasOwn(topicConfigs, config));

@@ -10,7 +10,7 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
  * @param caller name of the API, such as `Broker.start`
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function warnUnknownOptions(caller: string, options: object, known: object): void {
+export function rejectUnknownOptions(caller: string, options: object, known: object): void {
   const names = Object.keys(known);
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || names.includes(name)) continue;

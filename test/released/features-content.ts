@@ -184,6 +184,9 @@ async function waitForStore(node: FeatureNode, root: string): Promise<void> {
       [ROUNDS * 41],
     );
     assert.ok(Number.parseInt(await node.records('compacted'), 10) < ROUNDS * 40);
-    assert.doesNotMatch(await node.offline(['mirror', 'check', '--source', join(root, 'store')]), /records-not-uploaded/);
+    assert.doesNotMatch(
+      await node.offline(['mirror', 'check', '--source', join(root, 'store')]),
+      /records-not-uploaded/,
+    );
   }, WAIT);
 }
