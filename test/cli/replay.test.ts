@@ -69,7 +69,7 @@ test('an import validates its file first, and resumes after an interruption', as
   assert.equal(exitCode, 130);
   assert.match(report, new RegExp(`Canceled after writing ${(await valuesIn('imported')).length} record`));
   await replay(command);
-  assert.match((await replay(command)).stderr, /already written 500 records.*--again/s);
+  assert.match((await replay(command, 1)).stderr, /already written its 500 records.*--again/s);
   assert.deepEqual(await valuesIn('imported'), values);
 });
 

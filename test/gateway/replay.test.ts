@@ -254,6 +254,51 @@ test('an unfinished replay keeps its relative time, and blocks a changed selecti
   assert.ok((await preview(file('renamed.csv', 500))).writtenEarlier > 0);
 });
 
+test('a finished replay blocks one that selects its records again, and is not repeated silently', async () => {
+  await createWith('widened', numbers(3));
+  for (const topic of ['by-time', 'by-text']) await fixture.createTopic(topic, 1);
+  const copy = (to: string, range: object) => ({ range: { topic: 'widened', ...range }, to });
+  const refuses = (request: object) => fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', request);
+  const since = String(Date.now() - 3_600_000);
+  await run(copy('by-time', { since }));
+  await refuses(copy('by-time', {}));
+  await refuses(copy('by-time', { q: '1' }));
+  assert.equal((await preview(copy('by-time', { until: since }))).records, 0);
+  for (const q of ['0', '2']) await run(copy('by-text', { q }));
+  await refuses(copy('by-text', {}));
+
+  const file = { file: { base64: btoa('value\nseed') }, to: 'by-text' };
+  await run(file);
+  await fixture.api.fails(/^409 ALREADY_REPLAYED.*again=true/, 'POST /replays', file);
+  await run({ ...file, again: true });
+  assert.deepEqual(await valuesIn('by-text'), ['0', '2', 'seed', 'seed']);
+});
+
+test('a replay that found nothing reads everything again, and one with nothing new renews its position', async () => {
+  await createWith('binary', ['\0\0\0\x05']);
+  await fixture.createTopic('binary-copy', 1);
+  const range = { topic: 'binary', filter: 'value == 5' };
+  assert.equal((await run({ range, to: 'binary-copy' })).written, 0);
+  const request = { range: { ...range, valueFormat: 'int32' }, to: 'binary-copy' } as const;
+  assert.equal((await run(request)).written, 1);
+  const commit = broker.failNext('TxnOffsetCommit', { delayMs: 1 });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 1 });
+  assert.equal(commit.struck, 1);
+  assert.equal((await preview(request)).records, 0);
+});
+
+test('nothing is copied to a compacted topic that would reject the older value of a key', async () => {
+  await fixture.createTopic('state', 1);
+  await fixture.write(
+    'state',
+    ['a', 'x'.repeat(1000), 'b'].map((value) => ({ key: 'k', value })),
+  );
+  await fixture.createTopic('state-copy', 1, { 'cleanup.policy': 'compact', 'max.message.bytes': '500' });
+  const request = { range: { topic: 'state' }, to: 'state-copy', timestamps: 'keep' } as const;
+  assert.partialDeepStrictEqual(await run(request), { written: 0, error: { code: 'RECORD_REJECTED' } });
+  assert.partialDeepStrictEqual(await run({ ...request, force: true }), { written: 2, failed: 1 });
+});
+
 test('the next run retries the failed records, and finds out whether a lost commit succeeded', async () => {
   // The first is rejected before it is sent, and the second by the broker.
   const large = ['x'.repeat(1000), 'y'.repeat(432)] as const;
@@ -516,8 +561,9 @@ test('dead letters return to their source partition without their dead-letter he
   await resume(request, report);
   assert.deepEqual(await valuesIn('created-later'), ['late']);
   // Nothing confirms the headers of these, so the user has to.
+  await fixture.api.fails(/^409 OVERLAPPING_REPLAY.*again=true/, 'POST /replays', { ...request, to: 'jobs' });
   for (const filter of ['offset == 0', 'offset in [4, 5]'])
-    await run({ deadLetters: { topic: 'dlq', filter }, to: 'jobs' });
+    await run({ deadLetters: { topic: 'dlq', filter }, to: 'jobs', again: true });
   assert.deepEqual(
     (await fixture.readAll('jobs', 'partition=2&offset=2')).map(({ value, headers }) =>
       [value?.data, ...headers.map(({ key }) => key)].join(),

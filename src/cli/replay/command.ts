@@ -67,7 +67,8 @@ function copyCommand(): Command {
   const command = new Command('copy')
     .description('Copy committed records, up to the current end of each partition.')
     .argument('<topic>', 'source topic')
-    .requiredOption('--to <topic>', 'destination topic');
+    .requiredOption('--to <topic>', 'destination topic')
+    .option('--force', 'copy to a compacted topic although it rejects some records');
   return withRangeOptions(command).action(copy);
 }
 

@@ -5,9 +5,9 @@ import { exitAfterOutput } from '../../io/process/output.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
 import { TopicDataError } from '../../topic-data/topic-data-error.ts';
 import { openReplay, type Replay, type ReplayJob } from '../../topic-data/write/replay.ts';
+import type { ReplayChoices } from '../../topic-data/write/replay/options.ts';
 import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
-import type { SourceOptions } from '../../topic-data/write/sources/context.ts';
 import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CODECS } from '../produce/produce.ts';
@@ -17,7 +17,7 @@ import { confirm, type Session, withSession } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { formatCheckpoint, formatPreview, formatReport, toSample } from './output.ts';
 
-export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<SourceOptions, 'cursor'> {
+export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<ReplayChoices, 'cursor'> {
   readonly to?: string;
   readonly compression: string;
   readonly rate?: string;

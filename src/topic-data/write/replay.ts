@@ -7,6 +7,7 @@ import type { SecurityPorts } from '../../io/secrets.ts';
 import { describeTopic, TopicReader } from '../scan/topic-reader.ts';
 import { placeRecord } from './destination.ts';
 import { Destinations } from './replay/destinations.ts';
+import type { ReplayChoices } from './replay/options.ts';
 import { Positions } from './replay/positions.ts';
 import {
   previewReplay,
@@ -17,7 +18,7 @@ import {
 import { type ReplayCheckpoint, type ReplayReport, ReplayRun } from './replay/run.ts';
 import type { ReplaySource } from './replay/source.ts';
 import { IdempotentWriter, TransactionalWriter } from './replay/writers.ts';
-import type { SourceContext, SourceOptions } from './sources/context.ts';
+import type { SourceContext } from './sources/context.ts';
 import { type DeadLetterReplay, openDeadLetters } from './sources/dead-letter-source.ts';
 import { type FileImport, openFile } from './sources/file-source.ts';
 import { openCopy, type RangeCopy } from './sources/range-source.ts';
@@ -25,7 +26,7 @@ import { openResend, type Resend } from './sources/resend-source.ts';
 
 export type ReplayJob = Resend | RangeCopy | DeadLetterReplay | FileImport;
 
-export interface ReplayOptions extends SourceOptions {
+export interface ReplayOptions extends ReplayChoices {
   readonly compression: CompressionCodec;
   readonly recordsPerSecond?: number | undefined;
 }
@@ -142,6 +143,6 @@ async function openSource(job: ReplayJob, context: SourceContext): Promise<Repla
     job.kind === 'file'
       ? await openFile(job, context)
       : await (job.kind === 'range' ? openCopy(job, context) : openDeadLetters(job, context));
-  await context.positions.requireNoUnfinished(source);
+  await context.positions.requireNoRepetition(source);
   return source;
 }

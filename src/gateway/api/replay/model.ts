@@ -107,7 +107,10 @@ export const ReplayRequest = z
     force: z
       .boolean()
       .optional()
-      .describe("Writes an edit that loses data, or a file that does not use the destination's schema"),
+      .describe(
+        "Writes an edit that loses data, a file that does not use the destination's schema, or a copy to a " +
+          'compacted topic that rejects some records',
+      ),
     again: z.boolean().optional().describe('Writes the records although an earlier replay has'),
     atLeastOnce: z
       .boolean()

@@ -54,7 +54,8 @@ export const REPLAY_ROUTES: readonly Route[] = [
       `Writes to at most ${MAX_DESTINATIONS} existing topics. The last line is a \`report\`, also after a ` +
       'failure, so check its `outcome`. To cancel, stop the stream that the first line names, or disconnect. ' +
       'A range, a file and dead letters are written in transactions that also store the position, so ' +
-      'repeating the request writes only the records that remain.',
+      'repeating the request writes only the records that remain. Without a cursor, repeating a finished ' +
+      'import is a 409 `ALREADY_REPLAYED`.',
     isStoppable: true,
     worker: 'write',
     item: ReplayEvent,

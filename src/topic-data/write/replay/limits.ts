@@ -6,5 +6,3 @@ export const MAX_LISTED_PROBLEMS = 1000;
 export const MAX_WRITTEN_RANGES = 10_000;
 /** A position lists each run of failed records, and has to fit in `offset.metadata.max.bytes`. */
 export const MAX_FAILED_RANGES = 200;
-/** Of the group that holds a replay's position, and of its transactional ID. */
-export const REPLAY_GROUP_PREFIX = 'odradek-replay-';

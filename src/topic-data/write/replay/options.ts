@@ -2,15 +2,20 @@ import type { WritePolicy } from '../destination.ts';
 
 /** The choices that override a replay's defaults and refusals. */
 export interface ReplayChoices extends WritePolicy {
+  /** From a preview or a report. It replaces the source's range. */
+  readonly cursor?: string | undefined;
   /** Writes the records although an earlier replay has. */
   readonly again?: boolean | undefined;
   /** Writes without transactions, and neither reads nor stores a position. */
   readonly atLeastOnce?: boolean | undefined;
-  /** Imports data that does not use the destination's schema, or resends an edit that loses data. */
+  /**
+   * Imports data that does not use the destination's schema, resends an edit that loses data, or copies to a
+   * compacted topic that rejects some of the records.
+   */
   readonly force?: boolean | undefined;
 }
 
-export type ReplayFlag = Exclude<keyof ReplayChoices, keyof WritePolicy>;
+export type ReplayFlag = Exclude<keyof ReplayChoices, keyof WritePolicy | 'cursor'>;
 
 /** Returns `--at-least-once` or `atLeastOnce=true`, as the user would write it. */
 export function nameFlag({ optionStyle }: WritePolicy, flag: ReplayFlag): string {

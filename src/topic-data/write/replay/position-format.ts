@@ -4,7 +4,7 @@
  * coordinator expires them separately.
  */
 import type { TransactionalOffset } from '../../../client/producer/transaction-manager.ts';
-import type { ReplayIdentity, SourceRange, StoredPosition } from './source.ts';
+import type { ReplayPosition, ReplayScope, SourceRange, StoredPosition } from './source.ts';
 
 const VERSION = 1;
 const MAX_TEXT_LENGTH = 300;
@@ -13,6 +13,7 @@ const MAX_TEXT_LENGTH = 300;
 interface Summary extends Pick<StoredPosition, 'written' | 'skipped' | 'times' | 'isRead'> {
   readonly description: string;
   readonly fileName?: string | undefined;
+  readonly scope: ReplayScope;
   readonly partitions: number;
 }
 
@@ -27,9 +28,12 @@ interface Entry {
   readonly summary?: Summary | undefined;
 }
 
-export type DescribedPosition = StoredPosition & Pick<Summary, 'description' | 'fileName'>;
+export type DescribedPosition = StoredPosition & Pick<Summary, 'description' | 'fileName' | 'scope'>;
 
-export function encodePosition(identity: ReplayIdentity, position: StoredPosition): TransactionalOffset[] {
+export function encodePosition(
+  { identity, scope }: ReplayPosition,
+  position: StoredPosition,
+): TransactionalOffset[] {
   const { generation, written, skipped, times, isRead } = position;
   const selected = position.selected.some(({ partition }) => partition === 0)
     ? position.selected
@@ -41,6 +45,7 @@ export function encodePosition(identity: ReplayIdentity, position: StoredPositio
     isRead,
     description: shorten(identity.description),
     fileName: identity.fileName && shorten(identity.fileName),
+    scope,
     partitions: selected.length,
   };
   const byPartition = Map.groupBy(position.remaining, ({ partition }) => partition);

@@ -4,6 +4,7 @@
  * request finds it again from any machine. That name is also the transactional ID, so a run fences any other.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { REPLAY_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { pluralize } from '../../../base/units.ts';
 import { OFFSET_FETCH_MAX_VERSION } from '../../../client/admin/group-admin.ts';
 import { DESCRIBE_TRANSACTIONS } from '../../../client/admin/transaction-admin.ts';
@@ -14,11 +15,17 @@ import { LIST_GROUPS, OFFSET_FETCH } from '../../../client/group-apis.ts';
 import type { Secrets } from '../../../io/secrets.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from './cursor.ts';
-import { REPLAY_GROUP_PREFIX } from './limits.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
 import { decodePosition, type DescribedPosition, shorten } from './position-format.ts';
 import { countOffsets, joinRanges, subtractRanges } from './ranges.ts';
-import type { ReplayIdentity, ReplayPosition, ReplaySource, SourceRange, StoredPosition } from './source.ts';
+import type {
+  ReplayIdentity,
+  ReplayPosition,
+  ReplaySource,
+  SourceRange,
+  StoredPosition,
+  TimeRange,
+} from './source.ts';
 
 const ROUTE_DIGITS = 12;
 const SELECTION_DIGITS = 16;
@@ -52,26 +59,56 @@ export class Positions {
   /** Returns null if the user has chosen to write without transactions. This fences no run. */
   async find(identity: ReplayIdentity, cursor: ReplayCursor | null): Promise<ReplayPosition | null> {
     if (this.#options.atLeastOnce === true) return null;
-    const groupId = this.#prefixOf(identity) + this.#digest(identity.selection, SELECTION_DIGITS);
+    const groupId =
+      this.#prefixOf(identity) + this.#digest([identity.to, identity.selection], SELECTION_DIGITS);
+    const [to, filter] = [identity.to, identity.filter].map((value) =>
+      value === undefined ? undefined : this.#digest(value, SELECTION_DIGITS),
+    );
     try {
       // This fails without permission or a coordinator, so that a preview already says so.
       await this.#transactions.find(groupId);
       const latest = await this.#fetch(identity, groupId, false);
       // An interrupted `again` is continued, so that repeating a command is always safe.
-      const startsOver = this.#options.again === true && latest?.isRead === true;
+      const isAgain = this.#options.again === true && latest?.isRead === true;
+      // A run that found nothing may have decoded the records wrongly, and there is nothing to repeat.
+      const startsOver = isAgain || (latest?.written === 0 && latest.remaining.length === 0);
       const generation = cursor?.generation ?? (latest?.generation ?? 0) + Number(startsOver);
-      return { identity, groupId, generation, stored: ofGeneration(latest, generation) };
+      return {
+        identity,
+        scope: { to, filter },
+        groupId,
+        generation,
+        stored: ofGeneration(latest, generation),
+      };
     } catch (error) {
       throw this.explain(error, identity);
     }
   }
 
   /**
-   * Refuses to start a replay that probably continues another one with a changed filter or file.
+   * Refuses a replay if only the user can tell whether its records are wanted a second time.
    * @throws TopicDataError
    */
-  async requireNoUnfinished({ position, ranges }: ReplaySource): Promise<void> {
-    if (position?.stored !== null || this.#options.again === true) return;
+  async requireNoRepetition({ position, ranges, times = {} }: ReplaySource): Promise<void> {
+    const { again, cursor } = this.#options;
+    if (position === null || again === true) return;
+    const { identity, stored } = position;
+    if (stored === null) return await this.#requireNoOverlap(position, ranges, times);
+    // Succeeding without a write would defeat a deliberate repetition, such as a rollback to an earlier file.
+    if (identity.followsSource || stored.remaining.length > 0 || cursor !== undefined) return;
+    throw new TopicDataError(
+      'conflict',
+      'ALREADY_REPLAYED',
+      `This replay has already written its ${pluralize(stored.written, 'record')} (group ${position.groupId}); ` +
+        `use ${nameFlag(this.#options, 'again')} to write a second copy`,
+    );
+  }
+
+  async #requireNoOverlap(
+    position: ReplayPosition,
+    ranges: readonly SourceRange[],
+    times: TimeRange,
+  ): Promise<void> {
     const { identity } = position;
     const prefix = this.#prefixOf(identity);
     const responses = await this.#groups.sendToAll(LIST_GROUPS, { statesFilter: [], typesFilter: [] });
@@ -80,16 +117,18 @@ export class Positions {
       .filter((groupId) => groupId.startsWith(prefix) && groupId !== position.groupId);
     const check = async (groupId: string): Promise<void> => {
       const other = decodePosition(await this.#fetchMetadata(identity, groupId, false));
-      if (other === null || other.remaining.length === 0 || other.written === 0) return;
-      if (other.fileName !== (identity.fileName && shorten(identity.fileName))) return;
+      if (other === null || !mayRepeat(position, times, other)) return;
       const handled = subtractRanges(other.selected, other.remaining);
       if (countOffsets(subtractRanges(ranges, handled)) === countOffsets(ranges)) return;
+      const [code, article, remedy] =
+        other.remaining.length > 0
+          ? ['UNFINISHED_REPLAY', 'An unfinished', 'run that one again to finish it, or use']
+          : ['OVERLAPPING_REPLAY', 'An earlier', 'select only the records that you want, and use'];
       throw new TopicDataError(
         'conflict',
-        'UNFINISHED_REPLAY',
-        `An unfinished replay of ${other.description} has written ${pluralize(other.written, 'record')}, ` +
-          `which this one may repeat (group ${groupId}); run that one again to finish it, or use ` +
-          `${nameFlag(this.#options, 'again')} to write this one anyway`,
+        code,
+        `${article} replay of ${other.description} has written ${pluralize(other.written, 'record')}, which ` +
+          `this one may repeat (group ${groupId}); ${remedy} ${nameFlag(this.#options, 'again')} to write anyway`,
       );
     };
     while (groupIds.length > 0) await Promise.all(groupIds.splice(0, MAX_CONCURRENT_FETCHES).map(check));
@@ -129,8 +168,8 @@ export class Positions {
     return new ClientError(reason, `${message}. Writing each record once needs ${needs}; ${remedy}`, error);
   }
 
-  #prefixOf({ route }: ReplayIdentity): string {
-    return `${REPLAY_GROUP_PREFIX}${this.#digest(route, ROUTE_DIGITS)}-`;
+  #prefixOf({ groupPrefix, route }: ReplayIdentity): string {
+    return `${groupPrefix}${this.#digest(route, ROUTE_DIGITS)}-`;
   }
 
   #digest(value: unknown, digits: number): string {
@@ -206,6 +245,20 @@ export function replayChanged(): TopicDataError {
     'REPLAY_CHANGED',
     'Another run has changed this replay since its preview; preview it again',
   );
+}
+
+/** Whether a replay may write a record of `other` again, given that their offsets overlap. */
+function mayRepeat({ identity, scope }: ReplayPosition, times: TimeRange, other: DescribedPosition): boolean {
+  const differ = (name: keyof typeof scope): boolean =>
+    scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];
+  const precedes = (a: TimeRange, b: TimeRange): boolean =>
+    Number(a.until ?? Infinity) <= Number(b.since ?? 0);
+  if (other.written === 0 || differ('to')) return false;
+  if (other.fileName !== (identity.fileName && shorten(identity.fileName))) return false;
+  // A changed filter or file probably continues an unfinished replay, but after a finished one it is new work.
+  if (other.remaining.length > 0) return true;
+  if (identity.fileName !== undefined || differ('filter')) return false;
+  return !precedes(times, other.times) && !precedes(other.times, times);
 }
 
 function ofGeneration(latest: StoredPosition | null, generation: number): StoredPosition | null {

@@ -54,10 +54,15 @@ export interface ReplayIdentity {
   /** The position is stored as offsets of this topic. */
   readonly topic: string;
   readonly partitionCount: number;
-  /** Identifies the source and the destination. */
+  readonly groupPrefix: string;
+  /** Identifies the source and the destination. Only replays with the same route can repeat each other. */
   readonly route: readonly unknown[];
+  /** Identifies the destination of dead letters, if the user has chosen one. */
+  readonly to?: unknown;
   /** Identifies the records. */
   readonly selection: unknown;
+  /** The part of `selection` that tests the contents of records, if any. */
+  readonly filter?: unknown;
   /** Files with different names are assumed to hold different records. */
   readonly fileName?: string;
   /** Completes "a replay of". */
@@ -66,9 +71,16 @@ export interface ReplayIdentity {
   readonly followsSource: boolean;
 }
 
+/** Digests of the fields of `ReplayIdentity` that tell whether two replays write different records. */
+export interface ReplayScope {
+  readonly to?: string | undefined;
+  readonly filter?: string | undefined;
+}
+
 /** A replay's position when its source was opened. */
 export interface ReplayPosition {
   readonly identity: ReplayIdentity;
+  readonly scope: ReplayScope;
   /** Also the transactional ID. */
   readonly groupId: string;
   readonly generation: number;

@@ -118,7 +118,7 @@ export class TransactionalWriter extends Writer {
   /** Fences any other run and completes its transaction. It may have written more since the preview. */
   async start(): Promise<void> {
     const { ranges, times = {} } = this.#source;
-    if (ranges.length === 0) return;
+    if (ranges.length === 0 && this.earlier === null) return;
     try {
       await this.producer.begin();
       await this.producer.abort();
@@ -137,10 +137,13 @@ export class TransactionalWriter extends Writer {
   }
 
   async write(window: Window): Promise<void> {
+    // A run without new records commits too, so that the position of a regular replay never expires.
+    const isRenewal = window.unread.length === 0 && this.earlier !== null && !this.#hasCommitted;
     // Every attempt either ends the loop or leaves out at least one record.
     for (let { records } = window; ;) {
       const remaining = joinRanges([...this.failed.listed, ...window.unread]);
-      if (records.length === 0 && subtractRanges(this.remaining, remaining).length === 0) return;
+      const isUnchanged = records.length === 0 && subtractRanges(this.remaining, remaining).length === 0;
+      if (isUnchanged && !isRenewal) return;
       const deliveries = await this.#send({ ...window, records }, remaining);
       const errors = deliveries.flatMap(({ error }) => error ?? []);
       if (errors.length === 0) return await this.#commit(deliveries, remaining);
@@ -167,7 +170,7 @@ export class TransactionalWriter extends Writer {
     const selected = spansOf([...(this.earlier?.selected ?? []), ...current]);
     const written = (this.earlier?.written ?? 0) + this.written.count + records.length;
     const isRead = unread.length === 0;
-    const offsets = encodePosition(identity, {
+    const offsets = encodePosition(this.#position, {
       generation,
       written,
       skipped,

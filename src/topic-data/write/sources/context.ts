@@ -7,14 +7,8 @@ import type { Destinations } from '../replay/destinations.ts';
 import type { ReplayChoices } from '../replay/options.ts';
 import type { Positions } from '../replay/positions.ts';
 
-/** The options of a replay that its source applies. */
-export interface SourceOptions extends ReplayChoices {
-  /** From a preview or a report. It replaces the source's range. */
-  readonly cursor?: string | undefined;
-}
-
 export interface SourceContext {
-  readonly options: SourceOptions;
+  readonly options: ReplayChoices;
   readonly ports: ClientPorts;
   readonly destinations: Destinations;
   readonly positions: Positions;

@@ -1,4 +1,5 @@
 /** Returns dead letters to the topics that their headers name. */
+import { DEAD_LETTER_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { isSystemTopic } from '../destination.ts';
 import type { Conversion, ReplaySource } from '../replay/source.ts';
@@ -32,7 +33,10 @@ export async function openDeadLetters(
   const destination = replay.to === undefined ? null : await context.destinations.require(replay.to);
   return await openRange(reader, context, {
     selection: replay.selection,
-    route: ['dead-letters', replay.to, destination?.topicId],
+    groupPrefix: DEAD_LETTER_GROUP_PREFIX,
+    // The chosen destination may be the one that the headers name.
+    route: ['dead-letters'],
+    to: destination === null ? undefined : [destination.topic, destination.topicId],
     followsSource: replay.to !== replay.topic,
     newConverter() {
       const router = new DeadLetterRouter(replay, context);

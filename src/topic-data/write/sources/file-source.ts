@@ -1,4 +1,5 @@
 /** Imports JSON Lines or CSV. */
+import { REPLAY_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { SchemaError } from '../../../schema/format.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
@@ -54,6 +55,7 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   const identity = {
     topic: file.to,
     partitionCount: 1,
+    groupPrefix: REPLAY_GROUP_PREFIX,
     route: ['file', file.to, destination.topicId],
     selection: [id, validation.sizeBytes, lastLine],
     fileName: file.name,

@@ -1,4 +1,5 @@
 /** Reads a filtered range of a topic. Its end offsets are fixed, so a copy into the same topic ends. */
+import { REPLAY_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { CodecOptions } from '../../codec/formats.ts';
 import { type FilterQuery, filterOf } from '../../filter/record-filter.ts';
@@ -39,7 +40,7 @@ export interface RangeCopy {
   readonly to: string;
 }
 
-interface RangeJob extends Pick<ReplayIdentity, 'route' | 'followsSource'> {
+interface RangeJob extends Pick<ReplayIdentity, 'groupPrefix' | 'route' | 'to' | 'followsSource'> {
   readonly selection: Selection;
   /** Called once for each pass. */
   readonly newConverter: () => Converter;
@@ -60,17 +61,29 @@ export async function openCopy(
     warnings.push('The destination is the source topic, so its consumers get the record again');
   if (!isSameCount && context.options.partitioning === undefined)
     warnings.push('The topics have different partition counts, so the record is partitioned by key');
+  // The next run retries a rejected record, which then replaces the newer values of its key.
+  const needsEveryKey = destination.isCompacted && context.options.force !== true;
+  const convert = async (stored: StoredRecord): Promise<Conversion> => {
+    const record = context.place(toOutgoingRecord(stored, to), destination, defaults);
+    const rejection =
+      needsEveryKey && record.key !== null ? await context.destinations.rejectionOf(record) : null;
+    if (rejection === null) return { record, warnings };
+    throw new TopicDataError(
+      'unprocessable',
+      'RECORD_REJECTED',
+      `Partition ${stored.partition}, offset ${stored.offset}: ${rejection}. Written later, it could replace a ` +
+        `newer value in this compacted topic; use ${nameFlag(context.options, 'force')} to copy the others`,
+    );
+  };
   const source = await openRange(reader, context, {
     selection,
+    groupPrefix: REPLAY_GROUP_PREFIX,
     route: ['copy', to, destination.topicId],
     // A later run would copy the copies.
     followsSource: to !== topic,
-    newConverter: () => (record) => ({
-      record: context.place(toOutgoingRecord(record, to), destination, defaults),
-      warnings,
-    }),
+    newConverter: () => convert,
   });
-  return { ...source, mayRefuse: context.options.timestamps === undefined };
+  return { ...source, mayRefuse: needsEveryKey || context.options.timestamps === undefined };
 }
 
 export async function openRange(
@@ -108,8 +121,16 @@ export async function openRange(
 }
 
 /** Options that select the same records give the same identity, whichever interface they come from. */
-function identityOf(reader: TopicReader, { selection, route, followsSource }: RangeJob): ReplayIdentity {
+function identityOf(reader: TopicReader, job: RangeJob): ReplayIdentity {
+  const { selection, groupPrefix, route, to, followsSource } = job;
   const { partition = [], offset, timestamp, last, endOffset, endTimestamp, filter, key, q } = selection;
+  const content = {
+    filter,
+    key,
+    q,
+    match: q && (selection.match ?? 'substring'),
+    in: q && selection.in?.toSorted(),
+  };
   const fixed = {
     partition: partition.length === 0 ? undefined : [...new Set(partition)].sort((a, b) => a - b),
     offset: offset === '0' ? undefined : offset,
@@ -117,11 +138,7 @@ function identityOf(reader: TopicReader, { selection, route, followsSource }: Ra
     last: selection.from === 'end' ? (last ?? 0) : last,
     endOffset,
     endTimestamp,
-    filter,
-    key,
-    q,
-    match: q && (selection.match ?? 'substring'),
-    in: q && selection.in?.toSorted(),
+    ...content,
     since: describeTime(selection.since, selection.sinceAgeMs),
     until: describeTime(selection.until, selection.untilAgeMs),
   };
@@ -131,8 +148,11 @@ function identityOf(reader: TopicReader, { selection, route, followsSource }: Ra
   return {
     topic: reader.topic,
     partitionCount: reader.partitionCount,
+    groupPrefix,
     route: [reader.topic, reader.topicId, ...route],
+    to,
     selection: fixed,
+    filter: (filter ?? key ?? q) === undefined ? undefined : content,
     description: `${reader.topic} (${conditions.join(', ') || 'all records'})`,
     followsSource,
   };
