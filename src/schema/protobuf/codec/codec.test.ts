@@ -173,6 +173,12 @@ test('decoding reports the data that its JSON lacks', () => {
   }
 });
 
+test('decoding reports a field whose JSON name would be encoded as another field', () => {
+  const schema = parse('message M { optional int32 foo_bar = 1; optional int32 fooBar = 2; }');
+  assert.equal(decodeHex(schema, '000801', { onLoss: assert.fail }), '{"fooBar":1}');
+  assert.throws(() => decodeHex(schema, '001001', { onLoss: assert.fail }), /JSON name of another field/);
+});
+
 test('message indexes select the message', () => {
   const schema = proto3(`package p; message A { int32 a = 1; }
     message B { map<string, string> m = 1; message C { int32 c = 1; } }`);

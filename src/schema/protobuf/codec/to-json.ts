@@ -50,7 +50,11 @@ class JsonPrinter {
     if (special !== null) json = typeMember === undefined ? special : `{${typeMember},"value":${special}}`;
     else {
       const entries = this.#isLogical ? entriesWithDefaults(message) : message.entries();
+      const { fields, fieldsByJsonName } = message.type;
+      const hasConflicts = fieldsByJsonName.size < fields.size;
       let members = join(entries, ([field, values]) => {
+        if (hasConflicts && (fieldsByJsonName.get(field.jsonName) ?? field) !== field)
+          this.#onLoss?.(`${field.fullName} has the JSON name of another field`);
         return `${JSON.stringify(field.jsonName)}:${this.#field(field, values)}`;
       });
       const unknown = this.#decoder.unknownFields.get(message);
