@@ -275,6 +275,7 @@ test('every keyword that constrains a value has a rule', () => {
       { ...INTEGER, format: 'int64' },
     ],
     [names({ maxLength: 2 }), names({ maxLength: 3 })],
+    [open({}), names(STRING)],
     [open({}), names({ maxLength: 2 }), 'PROPERTY_NAMES_ADDED #/propertyNames'],
     [names({ enum: ['a', 'b'] }), names({ enum: ['a'] }), 'ENUM_ARRAY_NARROWED #/propertyNames/enum'],
     [open({}), open({}, { required: ['a'] }), 'REQUIRED_ATTRIBUTE_ADDED #/required/a'],
@@ -310,6 +311,36 @@ test('oneOf may only gain alternatives that can be told apart from the others', 
     [{ oneOf: [event('a'), event('b')] }, { oneOf: [event('a'), event('b'), event('c')] }],
     [{ oneOf: [event('a')] }, { oneOf: [event('a'), open({ c: STRING })] }, 'SUM_TYPE_OVERLAPS #/'],
     [INTEGER, { oneOf: [INTEGER, NUMBER] }, 'TYPE_CHANGED #/'],
+  ]);
+});
+
+test('a new alternative of oneOf may not require a property that the enclosing object declared', () => {
+  const exactlyOne = (properties: object, names: string[]): object =>
+    closed(properties, { oneOf: names.map((name) => ({ required: [name] })) });
+  const [two, three] = [
+    { a: STRING, b: STRING },
+    { a: STRING, b: STRING, c: STRING },
+  ];
+  const after = exactlyOne(three, ['a', 'b', 'c']);
+  check([
+    [exactlyOne(two, ['a', 'b']), after],
+    [exactlyOne(three, ['a', 'b']), after, 'COMBINED_TYPE_SUBSCHEMAS_CHANGED #/'],
+  ]);
+});
+
+test('a oneOf of closed event types with optional fields may gain types and fields', () => {
+  const events = (...types: string[][]): object => ({
+    oneOf: types.map((_, index) => ref(index)),
+    definitions: Object.fromEntries(
+      types.map((names, index) => [index, closed(Object.fromEntries(names.map((name) => [name, STRING])))]),
+    ),
+  });
+  const before = events(['id', 'a'], ['id', 'b']);
+  check([
+    [before, events(['id', 'a'], ['id', 'b'], ['id', 'c'])],
+    [before, events(['id', 'a', 'c'], ['id', 'b'])],
+    [before, events(['id', 'a'], ['id', 'b'], ['b', 'c']), 'SUM_TYPE_OVERLAPS #/'],
+    [before, events(['id', 'a', 'b'], ['id', 'b']), 'SUM_TYPE_OVERLAPS #/'],
   ]);
 });
 

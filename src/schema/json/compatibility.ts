@@ -13,7 +13,7 @@ import {
 import { SchemaError } from '../format.ts';
 import { compareArrays, compareObjects } from './container-rules.ts';
 import { COMPATIBLE, type Comparer, type Differences, difference } from './difference.ts';
-import { areDistinct } from './overlap.ts';
+import { areDistinct, commonShape } from './overlap.ts';
 import { UnsupportedPatternError } from './pattern.ts';
 import { type CombinedShape, type Shape, shapeOf } from './shape.ts';
 import { annotation, JSON_TYPES, type Subschema } from './subschema.ts';
@@ -161,7 +161,9 @@ class Comparison implements Comparer {
     if (combinator === 'allOf' && options.length !== 1) return false;
     const index = options.findIndex((option) => this.#accepts(writer, option));
     if (index < 0 || combinator !== 'oneOf') return index >= 0;
-    return options.every((option, other) => other === index || areDistinct(writer, option, this.budget));
+    return options.every(
+      (option, other) => other === index || areDistinct(writer, option, writer.schema, this.budget),
+    );
   }
 
   #compareCombined(writer: CombinedShape, reader: CombinedShape): Differences {
@@ -192,7 +194,7 @@ class Comparison implements Comparer {
     if (owners.size < Math.min(before, after)) {
       const description = `The subschemas of ${reader.combinator} cannot be paired with compatible ones`;
       differences.push(difference('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', description));
-    } else if (reader.combinator === 'oneOf' && this.#gainsOverlap(reader.options, owners)) {
+    } else if (reader.combinator === 'oneOf' && this.#gainsOverlap(writer, reader.options, owners)) {
       const description = 'Data of one alternative of oneOf may also match a new or extended one';
       differences.push(difference('SUM_TYPE_OVERLAPS', '', description));
     }
@@ -200,14 +202,26 @@ class Comparison implements Comparer {
   }
 
   /** An option that accepts nothing new cannot match data that was valid under another. */
-  #gainsOverlap(readers: readonly Shape[], owners: ReadonlyMap<number, Shape>): boolean {
+  #gainsOverlap(
+    writer: CombinedShape,
+    readers: readonly Shape[],
+    owners: ReadonlyMap<number, Shape>,
+  ): boolean {
     return readers.some((reader, index) => {
       const owner = owners.get(index);
       if (owner !== undefined && this.#accepts(reader, owner)) return false;
       return owners
         .entries()
-        .some(([other, writer]) => other !== index && !areDistinct(writer, reader, this.budget));
+        .some(([other, option]) => other !== index && this.#overlaps(writer, option, reader));
     });
+  }
+
+  /** Whether data that is valid under an option of the writer may match `reader`. */
+  #overlaps({ schema, combinator, options }: CombinedShape, option: Shape, reader: Shape): boolean {
+    if (areDistinct(option, reader, schema, this.budget)) return false;
+    // Event types with optional fields all match `{}`, but what matches two options was never valid.
+    const common = combinator === 'oneOf' ? commonShape(option, reader, this.budget) : null;
+    return common === null || !options.some((rival) => rival !== option && this.#accepts(common, rival));
   }
 
   /** Finds a maximum matching with augmenting paths. Maps a reader's index to a writer it accepts. */

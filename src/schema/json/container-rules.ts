@@ -131,7 +131,17 @@ function compareOptional(
 ): Differences {
   const [before, after] = [writer.applicators[keyword], reader.applicators[keyword]];
   if (after === undefined || shapeOf(after).kind === 'empty') return COMPATIBLE;
+  if (keyword === 'propertyNames' && admitsEveryString(after)) return COMPATIBLE;
   return before === undefined ? added(keyword) : comparer.compare(before, after, `/${keyword}`);
+}
+
+/** Zod writes `propertyNames: {"type": "string"}` for every map. */
+function admitsEveryString(schema: Subschema): boolean {
+  const { pattern, format, limits } = schema;
+  return (
+    shapeOf(schema).kind === 'string' &&
+    (pattern ?? format ?? limits.minLength ?? limits.maxLength) === undefined
+  );
 }
 
 /** With `maxContains`, matching more items is as incompatible as matching fewer. */

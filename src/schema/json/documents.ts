@@ -71,9 +71,12 @@ export class Documents {
   readonly #dynamicAnchors = new Map<string, Map<string, Located>>();
   readonly #metaSchemas = new Map<Draft, Located[]>();
   readonly #dependencies: ReadonlyMap<string, Json>;
+  readonly #infersDraft: boolean;
 
-  constructor(root: Json, dependencies: ReadonlyMap<string, Json>) {
+  /** @param infersDraft false reads a document without `$schema` as draft 7, whatever keywords it uses */
+  constructor(root: Json, dependencies: ReadonlyMap<string, Json>, infersDraft: boolean) {
     this.#dependencies = dependencies;
+    this.#infersDraft = infersDraft;
     this.root = this.#addDocument(root, ROOT_SCOPE);
     for (const [name, json] of dependencies) {
       const baseUri = resolveUri(name, this.root.scope.baseUri);
@@ -141,7 +144,8 @@ export class Documents {
   }
 
   #addDocument(json: Json, outer: Scope): Located {
-    const inferred = (): Dialect => (outer.draft === 7 && usesLaterKeywords(json) ? INFERRED_DIALECT : outer);
+    const inferred = (): Dialect =>
+      this.#infersDraft && outer.draft === 7 && usesLaterKeywords(json) ? INFERRED_DIALECT : outer;
     const scope = { ...(this.#declaredDialect(json) ?? inferred()), baseUri: outer.baseUri };
     const id = json instanceof Map ? idOf(json, scope.draft) : '';
     const baseUri = resolveUri(splitFragment(id)[0], scope.baseUri);

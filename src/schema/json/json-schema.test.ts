@@ -93,10 +93,21 @@ test('each draft has its own keywords', () => {
       '{"kind":1,"label":1}',
     ],
     [{ format: 'date' }, '"2024-02-29"', '"2023-02-29"'],
+    [{ format: 'email' }, '"a@example.com"', '"a@[x:y]"'],
+    [{ format: 'hostname' }, '"r3---a.example.com"', '"xn--a.example.com"'],
     [{ ...DRAFT_2020, type: 'string', format: 'date' }, '"soon"', '1'],
     [{ type: 'string', nullable: true, $async: true, id: 'x', format: 'unknown' }, '"a"', 'null'],
   ];
   for (const [schema, valid, invalid] of cases) assertSeparates(parse(schema), valid, invalid);
+});
+
+test('a stored schema without $schema that is only valid in draft 7 stays usable', () => {
+  const schema = { $defs: { n: INTEGER }, items: { $ref: '#/$defs/n', required: true } };
+  assert.throws(() => parse(schema), { message: /"required" must be an array/ });
+  const stored = parseJsonSchema({ text: JSON.stringify(schema), dependencies: new Map() }, true);
+  assert.equal(stored.defect, null);
+  assertSeparates(stored, '[1]', '["a"]');
+  assert.deepEqual(parse({ items: INTEGER }).incompatibilitiesWith(stored), []);
 });
 
 test('numbers are validated and written exactly', () => {

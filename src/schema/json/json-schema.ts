@@ -18,8 +18,12 @@ import { validate } from './validator.ts';
  */
 export function parseJsonSchema(source: SchemaSource, isStored = false): ParsedSchema {
   const json = parseJson(source.text, 'SCHEMA_INVALID');
-  const root = attempt(() => loadSchema(new Documents(json, parseDependencies(source)), isStored));
-  return new JsonSchema(json, isStored ? root : orThrow(root));
+  const load = (infersDraft: boolean): Subschema | SchemaError =>
+    attempt(() => loadSchema(new Documents(json, parseDependencies(source), infersDraft), isStored));
+  const root = load(true);
+  if (!isStored) return new JsonSchema(json, orThrow(root));
+  // It may have been registered as draft 7, which ignores later keywords and the siblings of `$ref`.
+  return new JsonSchema(json, root instanceof SchemaError ? load(false) : root);
 }
 
 function parseDependencies(source: SchemaSource): Map<string, Json> {

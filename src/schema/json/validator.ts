@@ -111,10 +111,11 @@ class Evaluation {
   /** Applies the subschemas that describe the value itself. */
   #inPlace(schema: Subschema, json: Json, evaluated: Evaluated): Result {
     const { allOf = [], anyOf, oneOf } = schema.combinators;
-    for (const part of [...schema.refs, ...this.#dynamicTarget(schema), ...allOf]) {
-      const result = this.evaluate(part, json, evaluated);
-      if (result !== null) return result;
-    }
+    for (const parts of [schema.refs, this.#dynamicTarget(schema), allOf])
+      for (const part of parts) {
+        const result = this.evaluate(part, json, evaluated);
+        if (result !== null) return result;
+      }
     const { not, if: condition, then, else: otherwise } = schema.applicators;
     if (not !== undefined && this.evaluate(not, json, null) === null)
       return violation(() => 'must not match the schema in "not"');
@@ -308,8 +309,8 @@ let formatChecks: ReadonlyMap<string, (text: string) => boolean> | undefined;
 
 /** Checks the formats of draft 7, whose library is loaded on first use. Any other accepts all text. */
 function hasFormat(text: string, format: string, draft: Draft): boolean {
-  // Earlier drafts do not apply IDNA's rules to host names.
-  if (format === 'hostname' && draft < 7) return formats.isHostname(text);
+  // IDNA's rules apply to Punycode since draft 7. They would also reject a plain name such as `r3---a`.
+  if (format === 'hostname' && (draft < 7 || !/(?:^|\.)xn--/i.test(text))) return formats.isHostname(text);
   formatChecks ??= new Map([
     ['date', formats.isDate],
     ['time', formats.isTime],
@@ -329,5 +330,10 @@ function hasFormat(text: string, format: string, draft: Draft): boolean {
     ['relative-json-pointer', formats.isRelativeJsonPointer],
     ['regex', formats.isRegex],
   ]);
-  return formatChecks.get(format)?.(text) ?? true;
+  try {
+    return formatChecks.get(format)?.(text) ?? true;
+  } catch {
+    // The library throws for an address literal that it does not know, as in `a@[x:y]`.
+    return false;
+  }
 }
