@@ -1,9 +1,9 @@
-// Runs before the npm scripts. Installs missing dependencies, checks the Node version and rebuilds the addon if
-// its sources changed. `--bundle` also rebuilds dist/. `--release` cross-compiles the addon and, with
+// Runs before the npm scripts. Installs missing dependencies, checks the Node version and rebuilds the addon
+// if its sources changed. `--bundle` also rebuilds dist/. `--release` cross-compiles the addon and, with
 // `--bundle`, adds type declarations.
 //
-// This is plain JavaScript with no static imports of dependencies, so that it starts in a fresh clone on an old
-// Node.
+// This is plain JavaScript with no static imports of dependencies, so that it starts in a fresh clone on an
+// old Node.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Measures how a broker with a 4096-bit key recovers when all its TLS clients reconnect at once, and compares it
- * with the last release. The clients use the Java client's default timeouts and backoff.
+ * Measures how a broker with a 4096-bit key recovers when all its TLS clients reconnect at once, and compares
+ * it with the last release. The clients use the Java client's default timeouts and backoff.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -304,8 +304,8 @@ export interface Disk {
    */
   lock(path: string): DiskLock;
   /**
-   * Revokes the access of other users to the entries of a directory that Kafka or an earlier release wrote. It
-   * does nothing unless they have access to the file `marker`, which it changes last.
+   * Revokes the access of other users to the entries of a directory that Kafka or an earlier release wrote.
+   * It does nothing unless they have access to the file `marker`, which it changes last.
    * @throws DiskError
    */
   restrictAccess(directory: string, marker: string): void;

@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 
 const PROGRAM = `
   const { Broker } = await import(process.argv[1]);
-  await Broker.start({ dataDir: process.argv[2] }).catch(({ code, message }) => console.log(code, message));
+  await Broker.start({ dataDirectory: process.argv[2] }).catch(({ code, message }) => console.log(code, message));
 `;
 
 test("startup fails instead of hanging if Node's permission model denies fsync", async (t) => {

@@ -30,7 +30,9 @@ const START_COMMANDS = {
 } as const;
 
 const RELEASED_STEPS = readFixture<StepResult[]>(LAST_RELEASE.format, 'commands.json');
-/** Intentional differences from the last release, each with its reason. The changelog has the upgrade steps. */
+/**
+ * Intentional differences from the last release, each with its reason. The changelog has the upgrade steps.
+ */
 const CHANGES: Readonly<Record<string, string>> = {};
 /** The options that the changelog's upgrade steps add to a released command line. */
 const ADDED_OPTIONS: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /**
- * Workers, tiered topics, the backup, a mirror, policies and evidence files: what a released build stores, and
- * how the CLI reads it back.
+ * Workers, tiered topics, the backup, a mirror, policies and evidence files: what a released build stores,
+ * and how the CLI reads it back.
  */
 import assert from 'node:assert/strict';
 import { globSync, mkdirSync } from 'node:fs';
@@ -94,7 +94,8 @@ export class FeatureNode {
 
   /**
    * Returns the number of committed records, and a hash of their positions and contents.
-   * @param isLatestOnly counts only the last record of each key, so that the cleaner's progress does not matter
+   * @param isLatestOnly counts only the last record of each key, so that the cleaner's progress does not
+   * matter
    */
   async records(topic: string, isLatestOnly = false): Promise<string> {
     const text = await this.cli(`consume ${topic} --isolation read_committed -f %k|%p|%o|%T|%s\\n`);

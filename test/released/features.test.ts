@@ -1,5 +1,5 @@
-// Tests that the workers, tiered topics, backup, mirror, policies and evidence files of released versions load
-// and can be continued.
+// Tests that the workers, tiered topics, backup, mirror, policies and evidence files of released versions
+// load and can be continued.
 import assert from 'node:assert/strict';
 import { globSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';

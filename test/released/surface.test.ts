@@ -7,7 +7,9 @@ import { LAST_RELEASE, readFixture } from './fixtures.ts';
 import { findIncompatibilities } from './incompatibilities.ts';
 import { readSurface, type Surface } from './surface.ts';
 
-/** Intentional differences from the last release, each with its reason. The changelog has the upgrade steps. */
+/**
+ * Intentional differences from the last release, each with its reason. The changelog has the upgrade steps.
+ */
 const CHANGES: Readonly<Record<string, string>> = Object.fromEntries(
   [
     'answers_total: "counter"',

@@ -102,7 +102,7 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
     ...['json-schema', 'protobuf-files', 'protobuf-conformance'].map((name) => ({
       name: `public-${name}`,
-      args: ['--test', `test/public-suites/${name}.suite.ts`],
+      args: [`test/public-suites/${name}.suite.ts`],
     })),
     ...chaosRuns(seedArgs),
     ...(referenceDirectory ? referenceComparisons(referenceDirectory) : []),

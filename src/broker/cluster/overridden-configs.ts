@@ -76,7 +76,8 @@ export class OverriddenConfigWarner implements MetadataPublisher {
     const effective = parseConfigValue(definition, stored).typed?.text;
     const configured = parseConfigValue(definition, this.#config.settingText(setting) ?? '').typed?.text;
     if (effective === undefined || effective === configured) return;
-    // A synonym such as log.retention.hours is in another unit, so its value is restored by deleting the override.
+    // A synonym such as log.retention.hours is in another unit, so its value is restored by deleting the
+    // override.
     const change = setting === name ? `-c ${shellQuote(`${name}=${configured}`)}` : `--delete-config ${name}`;
     this.#warn(setting, configured, effective, `odradek configs alter broker ${resource} ${change}`);
   }

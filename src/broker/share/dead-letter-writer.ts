@@ -53,8 +53,8 @@ const WARNING_LIMIT = { maxPerInterval: 1, intervalMs: 60_000 };
 
 /**
  * Produces discarded records to their group's dead-letter topic, at least once. While that topic is
- * unavailable or misconfigured, the records wait and keep their place in the share partition's window. They are
- * dropped only if the group no longer has a dead-letter topic.
+ * unavailable or misconfigured, the records wait and keep their place in the share partition's window. They
+ * are dropped only if the group no longer has a dead-letter topic.
  */
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions;
@@ -123,8 +123,8 @@ export class DeadLetterWriter {
   }
 
   /**
-   * Splits a rejected batch, so that the records before an invalid one are written. Returns the source offset up to which
-   * the batch has been handled, or a failure if none of it has.
+   * Splits a rejected batch, so that the records before an invalid one are written. Returns the source offset
+   * up to which the batch has been handled, or a failure if none of it has.
    */
   *#produceInParts(
     source: DeadLetterSource,

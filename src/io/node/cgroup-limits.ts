@@ -26,7 +26,8 @@ function lowestLimit(
   for (const [, controllers = '', path = ''] of readOrEmpty(`${root}/proc/self/cgroup`).matchAll(
     /^\d+:(.*?):(.*)$/gm,
   )) {
-    // Version 2 has one hierarchy, which names no controller. Version 1 mounts each under its controller's name.
+    // Version 2 has one hierarchy, which names no controller. Version 1 mounts each under its controller's
+    // name.
     if (controllers !== '' && !controllers.split(',').includes(controller)) continue;
     let directory = `${root}/sys/fs/cgroup/${controllers === '' ? '' : controller}`;
     // In a container, the mount point is often the process's own cgroup, and the deeper paths do not exist.

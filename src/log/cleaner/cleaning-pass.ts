@@ -326,7 +326,8 @@ export class CleaningPass {
 
   *#swapIn(output: CleanedSegment): Steps<void> {
     const { gaps, compute } = this.#core;
-    // Keep at least the header of the last batch, so that the output still ends where the next segment begins.
+    // Keep at least the header of the last batch, so that the output still ends where the next segment
+    // begins.
     if (this.#lastHeader !== null && output.endOffset < this.#lastHeader.endOffset)
       output.addBatches(emptyBatch(this.#lastHeader, compute));
     this.#lastHeader = null;

@@ -1,6 +1,7 @@
 // A smoke test of `odradek console -b` against Apache Kafka.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Page } from 'playwright-core';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { Cli } from '../../harness/clients/cli.ts';
@@ -68,22 +69,30 @@ test('the console shows the overview, topics, records and groups of an Apache Ka
     await page.getByRole('link', { name: 'billing' }).click();
     await page.getByRole('heading', { name: 'billing', level: 1 }).waitFor();
     await checkPage('group');
-    await page.getByRole('button', { name: 'Skip record in orders-0' }).first().click();
-    await page.getByRole('region', { name: 'Record to skip' }).getByText('third order').waitFor();
-    await page.getByRole('button', { name: 'Skip this record' }).click();
-    await page.getByText('Skipped record 2 of orders-0').waitFor();
-    await page.getByRole('button', { name: 'Reset offsets' }).click();
-    await page.getByText('consume up to 3 records again').waitFor();
-    await page.getByRole('button', { name: 'Apply reset' }).click();
-    await page.getByText('Reset the offsets of 1 partition').waitFor();
+    await skipAndReset(page);
 
     const transactions = new OpenTransactions({ bootstrap: [kafka.bootstrap] });
     t.after(() => transactions.close());
     const producer = await transactions.ongoing('checkout', 'orders');
     await goto('transactions/detail?id=checkout');
-    await page.getByRole('button', { name: 'Abort transaction' }).click();
-    await page.getByRole('button', { name: 'Abort and fence producer' }).click();
-    await page.getByText('Aborted the transaction of checkout').waitFor();
+    await abortTransaction(page);
     await assert.rejects(producer.commit(), { reason: 'PRODUCER_FENCED' });
   });
 });
+
+async function skipAndReset(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Skip record in orders-0' }).first().click();
+  await page.getByRole('region', { name: 'Record to skip' }).getByText('third order').waitFor();
+  await page.getByRole('button', { name: 'Skip this record' }).click();
+  await page.getByText('Skipped record 2 of orders-0').waitFor();
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await page.getByText('consume up to 3 records again').waitFor();
+  await page.getByRole('button', { name: 'Apply reset' }).click();
+  await page.getByText('Reset the offsets of 1 partition').waitFor();
+}
+
+async function abortTransaction(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Abort transaction' }).click();
+  await page.getByRole('button', { name: 'Abort and fence producer' }).click();
+  await page.getByText('Aborted the transaction of checkout').waitFor();
+}

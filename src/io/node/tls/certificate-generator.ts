@@ -60,7 +60,8 @@ function generate(
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: KEY_BITS });
   const { pki } = forge;
   const certificate = pki.createCertificate();
-  // The default, PrintableString, cannot hold characters such as `_`. The library's type for the tag is wrong.
+  // The default, PrintableString, cannot hold characters such as `_`. The library's type for the tag is
+  // wrong.
   const subject = [{ name: 'commonName', value: name, valueTagClass: forge.asn1.Type.UTF8 as number }];
   const nowMs = Date.now();
   certificate.publicKey = pki.publicKeyFromPem(publicKey.export({ type: 'spki', format: 'pem' }).toString());

@@ -46,8 +46,8 @@ export interface HandshakeObserver {
 }
 
 /**
- * Runs the handshakes of one listener, or those of all outgoing connections, in the order they are ready. Those
- * that have responded to their peer go first: their signature is wasted if the peer times out.
+ * Runs the handshakes of one listener, or those of all outgoing connections, in the order they are ready.
+ * Those that have responded to their peer go first: their signature is wasted if the peer times out.
  */
 export class HandshakeRunner {
   readonly binding: TlsBinding;
