@@ -16,6 +16,15 @@ export const AclOperation = {
   TWO_PHASE_COMMIT: 15,
 } as const;
 
+/** Maps an operation to the operations that imply it when they are allowed. */
+export const IMPLIED_BY: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, ReadonlySet<number>>([
+  [
+    AclOperation.DESCRIBE,
+    new Set([AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]),
+  ],
+  [AclOperation.DESCRIBE_CONFIGS, new Set([AclOperation.ALTER_CONFIGS])],
+]);
+
 /** Protocol codes of the ACL resource types. */
 export const ResourceType = {
   TOPIC: 2,

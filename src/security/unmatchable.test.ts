@@ -18,7 +18,9 @@ test('accepts wildcards, distinguished names and every form of address', () => {
 
 test('finds each part of an ACL that cannot match', () => {
   for (const fields of [
-    ...['user:a', 'User: a', 'User:a,b', 'User:app-*', 'User:User:a'].map((principal) => ({ principal })),
+    ...['user:a', 'User:', 'User: a', 'User:a,b', 'User:app-*', 'User:User:a'].map((principal) => ({
+      principal,
+    })),
     ...['orders,secret', 'orders ', 'a b', 'app-*'].map((resourceName) => ({ resourceName })),
     { resourceName: '*', patternType: PREFIXED },
     { resourceType: GROUP, resourceName: 'g\u200b' },

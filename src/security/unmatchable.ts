@@ -35,6 +35,7 @@ export function quotaProblems(entity: Readonly<Record<string, string | null>>): 
 
 /** Checks the name with which a client authenticates. */
 export function userProblems(name: string): string[] {
+  if (name === '') return ['The user name is empty. Specify one.'];
   if (!/^user:/i.test(name)) return nameProblems('user', name);
   return [`"${name}" is a principal, not a user name. Write "${name.slice(USER_PREFIX.length).trim()}".`];
 }

@@ -76,6 +76,10 @@ test('odradek acls', async (t) => {
     const filter = ['topic', 'orders', '-u', 'b', '-o', 'read', '--host', '10.1.2.3'];
     assert.deepEqual(await listAcls(...filter), ['allow User:* 10.0.0.0/8', 'deny User:b *']);
     assert.deepEqual(await listAcls('-u', 'b', '--exact'), ['deny User:b *']);
+    // Allowing Read implies Describe, but denying it does not deny Describe.
+    await cli.text('acls add group implied -o read -u c'.split(' '));
+    await cli.text('acls add group implied -o read -u d --deny'.split(' '));
+    assert.deepEqual(await listAcls('group', 'implied', '-o', 'describe'), ['allow User:c *']);
   });
 
   await t.test("a new password replaces those of all of the user's mechanisms", async () => {

@@ -152,6 +152,9 @@ test('a preview computes each kind of target and changes nothing', async () => {
     target: { to: 'offset', offset: '7' },
   });
   await api.fails(/^409 OFFSET_OUT_OF_RANGE/, request, { target: { to: 'shift', by: '-2' } });
+  await api.fails(/^409 OFFSET_OUT_OF_RANGE.*in the future/, request, {
+    target: { to: 'timestamp', timestampMs: Number.MAX_SAFE_INTEGER },
+  });
   await api.fails(/^409 NO_OFFSET/, request, {
     target: { to: 'shift', by: '1' },
     topics: [{ topic: 'payments' }],

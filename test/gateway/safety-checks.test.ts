@@ -103,7 +103,7 @@ test('the HTTP API refuses a harmful change unless it is forced', async () => {
 });
 
 test('the CLI refuses the same changes even with --yes, and warns about the other risks', async () => {
-  await cluster.produce('_schemas', { key: 'k', value: 'v' });
+  for (const topic of ['_schemas', 'logs']) await cluster.produce(topic, { key: 'k', value: 'v' });
   const cases: [string, number, RegExp][] = [
     ['topics create new -r 1 --dry-run', 0, /=2 would exceed the replication factor of new\./],
     [`topics create new -r 1 -c ${MIN_ISR}=2`, 1, /=2 would exceed .*--force/],
@@ -117,6 +117,13 @@ test('the CLI refuses the same changes even with --yes, and warns about the othe
     ['configs alter topic __consumer_offsets -c cleanup.policy=delete', 1, /lose the offsets.*--force/],
     ['topics trim _schemas --all --yes', 1, /Deleting its records deletes schemas.*--force/],
     ['topics delete contracts --yes', 1, /deletes every schema.*--force/],
+    ['topics alter logs -p 9 -c cleanup.policy=compact', 1, /logs is compacted.*--force/],
+    ['kafka-topics --alter --topic _schemas --partitions 6', 1, /cannot start.*topics alter --force/],
+    [
+      'kafka-configs --alter --topic _schemas --add-config cleanup.policy=delete',
+      1,
+      /exactly compact.*configs alter --force/,
+    ],
   ];
   for (const [line, expected, message] of cases) {
     const { code, stderr } = await cli.call(line.split(' '));
@@ -193,7 +200,7 @@ test('permissions are reported without Describe on the cluster, and checking the
   ]);
 });
 
-// This test comes last because it stops a broker.
+// The remaining tests come last because they need a stopped broker.
 test('with a broker down, a change that would reject writes is reported, and findings name their subjects', async () => {
   await cluster.nodes[2]?.stop();
   await retryUntilPasses(async () => {
@@ -207,4 +214,15 @@ test('with a broker down, a change that would reject writes is reported, and fin
       { code: 'under_replicated_partitions', brokers: [3], topics: ['orders'] },
     ]);
   });
+});
+
+test('min.insync.replicas can be lowered without force while a partition is offline', async () => {
+  await cluster.nodes[2]?.start();
+  await api.ok(Empty, 'POST /topics', { name: 'single', partitionCount: 3, replicationFactor: 1 });
+  await cluster.nodes[2]?.stop();
+  const change = { set: { [MIN_ISR]: '1' } };
+  await retryUntilPasses(async () =>
+    assert.equal(await risks('single', { action: 'alter-configs', ...change }), 'UNDER_MIN_ISR'),
+  );
+  await api.ok(Empty, 'PATCH /topics/single/configs', change);
 });

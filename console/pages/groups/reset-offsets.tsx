@@ -194,9 +194,13 @@ function ResetFields({ form, topics, onChange }: ResetFieldsProps): VNode {
           />
         )}
       </div>
-      {(to === 'offset' || to === 'shift') && (
+      {to !== 'earliest' && to !== 'latest' && (
         <Checkbox
-          label="Use the nearest end of the log if the offset is outside it"
+          label={
+            to === 'timestamp'
+              ? 'Use the end of the log for a moment in the future'
+              : 'Use the nearest end of the log if the offset is outside it'
+          }
           checked={form.clamp}
           onChange={(clamp) => onChange({ clamp })}
         />

@@ -97,7 +97,7 @@ function addResetOffsetsCommand(groups: Command): void {
       '--skip-other-groups',
       "ignore other groups' rows in a file of group,topic,partition,offset lines",
     )
-    .option('--clamp', 'replace an offset outside the log with the nearest one, instead of failing')
+    .option('--clamp', 'use the nearest end of the log for an offset outside it or a future time')
     .option('--type <type>', 'set to share to create a share group that does not exist yet')
     .option('--export', 'print the new offsets as CSV for use with --from-file')
     .option('--execute', 'apply the reset instead of previewing it')

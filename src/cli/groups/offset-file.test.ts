@@ -16,6 +16,8 @@ test('reads the files that Kafka and spreadsheets write', () => {
     'sep=;\nTopic;Partition;Offset\na;0;5\nb;1;6',
     'a, 0, 5,\nb, 1, 6,\n',
     'g,a,0,5\ng,b,1,6',
+    'offset,partition,topic\n5,0,a\n6,1,b',
+    'topic,group,offset,partition\na,g,5,0\nb,g,6,1',
   ])
     assert.deepEqual(parse(content), OFFSETS, content);
 });

@@ -15,7 +15,8 @@ export interface OffsetFileOptions {
 }
 
 /**
- * Parses the rows `topic,partition,offset` of a CSV file, which may start with a header of these names.
+ * Parses the rows `topic,partition,offset` of a CSV file, which may start with a header of these names in any
+ * order. Another column is rejected, because it could hold the rest of an offset such as `1,200`.
  * @throws UsageError unless every row is valid
  */
 export function parseOffsetFile(path: string, content: string, options: OffsetFileOptions): FileOffset[] {
@@ -23,21 +24,26 @@ export function parseOffsetFile(path: string, content: string, options: OffsetFi
   const rows = readRows(path, content);
   const hasGroups = groupId !== undefined && rows[0]?.cells.length === 4;
   const columns = [...(hasGroups ? ['group'] : []), 'topic', 'partition', 'offset'];
-  if (rows[0]?.cells.join().toLowerCase() === columns.join()) rows.shift();
+  const header = rows[0]?.cells.map((cell) => cell.toLowerCase()) ?? [];
+  const hasHeader = header.length === columns.length && columns.every((name) => header.includes(name));
+  if (hasHeader) rows.shift();
+  const order = hasHeader ? header : columns;
   const offsets = rows.flatMap(({ line, cells }) => {
-    const [topic = '', partition = '', offset = ''] = cells.slice(-3);
+    const [group, topic = '', partition = '', offset = ''] = ['group', 'topic', 'partition', 'offset'].map(
+      (name) => cells[order.indexOf(name)],
+    );
     const isValid =
       cells.length === columns.length &&
       topic !== '' &&
       isInteger(partition, 0) &&
       isInteger(offset, minOffset);
     if (!isValid)
-      throw new UsageError(`${path}:${line}: invalid row "${cells.join()}": expected ${columns.join()}`);
-    if (!hasGroups || cells[0] === groupId)
+      throw new UsageError(`${path}:${line}: invalid row "${cells.join()}": expected ${order.join()}`);
+    if (!hasGroups || group === groupId)
       return { topic, partition: Number(partition), offset: Number(offset) };
     if (skipOtherGroups) return [];
     throw new UsageError(
-      `${path}:${line}: the row "${cells.join()}" has four columns, so it is for group "${cells[0]}" instead of ` +
+      `${path}:${line}: the row "${cells.join()}" has four columns, so it is for group "${group}" instead of ` +
         `"${groupId}"; correct it, or use --skip-other-groups`,
     );
   });

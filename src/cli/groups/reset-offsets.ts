@@ -27,6 +27,8 @@ export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly type?: string;
   /** Set by `kafka-consumer-groups`, not by an option. */
   readonly formatPlan?: typeof formatChanges;
+  /** Set by `kafka-consumer-groups`, whose `--all-topics` shifts only the committed offsets, if any. */
+  readonly isKafkaScript?: boolean;
 }
 
 /** The planned offset change for one partition. */
@@ -46,15 +48,7 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
           skipOtherGroups: flags.skipOtherGroups ?? false,
         })
       : null;
-  const hasTopicOptions = flags.topic !== undefined || flags.allTopics === true;
-  if (file !== null && hasTopicOptions)
-    throw new UsageError(
-      '--from-file already lists the partitions and cannot be combined with --topic or --all-topics',
-    );
-  if (file === null && !hasTopicOptions)
-    throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
-  if (flags.type !== undefined && !GROUP_TYPES.includes(flags.type))
-    throw new UsageError(`invalid --type "${flags.type}": expected one of ${GROUP_TYPES.join(', ')}`);
+  checkSelection(flags, file !== null);
   await withGroupSession(flags, async (session) => {
     const { groups } = session;
     const type = await checkGroupInactive(groups, groupId);
@@ -67,11 +61,21 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     };
     const committed = await readOffsets();
     const topicArguments = file?.map(({ topic, partition }) => `${topic}:${partition}`) ?? flags.topic ?? [];
-    const partitions = flags.allTopics === true ? null : await resolveTopicArguments(session, topicArguments);
-    const offsetTarget = toOffsetTarget(target, file ?? [], session.ports.clock.wallMs());
-    const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed, flags).catch(
-      suggestClamp,
-    );
+    const { allTopics = false, isKafkaScript = false, clamp } = flags;
+    if (allTopics && committed.length === 0 && !isKafkaScript)
+      throw new BrokerError(
+        'NO_OFFSET',
+        `group ${groupId} ${type === null ? 'does not exist' : 'has no committed offsets'}, so --all-topics ` +
+          'selects nothing; check its name, or use --topic',
+      );
+    const implied = isKafkaScript && target.kind === 'shift' ? committed : null;
+    const partitions = allTopics ? implied : await resolveTopicArguments(session, topicArguments);
+    const nowMs = session.ports.clock.wallMs();
+    const offsetTarget = toOffsetTarget(target, file ?? [], nowMs);
+    const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed, {
+      nowMs,
+      clamp,
+    }).catch(suggestClamp);
     for (const entry of plan.filter(({ requested, offset }) => requested !== offset))
       session.note(
         `odradek: offset ${entry.requested} is out of range for ${partitionKeyOf(entry)} ` +
@@ -99,6 +103,19 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     const applied = planned.filter((entry) => !failed.has(partitionKeyOf(entry)));
     if (applied.length > 0 || failed.size === 0) printPlan(session, applied, flags);
   });
+}
+
+/** @throws UsageError */
+function checkSelection(flags: ResetOffsetsFlags, hasFile: boolean): void {
+  const hasTopicOptions = flags.topic !== undefined || flags.allTopics === true;
+  if (hasFile && hasTopicOptions)
+    throw new UsageError(
+      '--from-file already lists the partitions and cannot be combined with --topic or --all-topics',
+    );
+  if (!hasFile && !hasTopicOptions)
+    throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
+  if (flags.type !== undefined && !GROUP_TYPES.includes(flags.type))
+    throw new UsageError(`invalid --type "${flags.type}": expected one of ${GROUP_TYPES.join(', ')}`);
 }
 
 function suggestClamp(error: unknown): never {

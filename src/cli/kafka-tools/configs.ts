@@ -20,6 +20,7 @@ import {
   parseResourceType,
 } from '../configs/resources.ts';
 import { type Session, withSession } from '../session.ts';
+import { checkScriptRisks } from '../topics/risks.ts';
 import { alterClientConfigs, describeClientConfigs } from './client-configs.ts';
 import {
   type ConfigOptions,
@@ -93,6 +94,11 @@ function alter(flags: ConfigsFlags, connection: ConnectionFlags): Promise<void> 
     else {
       const resources = await findResources(session, entity);
       for (const resource of resources) await checkDeletedConfigsAreSet(session, resource, changes);
+      await checkScriptRisks(
+        session,
+        resources.map((resource) => ({ kind: 'alter-configs', resource, changes })),
+        'odradek configs alter',
+      );
       const results = await alterConfigs(session.admin, resources, changes);
       for (const { error } of results) if (error !== null) throw error;
     }

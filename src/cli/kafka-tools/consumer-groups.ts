@@ -81,6 +81,7 @@ function reset(flags: GroupsFlags, connection: ConnectionFlags): Promise<void> {
     // Kafka's script does both, and has no options for them.
     clamp: true,
     skipOtherGroups: true,
+    isKafkaScript: true,
     formatPlan(planned) {
       const rows = planned.map(({ topic, partition, offset }) => [groupId, topic, partition, offset]);
       return ['', ...table('GROUP TOPIC PARTITION NEW-OFFSET', rows)];

@@ -15,7 +15,7 @@ import { type NewTopicFlags, parseNewTopic } from '../topics/create.ts';
 import { fetchEligibleReplicas } from '../topics/eligible-replicas.ts';
 import { skipRegistryTopics, visibleTopics } from '../topics/matching.ts';
 import { hasReplicaFilter } from '../topics/replica-filter.ts';
-import { checkRisks } from '../topics/risks.ts';
+import { checkRisks, checkScriptRisks } from '../topics/risks.ts';
 import { waitForBrokers } from './wait.ts';
 import { type ToolFlags, toolWithActions } from './tool.ts';
 import { compileTopicPattern } from './topic-pattern.ts';
@@ -105,7 +105,9 @@ function parseAssignments({ replicaAssignment, partitions, replicationFactor }: 
 function alter(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
   const count = parseInteger('--partitions', flags.partitions ?? '', 1);
   return withSession(connection, async (session) => {
-    const names = await findTopicsToChange(session, flags, 'add-partitions');
+    const names = await findTopicsToChange(session, flags);
+    if (names.length === 0) return;
+    await checkScriptRisks(session, [{ kind: 'add-partitions', topics: names }], 'odradek topics alter');
     for (const { error } of await session.admin.createPartitions(names, count))
       if (error !== null) session.fail(error);
   });
@@ -113,7 +115,10 @@ function alter(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
 
 function remove(flags: TopicsFlags, connection: ConnectionFlags): Promise<void> {
   return withSession(connection, async (session) => {
-    const names = await findTopicsToChange(session, flags, 'delete-topics');
+    const names = await findTopicsToChange(session, flags);
+    if (names.length === 0) return;
+    // Deleting a topic by its name does exactly what was asked.
+    await checkRisks(session, [{ kind: 'delete-topics', topics: names }], { force: true });
     for (const { error } of await session.admin.deleteTopics(names)) if (error !== null) session.fail(error);
   });
 }
@@ -193,22 +198,13 @@ function formatPartition(
   );
 }
 
-/**
- * Kafka's script has no option to override a refusal, so this one only warns. Its patterns skip the topics
- * that the brokers and the registry depend on, unless they spell them out.
- */
-async function findTopicsToChange(
-  session: Session,
-  flags: TopicsFlags,
-  kind: 'add-partitions' | 'delete-topics',
-): Promise<string[]> {
+/** Patterns skip the topics that the brokers and the registry depend on, unless they spell them out. */
+async function findTopicsToChange(session: Session, flags: TopicsFlags): Promise<string[]> {
   const named = flags.topic?.split(/[\s,|"']+/) ?? [];
   const matching = (await findTopics(session, flags))
     .filter(({ name, isInternal }) => !isInternal || named.includes(name))
     .map(({ name }) => name);
-  const topics = await skipRegistryTopics(session, matching, named);
-  if (topics.length > 0) await checkRisks(session, [{ kind, topics }], { force: true });
-  return topics;
+  return await skipRegistryTopics(session, matching, named);
 }
 
 /** @throws BrokerError if `--topic` matches nothing, unless `--if-exists` is set */

@@ -40,7 +40,8 @@ export async function alterTopics(names: readonly string[], flags: AlterTopicsFl
       changes.length === 0 ? [] : topicNames.map((name) => ({ type: ResourceType.TOPIC, name }));
     for (const resource of resources) await checkDeletedConfigsExist(admin, resource, changes);
     const planned = resources.map((resource): TopicChange => ({ kind: 'alter-configs', resource, changes }));
-    if (partitions !== null) planned.push({ kind: 'add-partitions', topics: topicNames });
+    if (partitions !== null)
+      planned.push({ kind: 'add-partitions', topics: topicNames, precededBy: changes });
     await checkRisks(session, planned, flags);
     if (resources.length > 0) collectErrors(await alterConfigs(admin, resources, changes, options));
     // Do not add partitions to a topic whose config change failed.

@@ -51,22 +51,23 @@ export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFla
  */
 function parseTrimFile(path: string, content: string): FileOffset[] {
   if (!content.trimStart().startsWith('{')) return parseOffsetFile(path, content, { minOffset: END_OF_LOG });
-  const malformedError = new UsageError(
-    `invalid offset file ${path}: expected JSON such as ` +
-      '{"partitions":[{"topic":"orders","partition":0,"offset":120}]}',
-  );
+  const malformed = (cause: string): UsageError =>
+    new UsageError(
+      `invalid offset file ${path}: ${cause}; expected JSON such as ` +
+        '{"partitions":[{"topic":"orders","partition":0,"offset":120}]}',
+    );
   let parsed: unknown;
   try {
     parsed = JSON.parse(content);
-  } catch {
-    throw malformedError;
+  } catch (error) {
+    throw malformed((error as SyntaxError).message);
   }
   const { partitions } = parsed as { readonly partitions?: unknown };
-  if (!Array.isArray(partitions)) throw malformedError;
+  if (!Array.isArray(partitions)) throw malformed('it has no list of partitions');
   const offsets = partitions.map((entry: unknown) => {
     const { topic, partition, offset } = (entry ?? {}) as Readonly<Record<string, unknown>>;
     if (typeof topic !== 'string' || !isInteger(partition, 0) || !isInteger(offset, END_OF_LOG))
-      throw malformedError;
+      throw malformed(`cannot apply the entry ${JSON.stringify(entry)}`);
     return { topic, partition, offset };
   });
   checkFileOffsets(path, offsets);

@@ -4,7 +4,7 @@ import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/c
 import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
 import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/describe-acls.ts';
 import { coversHost } from '../../security/acl/host-coverage.ts';
-import { AclOperation } from '../../security/authorizer.ts';
+import { AclOperation, IMPLIED_BY } from '../../security/authorizer.ts';
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
@@ -52,7 +52,8 @@ export async function describeAcls(admin: Admin, filter: AclBindingFilter): Prom
 
 /**
  * Returns the ACLs that apply to the filter's values, including those for `User:*`, for all operations or
- * hosts, and for a wildcard or prefix of the resource name. A filter's own pattern type is kept.
+ * hosts, for an operation that implies the filter's, and for a wildcard or prefix of the resource name. A
+ * filter's own pattern type is kept.
  * @throws ClientError
  */
 export async function describeEffectiveAcls(admin: Admin, filter: AclBindingFilter): Promise<AclBinding[]> {
@@ -62,7 +63,9 @@ export async function describeEffectiveAcls(admin: Admin, filter: AclBindingFilt
     (acl) =>
       (principal === undefined || [principal, 'User:*'].includes(acl.principal)) &&
       (host === undefined || coversHost(acl.host, host)) &&
-      (operation === undefined || [operation, AclOperation.ALL].includes(acl.operation)),
+      (operation === undefined ||
+        [operation, AclOperation.ALL].includes(acl.operation) ||
+        (acl.permission === 'allow' && IMPLIED_BY.get(operation)?.has(acl.operation) === true)),
   );
 }
 

@@ -3,7 +3,14 @@ import { type Acl, type AclIndex, PatternType, WILDCARD } from '../../metadata/a
 import type { FeaturesImage } from '../../metadata/features/features-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topics/topic-names.ts';
-import { AclOperation, type Authorizer, operationBits, type Requester, ResourceType } from '../authorizer.ts';
+import {
+  AclOperation,
+  type Authorizer,
+  IMPLIED_BY,
+  operationBits,
+  type Requester,
+  ResourceType,
+} from '../authorizer.ts';
 import type { AuditLog } from './audit-log.ts';
 import { DENY, matchesHost } from './hosts.ts';
 
@@ -11,15 +18,6 @@ import { DENY, matchesHost } from './hosts.ts';
 const WILDCARD_PRINCIPAL = 'User:*';
 /** Maximum number of resources in a connection's permission cache. The cache is cleared when it is full. */
 const MAX_CACHED_RESOURCES = 1_000;
-
-/** Maps an operation to the operations that imply it when they are allowed. */
-const IMPLIED_BY: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, ReadonlySet<number>>([
-  [
-    AclOperation.DESCRIBE,
-    new Set([AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]),
-  ],
-  [AclOperation.DESCRIBE_CONFIGS, new Set([AclOperation.ALTER_CONFIGS])],
-]);
 
 /** Mutating operations, which are audited even when they are allowed. */
 const ADMINISTRATIVE_OPERATIONS: ReadonlySet<number> = new Set([

@@ -119,6 +119,10 @@ export const groupsCases: readonly CliCase[] = [
       );
       assert.equal(dryRun.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
       await assert.rejects(reset('--all-topics', '--to-offset=-3', '--execute'), /out of range .*--clamp/);
+      await assert.rejects(
+        reset('--all-topics', '--to-datetime', '2100-01-01'),
+        /2100-01-01T00:00:00.000Z is in the future.*--clamp/,
+      );
       assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 5]);
       for (const { args, expected } of RESETS) {
         await reset(...args, '--execute');
@@ -165,6 +169,23 @@ export const groupsCases: readonly CliCase[] = [
         stderr:
           'odradek: the group has no committed offset for unread-0; select only the partitions that have one\n',
       });
+      const misspelled = await cli.failure('groups reset-offsets other --all-topics --to-latest'.split(' '));
+      assert.match(misspelled.stderr, /group other does not exist/);
+    },
+  },
+  {
+    title: 'a shift needs a committed offset only for the partitions that have records',
+    async run(cli) {
+      await cli.text('topics create sparse -p 2'.split(' '));
+      await cli.text('produce sparse -p 0'.split(' '), { input: '1\n2\n' });
+      await cli.text('groups reset-offsets sparse -t sparse:0 --to-latest --execute'.split(' '));
+      const options = ['--all-topics', '--shift-by=-1', '--export'];
+      const shift = () => cli.text(['groups', 'reset-offsets', 'sparse', ...options]);
+      assert.equal(await shift(), 'sparse,0,1\nsparse,1,0\n');
+      await cli.text('produce sparse -p 1'.split(' '), { input: '3\n' });
+      await assert.rejects(shift(), /no committed offset for sparse-1/);
+      const script = ['kafka-consumer-groups', '--reset-offsets', '--group', 'sparse', ...options];
+      assert.equal(await cli.text(script), 'sparse,0,1\n');
     },
   },
   {

@@ -43,13 +43,18 @@ export interface Reset extends OffsetChange {
   readonly topicId?: string | undefined;
 }
 
+export interface ResetOptions {
+  readonly nowMs: number;
+  /** A target outside the log, or in the future, selects the nearest end, as in Kafka's tools. */
+  readonly clamp?: boolean | undefined;
+}
+
 export type ResetClients = Pick<OffsetCommit, 'clock' | 'groups' | 'group'> & { readonly admin: Admin };
 
 /**
  * Computes the new offset of each partition, in input order.
  * @param partitions null for every partition of the topics that have an offset. A consumer would otherwise
  * start those without a commit wherever its `auto.offset.reset` says.
- * @param options with `clamp`, a target outside the log selects the nearest end, as in Kafka's tools
  * @throws ClientError, or BrokerError `OFFSET_OUT_OF_RANGE`, or `NO_OFFSET` if the target is relative to a
  * committed offset that does not exist
  */
@@ -58,15 +63,26 @@ export async function planOffsetReset(
   partitions: readonly TopicPartition[] | null,
   target: OffsetTarget,
   stored: readonly StoredOffset[],
-  { clamp = false }: { readonly clamp?: boolean | undefined } = {},
+  { nowMs, clamp = false }: ResetOptions,
 ): Promise<PlannedReset[]> {
+  // A local time that is taken for UTC can be in the future.
+  if (target.kind === 'time' && target.timeMs > nowMs && !clamp)
+    throw new BrokerError(
+      'OFFSET_OUT_OF_RANGE',
+      `${describeTime(target.timeMs)} is in the future, so the group would skip its entire backlog`,
+    );
   const selected = partitions ?? (target.kind === 'current' ? stored : await allPartitions(admin, stored));
   // The end of the log is fetched last, so that it is not before a record that was found by its time.
   const byTime = target.kind === 'time' ? await fetchOffsets(admin, selected, target.timeMs) : [];
   const currentOffsets = new Map(stored.map((entry) => [partitionKeyOf(entry), entry.offset]));
+  const consumedTopics = new Set(topicsOf(stored));
+  const isRelative = target.kind === 'shift' || target.kind === 'current';
   return (await fetchLogRanges(admin, selected)).map((log, i) => {
     const key = partitionKeyOf(log);
     const current = currentOffsets.get(key) ?? null;
+    // Some consumers commit nothing for an empty partition, which has only one possible offset.
+    if (current === null && isRelative && log.startOffset === log.endOffset && consumedTopics.has(log.topic))
+      return { ...log, current, requested: log.endOffset, offset: log.endOffset };
     if (current === null && (target.kind === 'shift' || (target.kind === 'current' && !clamp)))
       throw new BrokerError(
         'NO_OFFSET',
@@ -187,6 +203,11 @@ function targetOffset(target: OffsetTarget, log: LogRange, current: number, offs
     case 'explicit':
       return target.offsets.get(partitionKeyOf(log)) as number;
   }
+}
+
+/** The HTTP API accepts times beyond the range of a `Date`. */
+function describeTime(timeMs: number): string {
+  return new Date(timeMs).toJSON() ?? `the time ${timeMs}`;
 }
 
 function isInLog(offset: number, { startOffset, endOffset }: LogRange): boolean {

@@ -6,7 +6,7 @@ import type { Admin } from '../admin.ts';
 import { type ConfigChange, ConfigOperation, ResourceType } from '../configs.ts';
 import { checkMinIsr } from './min-isr.ts';
 import { checkRegistryTopic } from './registry-topic.ts';
-import { fetchTopicConfig, type Risk, type TopicChange } from './topic-change.ts';
+import { changedValue, fetchTopicConfig, type Risk, type TopicChange } from './topic-change.ts';
 
 interface InternalTopic {
   readonly code: Risk['code'];
@@ -86,7 +86,11 @@ async function checkCompactedTopics(admin: Admin, change: TopicChange): Promise<
   if (change.kind !== 'add-partitions') return [];
   const names = change.topics.filter((topic) => !INTERNAL_TOPICS.has(topic));
   const policies = await fetchTopicConfig(admin, names, 'cleanup.policy');
-  const compacted = names.filter((topic) => policies.get(topic)?.value?.includes('compact'));
+  const policyChange = change.precededBy?.find(({ name }) => name === 'cleanup.policy');
+  const compacted = [...policies].flatMap(([name, policy]) => {
+    const next = policyChange && changedValue(policy, { type: ResourceType.TOPIC, name }, policyChange);
+    return (next ?? policy.value)?.includes('compact') ? name : [];
+  });
   if (compacted.length === 0) return [];
   const risks: Risk[] = [];
   for (const { name: topic, partitions } of await admin.describeTopics(compacted)) {

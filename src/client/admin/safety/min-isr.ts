@@ -27,6 +27,8 @@ interface Replication {
   readonly isOverride: boolean;
   readonly replicas: number;
   readonly inSync: number;
+  /** A lower `minIsr` rejects no write that succeeds now, and it is the usual remedy during an outage. */
+  readonly isLowered?: boolean;
 }
 
 /** Most severe first. A partition is reported only under the first that applies. */
@@ -71,7 +73,7 @@ export async function checkMinIsr(admin: Admin, change: TopicChange): Promise<Ri
     [...Map.groupBy(byCheck.get(check) ?? [], ({ minIsr }) => minIsr)].map(([minIsr, partitions]) => ({
       code: check.code,
       message: check.explain(`${MIN_ISR}=${minIsr}`, formatTopics(partitions)),
-      isBlocking: partitions.some(check.blocks),
+      isBlocking: partitions.some((partition) => !partition.isLowered && check.blocks(partition)),
     })),
   );
 }
@@ -135,6 +137,7 @@ async function afterConfigChange(admin: Admin, { resource, changes }: ConfigsCha
         isOverride: isTopic && change.value !== null,
         replicas: replicas.length,
         inSync: isr.length,
+        isLowered: Number(value) < Number(config?.value),
       }));
   });
 }

@@ -22,6 +22,8 @@ export type TopicChange =
   | {
       readonly kind: 'delete-topics' | 'delete-records' | 'add-partitions';
       readonly topics: readonly string[];
+      /** The config changes that the same command applies to these topics first. */
+      readonly precededBy?: readonly ConfigChange[];
     }
   | {
       readonly kind: 'reassign';

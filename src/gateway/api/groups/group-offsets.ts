@@ -41,7 +41,8 @@ export async function previewReset(
   const stored = await fetchStoredOffsets(offsetsAdminFor(caller, group.type), group);
   const selections = request.topics ?? topicsOf(stored).map((topic) => ({ topic }));
   const partitions = await resolvePartitions(caller, selections, { requireLeader: true });
-  const plan = await planOffsetReset(caller.admin, partitions, target, stored, request).catch(
+  const options = { nowMs: caller.ports.clock.wallMs(), clamp: request.clamp };
+  const plan = await planOffsetReset(caller.admin, partitions, target, stored, options).catch(
     throwAsConflict,
   );
   return {

@@ -65,8 +65,8 @@ export const GROUP_ROUTES: readonly Route[] = [
     tag: 'Groups',
     summary: 'Compute the offsets of a reset without committing them',
     description:
-      'Fails with 409 and OFFSET_OUT_OF_RANGE if the target is outside a log, unless `clamp` is set. To apply ' +
-      'the reset, pass the returned offsets to `POST /group/offsets`.',
+      'Fails with 409 and OFFSET_OUT_OF_RANGE if the target is outside a log or in the future, unless ' +
+      '`clamp` is set. To apply the reset, pass the returned offsets to `POST /group/offsets`.',
     isReadOnly: true,
     query: GroupQuery,
     body: ResetRequest,

@@ -24,6 +24,8 @@ async function resetAndDelete({ page, goto, checkPage, api, cli }: ConsoleFixtur
   await page.getByLabel('Reset to').selectOption('timestamp');
   await page.getByLabel('Zone').selectOption('UTC');
   await page.getByLabel('Time', { exact: true }).fill('2100-01-01T00:00');
+  await page.getByText('2100-01-01T00:00:00.000Z is in the future').waitFor();
+  await page.getByLabel('Use the end of the log').check();
   await page.getByText('skip up to 9').waitFor();
   await cli(['groups', 'reset-offsets', groupId, '-t', 'invoices:0', '--to-offset', '2', '--execute']);
   await click(page, 'Apply reset');
