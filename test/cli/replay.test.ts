@@ -161,6 +161,20 @@ test('a dry run writes nothing, and a skipped dead letter makes the exit code 1'
   assert.deepEqual(await valuesIn('orders'), ['a']);
 });
 
+test('a copy fails if an open transaction hides committed records, and its repetition writes them', async () => {
+  for (const topic of ['held', 'held-copy']) await fixture.createTopic(topic, 1);
+  const producer = fixture.producer({ transactionalId: 'held' });
+  await fixture.write('held', [{ value: 'before' }]);
+  await producer.begin();
+  await fixture.write('held', [{ value: 'aborted' }], producer);
+  await fixture.write('held', [{ value: 'after' }]);
+  const command = 'copy held --to held-copy --yes';
+  assert.match((await replay(command, 1)).stderr, /open transaction hides the end of held.*repeat/);
+  await producer.abort();
+  await replay(command);
+  assert.deepEqual(await valuesIn('held-copy'), ['before', 'after']);
+});
+
 test("a dead letter is not returned to the registry's topic, whatever its name", async () => {
   await fixture.createTopic('registry', 1, { 'cleanup.policy': 'compact' });
   await fixture.createTopic('backup-dlt', 1);

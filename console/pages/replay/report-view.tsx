@@ -106,14 +106,15 @@ export function ReportView({ reports, request }: ReportViewProps): VNode {
 }
 
 function summarize(
-  { outcome, error, unknown }: RunReport,
+  { outcome, error, unknown, skipped, omitted }: RunReport,
   count: number,
   isUncertain: boolean,
   request: ReplayRequestInput | undefined,
 ): readonly ['success' | 'warning' | 'danger', string] {
   const written = formatCount(count, 'record');
   const cause = error?.message.replace(/\.?$/, '.') ?? '';
-  if (outcome === 'complete') return [isUncertain ? 'warning' : 'success', `Wrote ${written}.`];
+  const isPartial = skipped > 0 || omitted.some(({ reason }) => reason !== 'missing-field');
+  if (outcome === 'complete') return [isUncertain || isPartial ? 'warning' : 'success', `Wrote ${written}.`];
   if (outcome === 'canceled') return ['warning', `Stopped after writing ${written}.`];
   if (outcome === 'failed' && unknown === 0) return ['danger', `Wrote only ${written}. ${cause}`];
   if (request?.record) return ['warning', `The record may have been written. ${cause}`];

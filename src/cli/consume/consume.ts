@@ -108,7 +108,12 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     const described = group === null && !follow ? await findTopics(session.admin) : [];
     const incomplete =
       readsToEnd && flags.isolation === undefined
-        ? await awaitOpenTransactions(session, described, partitions)
+        ? await awaitOpenTransactions(
+            session,
+            described,
+            partitions,
+            'use --isolation read_committed to stop there without failing',
+          )
         : null;
     await search?.printHeader();
     try {

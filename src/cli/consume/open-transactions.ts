@@ -16,12 +16,14 @@ const MAX_WAIT_MS = 2000;
  * Waits until the records that the topics have now are stable. Unavailable partitions are left for the read
  * to report.
  * @param selected null for all partitions
+ * @param remedy ends the error's message
  * @returns the error for a read to the end, if a transaction is still open
  */
 export async function awaitOpenTransactions(
   { ports, clientOptions }: Session,
   topics: readonly TopicInfo[],
   selected: readonly number[] | null,
+  remedy: string,
 ): Promise<BrokerError | null> {
   const cluster = new Cluster(ports, clientOptions);
   const { signal } = new AbortController();
@@ -49,8 +51,7 @@ export async function awaitOpenTransactions(
     if (blocked.length === 0) return null;
     return new BrokerError(
       'RECORDS_OMITTED',
-      `The output is incomplete, because an open transaction hides the end of ${formatSomePartitions(blocked)}; ` +
-        'use --isolation read_committed to stop there without failing',
+      `The output is incomplete, because an open transaction hides the end of ${formatSomePartitions(blocked)}; ${remedy}`,
     );
   } finally {
     cluster.close();
