@@ -26,14 +26,8 @@ interface ReplayDialogProps {
   readonly children: ComponentChildren;
 }
 
-export function ReplayDialog({
-  title,
-  verb,
-  source,
-  defaultTopic,
-  onClose,
-  children,
-}: ReplayDialogProps): VNode {
+export function ReplayDialog(props: ReplayDialogProps): VNode {
+  const { title, verb, source, defaultTopic, onClose, children } = props;
   const [options, setOptions] = useState<WriteOptions>({ to: defaultTopic || undefined });
   const isRouted = defaultTopic === null;
   const [generation, setGeneration] = useState(0);

@@ -56,43 +56,14 @@ export async function openReplay(
   options: ReplayOptions,
   clients: ReplayClients,
 ): Promise<Replay> {
-  const { ports, clientOptions, admin, timeoutMs } = clients;
+  const { ports, clientOptions, timeoutMs } = clients;
   const closing = new AbortController();
   const signal = AbortSignal.any([clients.stopSignal, closing.signal]);
   const { compression, recordsPerSecond = Number.POSITIVE_INFINITY } = options;
   const { clock } = ports;
   const cluster = new Cluster(ports, clientOptions);
-  const destinations = new Destinations(cluster, admin, compression !== 0, clients.registryTopic);
-  const positions = new Positions({ cluster, secrets: ports.secrets, timeoutMs }, options);
-  const context: SourceContext = {
-    options,
-    ports,
-    destinations,
-    positions,
-    signal,
-    place: (record, destination, defaults) =>
-      placeRecord(
-        record,
-        destination,
-        {
-          partitioning: options.partitioning ?? defaults.partitioning,
-          timestamps: options.timestamps ?? defaults.timestamps,
-          allowInternal: options.allowInternal,
-          optionStyle: options.optionStyle,
-        },
-        clock.wallMs(),
-      ),
-    codecOf: (topic, formats) => clients.codecOf(topic, formats),
-    async openReader(topic) {
-      const info = await describeTopic(cluster, topic, timeoutMs);
-      return new TopicReader(cluster, info, {
-        topic,
-        isolation: 'read_committed',
-        retryMs: timeoutMs,
-        signal,
-      });
-    },
-  };
+  const context = newContext(cluster, options, { ...clients, stopSignal: signal });
+  const { destinations, positions } = context;
   const source = await openSource(job, context).catch((error: unknown) => {
     cluster.close();
     throw error;
@@ -133,6 +104,39 @@ export async function openReplay(
       await run?.settled();
       producer.close();
       cluster.close();
+    },
+  };
+}
+
+function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayClients): SourceContext {
+  const { ports, admin, timeoutMs, stopSignal: signal } = clients;
+  return {
+    options,
+    ports,
+    destinations: new Destinations(cluster, admin, options.compression !== 0, clients.registryTopic),
+    positions: new Positions({ cluster, secrets: ports.secrets, timeoutMs }, options),
+    signal,
+    place: (record, destination, defaults) =>
+      placeRecord(
+        record,
+        destination,
+        {
+          partitioning: options.partitioning ?? defaults.partitioning,
+          timestamps: options.timestamps ?? defaults.timestamps,
+          allowInternal: options.allowInternal,
+          optionStyle: options.optionStyle,
+        },
+        ports.clock.wallMs(),
+      ),
+    codecOf: (topic, formats) => clients.codecOf(topic, formats),
+    async openReader(topic) {
+      const info = await describeTopic(cluster, topic, timeoutMs);
+      return new TopicReader(cluster, info, {
+        topic,
+        isolation: 'read_committed',
+        retryMs: timeoutMs,
+        signal,
+      });
     },
   };
 }

@@ -255,7 +255,8 @@ function mayRepeat({ identity, scope }: ReplayPosition, times: TimeRange, other:
     Number(a.until ?? Infinity) <= Number(b.since ?? 0);
   if (other.written === 0 || differ('to')) return false;
   if (other.fileName !== (identity.fileName && shorten(identity.fileName))) return false;
-  // A changed filter or file probably continues an unfinished replay, but after a finished one it is new work.
+  // A changed filter or file probably continues an unfinished replay, but after a finished one it is new
+  // work.
   if (other.remaining.length > 0) return true;
   if (identity.fileName !== undefined || differ('filter')) return false;
   return !precedes(times, other.times) && !precedes(other.times, times);

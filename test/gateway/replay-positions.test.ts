@@ -1,0 +1,223 @@
+// A replay writes each record once, however it is stopped, repeated or changed.
+import assert from 'node:assert/strict';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { after, test } from 'node:test';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
+import {
+  ReplayEvent,
+  type ReplayReport,
+  type ReplayRequestInput,
+} from '../../src/gateway/api/replay/model.ts';
+import { Broker } from '../../src/index.ts';
+import { textHeaders } from '../harness/dead-letters.ts';
+import { GroupMembers } from '../harness/gateway/group-members.ts';
+import { RecordsFixture, WAIT } from '../harness/gateway/records.ts';
+import { numbers, problemsOf, replayCalls } from '../harness/gateway/replays.ts';
+import { eventually } from '../harness/wait.ts';
+
+const broker = await Broker.start({
+  settings: { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 },
+});
+const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
+after(async () => {
+  await fixture.close();
+  await broker.close();
+});
+
+const { post, preview, run, resume, createWith, valuesIn, contentOf } = replayCalls(fixture);
+
+/** Starts a slow run and returns when it has written something. `rest` resolves to its report. */
+async function startSlowly(request: ReplayRequestInput) {
+  const { body } = await post('replays', { ...request, recordsPerSecond: 20 });
+  const stream = Readable.from(body ?? []);
+  const lines = createInterface(stream)[Symbol.asyncIterator]();
+  const next = async (): Promise<ReplayEvent> =>
+    ReplayEvent.parse(JSON.parse(String((await lines.next()).value)));
+  const started = await next();
+  assert.ok(started.type === 'started');
+  let progress = await next();
+  while (progress.type === 'progress' && progress.records === 0) progress = await next();
+  assert.ok(progress.type === 'progress', JSON.stringify(progress));
+  const rest = async (): Promise<ReplayReport> => {
+    const event = await next();
+    return event.type === 'report' ? event : await rest();
+  };
+  const stop = async (): Promise<ReplayReport> => {
+    await post(`streams/${started.streamId}/stop`, {});
+    return await rest();
+  };
+  return { progress, rest, stop, disconnect: () => stream.destroy() };
+}
+
+test('a stopped copy reports what it wrote, and resumes without gaps or duplicates', async () => {
+  await createWith('long', numbers(3000));
+  await fixture.createTopic('long-copy', 1);
+  const request = { range: { topic: 'long', since: '1970-01-01T00:00:00.001' }, to: 'long-copy' };
+  const report = await (await startSlowly(request)).stop();
+  assert.equal(report.outcome, 'canceled');
+  assert.deepEqual(await valuesIn('long-copy'), numbers(report.written));
+  // A relative start time has moved on by now.
+  await resume({ ...request, range: { topic: 'long', since: String(Date.now()) } }, report);
+  assert.equal(await contentOf('long-copy'), await contentOf('long'));
+  await fixture.api.fails(/^409 .*truncated/, 'POST /replays', {
+    ...request,
+    cursor: `${report.cursor}0`,
+    atLeastOnce: true,
+  });
+  await fixture.api.fails(/^409 SOURCE_CHANGED/, 'POST /replays', {
+    range: { topic: 'long-copy' },
+    to: 'long',
+    cursor: report.cursor,
+  });
+});
+
+test('resuming from an outdated progress event repeats nothing, and neither does a finished request', async () => {
+  await createWith('dropped', numbers(500));
+  await fixture.createTopic('dropped-copy', 1);
+  const request = { range: { topic: 'dropped' }, to: 'dropped-copy' };
+  const { progress, disconnect } = await startSlowly(request);
+  await eventually(
+    'more is written',
+    async () => (await valuesIn(request.to)).length > progress.records,
+    WAIT,
+  );
+  disconnect();
+  const { written, writtenEarlier } = await resume(request, progress);
+  assert.equal(written + writtenEarlier, 500);
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 500 });
+  await fixture.write('dropped', [{ value: '500' }]);
+  assert.partialDeepStrictEqual(await preview(request), { records: 1, writtenEarlier: 500 });
+  await run(request);
+  assert.deepEqual(await valuesIn(request.to), numbers(501));
+
+  // Writing again is itself written once, however it is continued.
+  const again = { ...request, again: true };
+  const stopped = await (await startSlowly(again)).stop();
+  await run(again);
+  await resume(again, stopped);
+  assert.deepEqual(await valuesIn(request.to), [...numbers(501), ...numbers(501)]);
+  await fixture.api.fails(/^409 REPLAY_CHANGED/, 'POST /replays', { ...request, cursor: progress.cursor });
+
+  await fixture.admin.deleteTopics([request.to]);
+  await fixture.createTopic(request.to, 1);
+  assert.equal((await run(request)).written, 501);
+});
+
+test('a second run takes over, and counts what the first one skipped', async () => {
+  await fixture.createTopic('raced', 1);
+  await fixture.createTopic('raced-dlq', 1);
+  const headers = textHeaders('__connect.errors.', { topic: 'raced', partition: 0 });
+  await fixture.write('raced-dlq', [
+    { value: 'no source' },
+    ...numbers(500).map((value) => ({ value, headers })),
+  ]);
+  const request = { deadLetters: { topic: 'raced-dlq' } };
+  const previewed = await preview(request);
+  const first = await startSlowly(request);
+  assert.partialDeepStrictEqual(await resume(request, previewed), { outcome: 'complete', skipped: 1 });
+  assert.equal((await first.rest()).error?.code, 'REPLAY_FENCED');
+  assert.deepEqual(await valuesIn('raced'), numbers(500));
+});
+
+test('an unfinished replay keeps its relative time, and blocks a changed selection or file', async () => {
+  await createWith('changing', numbers(500));
+  await fixture.createTopic('changing-copy', 1);
+  const to = 'changing-copy';
+  const lastHour = (since: number) => ({
+    range: { topic: 'changing', since: String(since), sinceAgeMs: 3_600_000 },
+    to,
+  });
+  const { groupId } = await (await startSlowly(lastHour(Date.now() - 3_600_000))).stop();
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY.* 3600s ago.*again=true/, 'POST /replays', {
+    range: { topic: 'changing' },
+    to,
+  });
+  assert.equal((await preview({ range: { topic: 'changing', offset: '499' }, to })).records, 1);
+  await run(lastHour(Date.now() + 1));
+  assert.deepEqual(await valuesIn(to), numbers(500));
+
+  const groups = new GroupMembers(broker.bootstrapServers);
+  await groups.commit(groupId ?? '', 'changing', [0]).finally(() => groups.close());
+  await fixture.api.fails(/^409 POSITION_MODIFIED/, 'POST /replays', lastHour(Date.now()));
+
+  const file = (name: string, count: number) => ({
+    file: { name, base64: btoa(['value', ...numbers(count)].join('\n')) },
+    to,
+  });
+  await (await startSlowly(file('a.csv', 500))).stop();
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY.*a\.csv/, 'POST /replays', file('a.csv', 501));
+  assert.equal((await preview(file('b.csv', 501))).records, 501);
+  assert.ok((await preview(file('renamed.csv', 500))).writtenEarlier > 0);
+});
+
+test('a finished replay blocks one that selects its records again, and is not repeated silently', async () => {
+  await createWith('widened', numbers(3));
+  for (const topic of ['by-time', 'by-text']) await fixture.createTopic(topic, 1);
+  const copy = (to: string, range: object) => ({ range: { topic: 'widened', ...range }, to });
+  const refuses = (request: object) => fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', request);
+  const since = String(Date.now() - 3_600_000);
+  await run(copy('by-time', { since }));
+  await refuses(copy('by-time', {}));
+  await refuses(copy('by-time', { q: '1' }));
+  assert.equal((await preview(copy('by-time', { until: since }))).records, 0);
+  for (const q of ['0', '2']) await run(copy('by-text', { q }));
+  await refuses(copy('by-text', {}));
+
+  const file = { file: { base64: btoa('value\nseed') }, to: 'by-text' };
+  await run(file);
+  await fixture.api.fails(/^409 ALREADY_REPLAYED.*again=true/, 'POST /replays', file);
+  await run({ ...file, again: true });
+  assert.deepEqual(await valuesIn('by-text'), ['0', '2', 'seed', 'seed']);
+});
+
+test('a replay that found nothing reads everything again, and one with nothing new renews its position', async () => {
+  await createWith('binary', ['\0\0\0\x05']);
+  await fixture.createTopic('binary-copy', 1);
+  const range = { topic: 'binary', filter: 'value == 5' };
+  assert.equal((await run({ range, to: 'binary-copy' })).written, 0);
+  const request = { range: { ...range, valueFormat: 'int32' }, to: 'binary-copy' } as const;
+  assert.equal((await run(request)).written, 1);
+  const commit = broker.failNext('TxnOffsetCommit', { delayMs: 1 });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 1 });
+  assert.equal(commit.struck, 1);
+  assert.equal((await preview(request)).records, 0);
+});
+
+test('nothing is copied to a compacted topic that would reject the older value of a key', async () => {
+  await fixture.createTopic('state', 1);
+  await fixture.write(
+    'state',
+    ['a', 'x'.repeat(1000), 'b'].map((value) => ({ key: 'k', value })),
+  );
+  await fixture.createTopic('state-copy', 1, { 'cleanup.policy': 'compact', 'max.message.bytes': '500' });
+  const request = { range: { topic: 'state' }, to: 'state-copy', timestamps: 'keep' } as const;
+  assert.partialDeepStrictEqual(await run(request), { written: 0, error: { code: 'RECORD_REJECTED' } });
+  assert.partialDeepStrictEqual(await run({ ...request, force: true }), { written: 2, failed: 1 });
+});
+
+test('the next run retries the failed records, and finds out whether a lost commit succeeded', async () => {
+  // The first is rejected before it is sent, and the second by the broker.
+  const large = ['x'.repeat(1000), 'y'.repeat(432)] as const;
+  await createWith('mixed', ['a', large[0], 'b', large[1], 'c']);
+  await fixture.createTopic('narrow', 1, { 'max.message.bytes': '500' });
+  const request = { range: { topic: 'mixed' }, to: 'narrow' };
+  for (const written of [3, 0]) {
+    const report = await run(request);
+    assert.deepEqual(
+      [report.outcome, report.written, ...problemsOf(report)],
+      ['failed', written, 'failed 1-2', 'failed 3-4'],
+    );
+  }
+  await alterConfigs(
+    fixture.admin,
+    [{ type: ResourceType.TOPIC, name: 'narrow' }],
+    [{ name: 'max.message.bytes', value: '5000', operation: ConfigOperation.SET }],
+  );
+  await eventually('the limit is raised', async () => (await preview(request)).failed === 0, WAIT);
+  broker.failNext('EndTxn', { disconnect: 'after' });
+  broker.failNext('EndTxn', { error: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED' });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'failed', written: 0, unknown: 2 });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 5 });
+  assert.deepEqual(await valuesIn('narrow'), ['a', 'b', 'c', ...large]);
+});
