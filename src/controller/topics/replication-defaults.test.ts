@@ -69,6 +69,13 @@ test('in a cluster that had topics before its third machine, only new topics get
   assert.equal(storedMinIsr(harness, ConfigResourceType.TOPIC, 'old'), undefined);
 });
 
+test('a minimum ISR that was added to the file after bootstrap applies to new topics', () => {
+  const harness = cluster(3, { [MIN_ISR]: '2' });
+  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: '' };
+  harness.append([metadataRecord('ConfigRecord', { ...resource, name: MIN_ISR, value: '1' })]);
+  assert.deepEqual(create(harness, 'orders'), [3, '2']);
+});
+
 test('a topic waits for voters that have not started, but not for dedicated controllers', () => {
   const harness = cluster(1, {
     listeners: 'PLAINTEXT://n1:9092,CONTROLLER://n1:9093',

@@ -10,7 +10,7 @@ import { MIN_INSYNC_REPLICAS } from '../configs/config-rules.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
 const REPLICATION_FACTOR = 3;
-const MIN_ISR_CONFIG = { name: MIN_INSYNC_REPLICAS, value: '2' } as const;
+const MIN_ISR = 2;
 
 interface TopicConfig {
   readonly name: string;
@@ -28,9 +28,10 @@ export function raiseDefaultMinIsr(context: ControllerContext, machineId: number
   const isThirdMachine =
     machineCount(cluster) === REPLICATION_FACTOR - 1 &&
     ![...cluster.brokers.values()].some((broker) => broker.machineId === machineId);
-  if (!isThirdMachine || topics.size > 0 || !lacksMinIsr(context)) return [];
+  const minIsr = isThirdMachine && topics.size === 0 ? missingMinIsr(context) : null;
+  if (minIsr === null) return [];
   const resource = { resourceType: ConfigResourceType.BROKER, resourceName: '' };
-  return [metadataRecord('ConfigRecord', { ...resource, ...MIN_ISR_CONFIG })];
+  return [metadataRecord('ConfigRecord', { ...resource, name: MIN_INSYNC_REPLICAS, value: String(minIsr) })];
 }
 
 /**
@@ -42,22 +43,26 @@ export function withDefaultMinIsr(
   configs: readonly TopicConfig[],
   replicationFactor: number,
 ): readonly TopicConfig[] {
-  const needsOverride =
-    replicationFactor >= REPLICATION_FACTOR &&
-    !configs.some(({ name }) => name === MIN_INSYNC_REPLICAS) &&
-    lacksMinIsr(context);
-  return needsOverride ? [...configs, MIN_ISR_CONFIG] : configs;
+  if (replicationFactor < REPLICATION_FACTOR || configs.some(({ name }) => name === MIN_INSYNC_REPLICAS))
+    return configs;
+  const minIsr = missingMinIsr(context);
+  return minIsr === null ? configs : [...configs, { name: MIN_INSYNC_REPLICAS, value: String(minIsr) }];
 }
 
-/** Whether the cluster has only the value 1 that it stores at bootstrap if no file sets one. */
-function lacksMinIsr({ configRules, state }: ControllerContext): boolean {
-  if (configRules.hasStaticMinInsyncReplicas) return false;
+/**
+ * Returns the intended minimum ISR if the cluster has only the value 1 that it stored at bootstrap, which
+ * overrides a file that has been edited since. Otherwise returns null.
+ */
+function missingMinIsr({ configRules, state }: ControllerContext): number | null {
+  const { hasStaticMinInsyncReplicas, staticMinInsyncReplicas, isBroker } = configRules;
+  const intended = hasStaticMinInsyncReplicas ? staticMinInsyncReplicas : MIN_ISR;
   const { configs, cluster } = state.image;
   const stored = (resource: string) =>
     configs.of(ConfigResourceType.BROKER, resource).get(MIN_INSYNC_REPLICAS);
-  if (stored('') !== undefined) return stored('') === '1';
+  if (stored('') !== undefined) return stored('') === '1' && intended > 1 ? intended : null;
   // Without ELR, nothing is stored and each broker's own value applies. A dedicated controller knows none.
-  return configRules.isBroker && [...cluster.brokers.keys()].every((id) => stored(String(id)) === undefined);
+  if (hasStaticMinInsyncReplicas || !isBroker) return null;
+  return [...cluster.brokers.keys()].every((id) => stored(String(id)) === undefined) ? intended : null;
 }
 
 /**
