@@ -161,7 +161,7 @@ function misspellingProblem(settings: Settings, name: string, setting: Setting):
     .map((base) => {
       const maxRatio = isFromEnvironment ? MAX_VARIABLE_DISTANCE_RATIO : 1 / 3;
       const nearest = suggest(base, Math.min(maxRatio, MAX_TYPO_DISTANCE / base.length));
-      return nearest ?? (isFromEnvironment ? null : settingWithSuffix(base));
+      return nearest ?? abbreviatedSetting(base) ?? (isFromEnvironment ? null : settingWithSuffix(base));
     })
     .find((nearest) => nearest !== null);
   if (intended === undefined || !isProtective(intended)) return null;
@@ -183,6 +183,14 @@ function withoutPrefixes(name: string): string[] {
     ? words.slice(3).map((_, i) => words.slice(i + 1).join('.'))
     : [];
   return [name, ...suffixes];
+}
+
+/** Finds the setting whose last word a name such as `ssl.client.authentication` spells out. */
+function abbreviatedSetting(name: string): string | null {
+  return (
+    [...brokerConfigNames()].find((known) => name.startsWith(known) && !name.includes('.', known.length)) ??
+    null
+  );
 }
 
 /** Finds the setting of which a name such as `replication.factor` lacks only the first word. */
