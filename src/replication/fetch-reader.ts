@@ -85,6 +85,7 @@ export class FetchReader {
       upperBoundOffset,
       minOneBatch: options.minOneBatch,
       skipsEmptyBatches: options.skipsEmptyBatches === true,
+      endsAtEmptyRun: options.endsAtEmptyRun === true,
       checkOffsets: this.#offsetCheck(log, fetchOffset, options.isolation),
       correctsEpochs: options.isolation === 'log-end',
       nonBlocking: options.nonBlocking === true,
@@ -130,6 +131,7 @@ export class FetchReader {
       upperBoundOffset,
       isReadCommitted,
       skipsEmptyBatches: options.skipsEmptyBatches === true,
+      endsAtEmptyRun: options.endsAtEmptyRun === true,
     };
     const remote = remoteReads.read(log, query, this.#bounds);
     if (remote === 'local')

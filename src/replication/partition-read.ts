@@ -22,6 +22,8 @@ export interface PartitionReadOptions {
   readonly nonBlocking?: boolean;
   /** See `ReadOptions.skipsEmptyBatches`. */
   readonly skipsEmptyBatches?: boolean;
+  /** See `ReadOptions.endsAtEmptyRun`. */
+  readonly endsAtEmptyRun?: boolean;
   /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
   /**

@@ -21,6 +21,8 @@ export interface RemoteQuery {
   readonly isReadCommitted: boolean;
   /** See `ReadOptions.skipsEmptyBatches`. */
   readonly skipsEmptyBatches?: boolean;
+  /** See `ReadOptions.endsAtEmptyRun`. */
+  readonly endsAtEmptyRun?: boolean;
 }
 
 /** Complete, verified batches. The methods may be called until `range` is released. */

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { IsolationLevel } from '../../src/client/list-offsets.ts';
+import { buildBatch } from '../../src/records/builder.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './helpers/apis.ts';
-import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
+import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { advanceUntil, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 test('a response has records for at most 512 partitions, and the next fetch returns the rest, with or without a session', async () => {
@@ -70,6 +71,28 @@ test('a backlog counts toward minBytes although reads stop at batch and segment 
     const { responses } = await env.wait(delayed);
     assert.equal(recordsIn(responses[0]?.partitions[0]?.records ?? null).length, 65);
   }
+});
+
+test('only the Fetch versions of kafka-go end a response at a run of empty batches', async (t) => {
+  const env = createVirtualEnv();
+  t.after(() => env.end());
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('t', 1, { 'cleanup.policy': 'compact', 'segment.ms': '1000' });
+  // The header of each producer's last batch outlives its record.
+  for (const [producerId, key] of ['first', 'hot', 'hot', 'hot', 'active'].entries()) {
+    if (key === 'active') await env.advance(2000);
+    const records = [{ key: Buffer.from(key), value: Buffer.from(key), timestampMs: env.wallMs() }];
+    await harness.produce(
+      't',
+      buildBatch({ records, producerId, producerEpoch: 0, baseSequence: 0 }, compute),
+    );
+  }
+  await env.advance(60_000);
+  const valuesAt = async (offset: number, version: number) =>
+    valuesOf(recordsIn((await harness.fetch('t', offset, { version })).records));
+  assert.deepEqual(await valuesAt(0, 10), ['first']);
+  assert.deepEqual(await valuesAt(2, 10), ['hot']);
+  assert.deepEqual(await valuesAt(0, 11), ['first', 'hot']);
 });
 
 testInEnvs('a long poll completes as soon as a record arrives', async (env) => {

@@ -35,15 +35,51 @@ export function checkOffsets(core: LogCore, result: ReadResult, options: ReadOpt
   const cacheMisses = segment.file.cacheMisses(range);
   if (options.checkOffsets === undefined && options.correctsEpochs !== true) return result;
   segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs(), cacheMisses);
-  const isTrusted = segment.trusted.has(range.position, range.position + range.lengthBytes);
-  if (isTrusted && options.checkOffsets !== 'first') return result;
+  const mayEndEarly = options.endsAtEmptyRun === true && segment.mayHaveEmptyBatch;
+  if (!mayEndEarly && isTrusted(segment, range.position, range.lengthBytes, options)) return result;
   try {
-    const lengthBytes = checkedLength(core, segment, fetched, options);
+    let lengthBytes = lengthBeforeEmptyRun(core, segment, range, options);
+    if (!isTrusted(segment, range.position, lengthBytes, options)) {
+      // Checks the whole range, so that the short reads that follow are trusted.
+      const checked = {
+        position: range.position,
+        lengthBytes: checkedLength(core, segment, fetched, options),
+      };
+      lengthBytes = lengthBeforeEmptyRun(core, segment, checked, options);
+    }
     if (lengthBytes === 0) return CORRUPT;
     return { ...result, range: segment.file.lease(range.position, lengthBytes), lengthBytes };
   } finally {
     range.release();
   }
+}
+
+function isTrusted(segment: Segment, position: number, lengthBytes: number, options: ReadOptions): boolean {
+  return options.checkOffsets !== 'first' && segment.trusted.has(position, position + lengthBytes);
+}
+
+/** Implements `ReadOptions.endsAtEmptyRun`. Also drops a partial last batch, which may begin a run. */
+function lengthBeforeEmptyRun(
+  { scanner }: LogCore,
+  { file, mayHaveEmptyBatch }: Segment,
+  { position, lengthBytes }: Pick<FileRange, 'position' | 'lengthBytes'>,
+  { endsAtEmptyRun = false, nonBlocking = false }: ReadOptions,
+): number {
+  if (!endsAtEmptyRun || !mayHaveEmptyBatch) return lengthBytes;
+  let end = position;
+  const scan = (): void => {
+    let wasEmpty = false;
+    scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
+    while (end - position < MAX_CHECKED_BYTES && scanner.next() && !(wasEmpty && scanner.isEmpty)) {
+      wasEmpty = scanner.isEmpty;
+      end = scanner.endPosition;
+      scanner.setReadSize(headerReadBytes(scanner.sizeBytes));
+    }
+  };
+  if (nonBlocking) file.readWindow(scan, position, lengthBytes);
+  else scan();
+  // A malformed first batch is left to the other checks.
+  return end > position ? end - position : lengthBytes;
 }
 
 /** Returns 0, after reporting it, if the first batch is corrupt. */
@@ -75,18 +111,18 @@ function checkedLength(
     return 0;
   }
   if (segment.trusted.has(position, position + lengthBytes)) return lengthBytes;
-  const { end, futureEpochOffset, epochMismatches, hasEmptyBatch, emptyRunPosition } = scanRange(
+  const { end, futureEpochOffset, epochMismatches } = scanRange(
     core,
     segment,
     { position, lengthBytes },
     options,
   );
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
-  // A later reader may have to correct an epoch, or stop at an empty batch.
-  else if (epochMismatches.length === 0 && !hasEmptyBatch) segment.trusted.add(position, end);
+  // A later reader may have to correct an epoch.
+  else if (epochMismatches.length === 0) segment.trusted.add(position, end);
   // The records are intact, so they are served unless another replica takes over.
   if (futureEpochOffset >= 0) core.reportCorruption(futureEpochOffset, 'a leader epoch is corrupt');
-  return Math.min(end, options.skipsEmptyBatches === true ? emptyRunPosition : end) - position;
+  return end - position;
 }
 
 /** Applies `MAX_CHECKED_BYTES`, but keeps the first batch whole. */
@@ -103,13 +139,7 @@ function scanRange(
   range: Pick<FileRange, 'position' | 'lengthBytes'>,
   { nonBlocking = false, correctsEpochs = false }: Pick<ReadOptions, 'nonBlocking' | 'correctsEpochs'>,
 ): Findings {
-  const found: Findings = {
-    end: range.position,
-    futureEpochOffset: -1,
-    epochMismatches: [],
-    hasEmptyBatch: false,
-    emptyRunPosition: Number.POSITIVE_INFINITY,
-  };
+  const found: Findings = { end: range.position, futureEpochOffset: -1, epochMismatches: [] };
   const scan = (): void => scanOrderedBatches(core, segment, range, found);
   if (nonBlocking) segment.file.readWindow(scan, range.position, range.lengthBytes);
   else scan();
@@ -124,24 +154,21 @@ interface Findings {
   futureEpochOffset: number;
   /** The first batch of each run whose epochs are unexpected. */
   readonly epochMismatches: EpochMismatch[];
-  hasEmptyBatch: boolean;
-  /** The position of the first empty batch that follows another, or Infinity. */
-  emptyRunPosition: number;
 }
 
 function scanOrderedBatches(
   core: LogCore,
-  { file, sizeBytes, baseOffset: segmentStart }: Segment,
+  segment: Segment,
   { position, lengthBytes }: Pick<FileRange, 'position' | 'lengthBytes'>,
   found: Findings,
 ): void {
   const { scanner, segments, gaps, compute, logEndOffset } = core;
+  const { file, sizeBytes, baseOffset: segmentStart } = segment;
   const segmentEnd = segments.at(segments.floor(segmentStart) + 1)?.baseOffset ?? logEndOffset;
   const successorOffset = (): number =>
     scanner.endPosition === sizeBytes ? segmentEnd : (scanner.peekNext()?.baseOffset ?? -1);
   let lastPosition = position;
   let wasEpochExpected = true;
-  let wasEmpty = false;
   scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
   while (scanner.next()) {
     const { baseOffset, lastOffset, previousEndOffset: expected } = scanner;
@@ -165,10 +192,7 @@ function scanOrderedBatches(
     if (found.futureEpochOffset < 0 && isFutureEpoch(core, lastOffset, leaderEpoch))
       found.futureEpochOffset = baseOffset;
     wasEpochExpected = isEpochExpected;
-    if (wasEmpty && scanner.isEmpty)
-      found.emptyRunPosition = Math.min(found.emptyRunPosition, scanner.position);
-    wasEmpty = scanner.isEmpty;
-    found.hasEmptyBatch ||= wasEmpty;
+    if (scanner.isEmpty) segment.mayHaveEmptyBatch = true;
     lastPosition = found.end;
     found.end = scanner.endPosition;
     scanner.setReadSize(headerReadBytes(scanner.sizeBytes));

@@ -6,6 +6,7 @@ import { readAndRelease } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../records/batch.ts';
 import { buildEmptyBatch } from '../../records/builder.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { BatchScanner } from '../segment/batch-scanner.ts';
 import { assertEmptyBatchesSkipped, batchLayout } from '../testing/empty-batches.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import type { ReadOptions } from './read-types.ts';
@@ -30,6 +31,7 @@ function read(log: PartitionLog, offset: number, options: Partial<ReadOptions> =
     minOneBatch: true,
     checkOffsets: 'untrusted',
     skipsEmptyBatches: true,
+    endsAtEmptyRun: true,
     ...options,
   });
   return readAndRelease(range ?? assert.fail('no records')) ?? assert.fail();
@@ -41,12 +43,27 @@ test('consumers skip runs of empty batches, before and after a follower has read
     const batches = fill(harness, layout);
     const log = harness.log();
     assertEmptyBatchesSkipped(batches, (offset, limits) => read(log, offset, limits));
-    const copied = log.segments.map(({ baseOffset }) => read(log, baseOffset, { skipsEmptyBatches: false }));
+    const copied = log.segments.map(({ baseOffset }) =>
+      read(log, baseOffset, { skipsEmptyBatches: false, endsAtEmptyRun: false }),
+    );
     assert.deepEqual(Buffer.concat(copied), Buffer.concat(batches));
     assertEmptyBatchesSkipped(batches, (offset, limits) => read(log, offset, limits));
     assert.equal(log.hasFoundLoss, false);
   });
   await fc.assert(property, { numRuns: 30, seed: 1 });
+});
+
+test('a stored log with many runs of empty batches is not scanned again for each run', (t) => {
+  const runCount = 500;
+  const harness = new LogHarness().open();
+  const batches = fill(harness, Array.from({ length: runCount }, () => [false, true, true]).flat());
+  harness.close();
+  const log = harness.open().log();
+  const next = t.mock.method(BatchScanner.prototype, 'next');
+  for (let i = 0; i < batches.length; i += 3)
+    assert.deepEqual(read(log, 2 * i), Buffer.concat(batches.slice(i, i + 2)));
+  // A lookup scans the batches since the last index entry.
+  assert.ok(next.mock.callCount() < 100 * runCount, `${next.mock.callCount()} headers were read`);
 });
 
 test('an empty batch with a corrupt offset does not make a consumer skip the records after it', () => {

@@ -11,12 +11,16 @@ export interface ReadOptions {
   /** Whether to return the first batch even if it exceeds `maxBytes`. */
   readonly minOneBatch: boolean;
   /**
-   * Whether to leave out batches without records where consumers fail on them. KafkaJS never gets past a
-   * response that has no others, and kafka-go panics on two in a row. The range then begins with an empty
-   * batch only if no other follows, and ends before a second one in a row. Requires `checkOffsets`. Followers
-   * must not set it, because they need the producer sequences in the headers.
+   * Whether the range begins with an empty batch only if no other batch follows. KafkaJS never gets past a
+   * response without records. Followers must not set it, because they need the producer sequences in the
+   * headers.
    */
   readonly skipsEmptyBatches?: boolean;
+  /**
+   * Whether the range ends before the second of two empty batches in a row, on which kafka-go panics. Each
+   * such run then costs a round trip. Requires `checkOffsets`.
+   */
+  readonly endsAtEmptyRun?: boolean;
   /**
    * Whose headers to check. `untrusted` checks every batch outside the `TrustedBytes`, and `first` also
    * checks the first one inside them. Both may shorten the range.

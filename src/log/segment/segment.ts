@@ -93,6 +93,8 @@ export class Segment {
   hasCorruptIndex = false;
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
+  /** If false, the `trusted` bytes have no empty batch. */
+  mayHaveEmptyBatch = false;
   /** Set if a truncation met a corrupt batch here, below the truncation offset. */
   lostOffset: number | null = null;
   /** Digest of the inner gaps written so far. Null if it is unknown, as in most loaded segments. */
@@ -164,8 +166,7 @@ export class Segment {
     }
     this.sizeBytes += batch.sizeBytes;
     this.#bytesSinceEntry += batch.sizeBytes;
-    // Only a checked read notices an empty batch; see `ReadOptions.skipsEmptyBatches`.
-    if (batch.sizeBytes === BATCH_HEADER_BYTES) this.trusted.distrustWritesBelow(this.sizeBytes);
+    if (batch.sizeBytes === BATCH_HEADER_BYTES) this.mayHaveEmptyBatch = true;
   }
 
   /** Records a transaction whose abort marker is in this segment. */

@@ -41,10 +41,6 @@ export class TrustedBytes {
     this.#checked = NO_RANGES;
   }
 
-  distrustWritesBelow(position: number): void {
-    this.#writtenFrom = Math.max(this.#writtenFrom, position);
-  }
-
   has(start: number, end: number): boolean {
     if (start >= this.#writtenFrom) return true;
     for (const range of this.#checked) if (start >= range.start && end <= range.end) return true;

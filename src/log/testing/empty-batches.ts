@@ -1,4 +1,4 @@
-/** Checks `ReadOptions.skipsEmptyBatches`, which local and remote reads both implement. */
+/** Checks `skipsEmptyBatches` and `endsAtEmptyRun`, which local and remote reads both implement. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { BATCH_HEADER_BYTES, BatchView } from '../../records/batch.ts';

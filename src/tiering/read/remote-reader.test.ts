@@ -277,7 +277,8 @@ test('runs of empty batches are skipped across chunks and segments, with room fo
     for (let i = 0; i < batches.length; i += segmentBatches)
       harness.upload(batches.slice(i, i + segmentBatches));
     assertEmptyBatchesSkipped(batches, (offset, limits) => {
-      const { range } = harness.read(offset, { ...limits, skipsEmptyBatches: true }) ?? assert.fail();
+      const { range } =
+        harness.read(offset, { ...limits, skipsEmptyBatches: true, endsAtEmptyRun: true }) ?? assert.fail();
       return drain(range);
     });
   });

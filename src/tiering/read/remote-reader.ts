@@ -93,7 +93,7 @@ export class RemoteReader implements RemoteReads {
     const { table } = chunk;
     const fitting = table.countBefore(table.positionAt(first) + query.maxBytes);
     const limit = Math.min(located.end, Math.max(fitting, first + Number(query.minOneBatch)));
-    const end = query.skipsEmptyBatches === true ? table.findEmptyRun(first, limit) : limit;
+    const end = query.endsAtEmptyRun === true ? table.findEmptyRun(first, limit) : limit;
     if (end <= first) return null;
     const { fetchOffset, isReadCommitted } = query;
     const endOffset = table.endOffsetAt(end - 1);

@@ -133,7 +133,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     this.#delayedFetches = delayedFetches;
     this.#context = context;
     this.#plan = plan;
-    this.#reader = new PartitionFetcher(services, context, fetcher);
+    this.#reader = new PartitionFetcher(services, context, fetcher, context.apiVersion);
     this.#replicaId = fetcher.replicaId;
     this.#isReplica = fetcher.replicaId >= 0;
     this.#propagatesHighWatermark = this.#isReplica && services.replicaSelector !== null;

@@ -15,6 +15,9 @@ import { type FetchPartition, NO_TRANSACTIONS } from './fetch-partition.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerLocation } from './read-replica-selector.ts';
 
+/** Later Fetch versions get runs of empty batches, because ending a response at each one is slow. */
+const LAST_KAFKA_GO_READER_VERSION = 10;
+
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** Reads single partitions for one Fetch request, applying ACLs, redirects and the replication quota. */
@@ -32,7 +35,7 @@ export class PartitionFetcher implements IdlePolicy {
   readonly #consumerLocation: ConsumerLocation | null;
   readonly #options: Mutable<PartitionReadOptions>;
 
-  constructor(services: Services, requester: Requester, fetcher: Fetcher) {
+  constructor(services: Services, requester: Requester, fetcher: Fetcher, apiVersion: number) {
     const { replicaId, brokerEpoch, rack, isolation, anyReplica } = fetcher;
     this.#services = services;
     this.#requester = requester;
@@ -47,6 +50,7 @@ export class PartitionFetcher implements IdlePolicy {
       lastFetchedEpoch: -1,
       nonBlocking: true,
       skipsEmptyBatches: isolation !== 'log-end',
+      endsAtEmptyRun: isolation !== 'log-end' && apiVersion <= LAST_KAFKA_GO_READER_VERSION,
       anyReplica,
       follower: null,
     };
