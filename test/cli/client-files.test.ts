@@ -77,6 +77,17 @@ test('files and repeated options', async (t) => {
     assert.match(await describe(), /"lag": 0/);
   });
 
+  await t.test(
+    'a consumer whose offset was deleted leaves its group, so that the advised reset works',
+    async () => {
+      await cli.text(['produce', 't'], { input: 'kept\n' });
+      const { stderr } = await cli.failure(['consume', 't', '--group', 'behind']);
+      const [, advice = ''] = /OFFSET_OUT_OF_RANGE.*run "odradek (.*)"/.exec(stderr) ?? [];
+      await cli.text(advice.split(' '));
+      assert.equal(await cli.text(['consume', 't', '--group', 'behind']), 'kept\n');
+    },
+  );
+
   await t.test('a repeated --append-config appends every value', async () => {
     const name = 'leader.replication.throttled.replicas';
     await cli.text([

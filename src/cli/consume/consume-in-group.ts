@@ -1,9 +1,13 @@
+import { ErrorCode } from '../../base/errors.ts';
 import { partitionKeyOf } from '../../base/partition-key.ts';
+import { shellQuote } from '../../base/shell-quote.ts';
+import { ClientError } from '../../client/client-error.ts';
 import type { Assignment } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
 import { CorruptBatchError } from '../../client/reader/chunk.ts';
+import { FetchError } from '../../client/reader/fetch.ts';
 import { resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
 import {
   assignRanges,
@@ -88,15 +92,33 @@ export async function consumeInGroup(
     await member.leave();
   } catch (error) {
     // The cluster is fine. Without leaving, the next run would wait for this member's session to expire.
-    if (printer.hasFailed || error instanceof RemoteTimeoutError || error instanceof CorruptBatchError) {
+    if (printer.hasFailed || isPartitionFailure(error)) {
       await commitPrinted();
       await member.leave();
     }
-    throw error;
+    throw withResetAdvice(error, groupId);
   } finally {
     groups.close();
     member.close();
   }
+}
+
+function isPartitionFailure(error: unknown): boolean {
+  return (
+    error instanceof FetchError || error instanceof RemoteTimeoutError || error instanceof CorruptBatchError
+  );
+}
+
+/** Retention or a trim has usually deleted the group's next record. Only the user may decide to skip it. */
+function withResetAdvice(error: unknown, groupId: string): unknown {
+  if (!(error instanceof FetchError && error.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)) return error;
+  const reset = `odradek groups reset-offsets ${shellQuote(groupId)} -t ${error.topic}:${error.partition}`;
+  const advice = `to continue with the oldest record, run "${reset} --to-earliest --execute"`;
+  return new ClientError(
+    error.reason,
+    `${error.message}: the group's offset is not in the log; ${advice}`,
+    error,
+  );
 }
 
 function hasOffset(assignment: Assignment): assignment is Assignment & { readonly offset: number } {
