@@ -11,8 +11,8 @@ const EXAMPLES: readonly Example[] = [
   ['Produce a single record', 'echo hello | odradek produce orders'],
   ['Produce keyed records from a file of key:value lines', 'odradek produce orders -f orders.txt -K :'],
   [
-    'Copy a topic, preserving keys, headers and timestamps',
-    'odradek consume orders --json | odradek produce backup --json',
+    'Copy keys, headers and timestamps to a topic with any partition count',
+    'odradek consume orders --json | odradek produce backup --json --partitioning key',
   ],
   [
     'Encode JSON lines with the latest schema of orders-value',
