@@ -32,7 +32,8 @@ export function httpRegistryTransport({ url, authorization, ca }: HttpRegistryOp
       return await sendHttpRequest({ url: base, path, method, headers, body, ca, ...limits });
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
-      throw new RegistryError(503, 503, `Cannot reach the schema registry at ${base.origin}: ${reason}`);
+      const message = `Cannot reach the schema registry at ${base.origin}: ${reason}`;
+      throw new RegistryError(503, 503, message, { cause: error });
     }
   };
 }

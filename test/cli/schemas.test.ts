@@ -1,7 +1,10 @@
 // Tests `odradek schemas`, and `produce` and `consume` with schemas.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
@@ -13,6 +16,7 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
 import { run, type RunResult } from '../harness/run.ts';
+import { certificateFor, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
@@ -247,6 +251,25 @@ test('a secured registry takes credentials from client properties', async (t) =>
     `schemas mode --command-config ${file('client.properties', `schema.registry.url=${url}\n`)}`,
     '',
     1,
+  );
+});
+
+test('the error for an HTTPS registry names the setting that is missing', async (t) => {
+  const { key, certificate } = certificateFor('registry');
+  const server = createServer({ key, cert: certificate }, (_, response) =>
+    response.end('{"mode":"READONLY"}'),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  assert.match((await odradek('schemas mode', '', 1, `http://${address}`)).stderr, /https:\/\/ address/);
+  const { stderr } = await odradek('schemas mode', '', 1, `https://${address}`);
+  const [, property] = /set the client property (\S+)/.exec(stderr) ?? [];
+  await odradek(
+    `schemas mode -X ${property}=${file('ca.crt', testCa.certificate)}`,
+    '',
+    0,
+    `https://${address}`,
   );
 });
 

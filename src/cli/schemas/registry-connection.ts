@@ -4,6 +4,7 @@ import { resolveProperties } from '../../config/sources/providers.ts';
 import { isLoopback } from '../../config/validation/unauthenticated-listeners.ts';
 import { httpRegistryTransport } from '../../gateway/http-registry-transport.ts';
 import { NodeClock } from '../../io/node/clock.ts';
+import { UNTRUSTED_CODES } from '../../io/node/tls/handshake-errors.ts';
 import { environment } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import { RegistryClient, RegistryError, type RegistryTransport } from '../../schema/registry-client.ts';
@@ -29,7 +30,9 @@ export function connectRegistry(flags: RegistryFlags): RegistryClient {
   const { urls, properties } = resolveRegistry(flags);
   const timeoutMs = parseTimeoutMs(flags);
   const options = { authorization: authorizationOf(properties), ca: readCa(properties) };
-  const transports = urls.split(',').map((url) => httpRegistryTransport({ url: url.trim(), ...options }));
+  const transports = (urls ?? defaultUrl(flags))
+    .split(',')
+    .map((url) => httpRegistryTransport({ url: url.trim(), ...options }));
   return new RegistryClient(async (method, path, body) => {
     const response = await withTimeout(sendToFirstReachable(transports, [method, path, body]), timeoutMs);
     if (response.status !== 401) return response;
@@ -40,12 +43,17 @@ export function connectRegistry(flags: RegistryFlags): RegistryClient {
   });
 }
 
+/** Whether the user has named a registry, as opposed to the default one, which need not exist. */
+export function isRegistryNamed(flags: RegistryFlags): boolean {
+  return resolveRegistry(flags).urls !== null;
+}
+
 /**
  * Follows the order of `resolveConnection`. The current profile's credentials are used only with its own URL,
  * and its URL only with its own cluster, because another registry has other schemas under the same IDs.
  */
 function resolveRegistry(flags: RegistryFlags): {
-  readonly urls: string;
+  readonly urls: string | null;
   readonly properties: ClientProperties;
 } {
   const { commandConfig, profile } = flags;
@@ -67,9 +75,7 @@ function resolveRegistry(flags: RegistryFlags): {
   const currentName = selectsCluster ? null : profiles.current();
   const current = currentName === null ? explicit : withInline(profiles.read(currentName));
   const fromProfile = current.get(URL_PROPERTY);
-  return fromProfile
-    ? { urls: fromProfile, properties: current }
-    : { urls: defaultUrl(flags), properties: explicit };
+  return fromProfile ? { urls: fromProfile, properties: current } : { urls: null, properties: explicit };
 }
 
 /** A local registry's IDs mean nothing on a remote cluster, and it must not get that cluster's password. */
@@ -124,20 +130,25 @@ async function sendToFirstReachable(
   transports: readonly RegistryTransport[],
   request: Parameters<RegistryTransport>,
 ): ReturnType<RegistryTransport> {
-  const problems: string[] = [];
+  const problems: RegistryError[] = [];
   for (const transport of transports) {
     try {
       return await transport(...request);
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
-      problems.push(error.message);
+      problems.push(error);
     }
   }
-  throw new RegistryError(
-    503,
-    503,
-    `${problems.join('; ')}; use --schema-registry-url to select another registry`,
-  );
+  const messages = problems.map(({ message }) => message);
+  throw new RegistryError(503, 503, [...messages, adviceFor(problems)].join('; '));
+}
+
+function adviceFor(problems: readonly RegistryError[]): string {
+  const codes = problems.map(({ cause }) => (cause as NodeJS.ErrnoException | undefined)?.code ?? '');
+  if (codes.some((code) => UNTRUSTED_CODES.has(code)))
+    return `set the client property ${CA_PROPERTIES[0]} to the PEM file of its CA`;
+  const advice = 'use --schema-registry-url to select another registry';
+  return codes.includes('ECONNRESET') ? `${advice}, or its https:// address` : advice;
 }
 
 function withTimeout<T>(response: Promise<T>, timeoutMs: number): Promise<T> {

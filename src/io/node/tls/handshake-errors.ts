@@ -29,7 +29,8 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
   ['ERR_TLS_HANDSHAKE_TIMEOUT', 'the handshake timed out'],
 ]);
 
-const UNTRUSTED_CODES = new Set([
+/** The codes of a certificate that no trusted CA has signed. */
+export const UNTRUSTED_CODES: ReadonlySet<string> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT',
