@@ -8,7 +8,7 @@ const ACL = { principal: 'User:a', host: '*', resourceType: TOPIC, resourceName:
 test('accepts wildcards, distinguished names and every form of address', () => {
   for (const fields of [
     { principal: 'User:*', resourceName: '*' },
-    { principal: 'User:CN=*.example.com, O=Acme Inc' },
+    { principal: String.raw`User:CN=*.example.com,O=Acme\, Inc` },
     { principal: 'User:spiffe://example.org/app' },
     { resourceType: GROUP, resourceName: 'my group/1' },
     ...['10.0.0.1', '10.0.0.0/8', '::1', '2001:db8::/32', '::ffff:10.0.0.1'].map((host) => ({ host })),
@@ -21,6 +21,7 @@ test('finds each part of an ACL that cannot match', () => {
     ...['user:a', 'User:', 'User: a', 'User:a,b', 'User:app-*', 'User:User:a'].map((principal) => ({
       principal,
     })),
+    ...['User:CN=bob, O=lab', 'User:CN = bob'].map((principal) => ({ principal })),
     ...['orders,secret', 'orders ', 'a b', 'app-*'].map((resourceName) => ({ resourceName })),
     { resourceName: '*', patternType: PREFIXED },
     { resourceType: GROUP, resourceName: 'g\u200b' },

@@ -17,6 +17,8 @@ const USER_PREFIX = 'User:';
 const PREFIXED_PATTERN = 4;
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
 const PADDING = /^[\s\p{C}]|[\s\p{C}]$/u;
+/** As OpenSSL and keytool print a subject. A principal is in the form of RFC 2253. */
+const PADDED_DISTINGUISHED_NAME = /^[A-Z]+ = |^[A-Z]+=.*(?<!\\), +[A-Z]+ ?=/;
 
 export function aclProblems(acl: AclNames): string[] {
   return [...principalProblems(acl.principal), ...resourceProblems(acl), ...hostProblems(acl.host)];
@@ -36,6 +38,8 @@ export function quotaProblems(entity: Readonly<Record<string, string | null>>): 
 /** Checks the name with which a client authenticates. */
 export function userProblems(name: string): string[] {
   if (name === '') return ['The user name is empty. Specify one.'];
+  if (PADDED_DISTINGUISHED_NAME.test(name))
+    return [`A certificate's user name has no spaces around , and =. Remove them from "${name}".`];
   if (!/^user:/i.test(name)) return nameProblems('user', name);
   return [`"${name}" is a principal, not a user name. Write "${name.slice(USER_PREFIX.length).trim()}".`];
 }

@@ -55,6 +55,9 @@ test('odradek acls', async (t) => {
     const remove = ['acls', 'remove', 'topic', '-u', 'a', '--yes'];
     assert.match((await cli.call(remove)).stderr, /^Keeping 1 DENY ACL/);
     assert.deepEqual(await listAcls(), ['deny User:a *', 'deny User:b *']);
+    await assert.rejects(cli.text(remove), /only DENY ACLs match/);
+    await cli.text([...remove, '--allow']);
+    await assert.rejects(cli.text([...remove, '--deny', '-o', 'all']), /omit --operation/);
     await cli.text([...remove, '--deny']);
     assert.deepEqual(await listAcls(), ['deny User:b *']);
   });

@@ -77,6 +77,7 @@ test('ACLs are filtered, and deleting one leaves those that differ in a single f
 test("a user's ACLs include those of User:*", async () => {
   const everyone: Acl = { ...READ, principal: 'User:*', resourceName: 'public' };
   await api.ok(Empty, 'POST /acls', { acls: [everyone] });
+  await api.fails(/^400 .*User:alice/, 'GET /acls?principal=nobody');
   assert.deepEqual((await api.ok(AclList, 'GET /acls?principal=User:nobody&effective=true')).acls, [
     everyone,
   ]);

@@ -152,9 +152,10 @@ test('a preview computes each kind of target and changes nothing', async () => {
     target: { to: 'offset', offset: '7' },
   });
   await api.fails(/^409 OFFSET_OUT_OF_RANGE/, request, { target: { to: 'shift', by: '-2' } });
-  await api.fails(/^409 OFFSET_OUT_OF_RANGE.*in the future/, request, {
+  await api.fails(/^409 OFFSET_OUT_OF_RANGE.*in the future.*"clamp": true/, request, {
     target: { to: 'timestamp', timestampMs: Number.MAX_SAFE_INTEGER },
   });
+  await api.fails(/^400 .*not seconds/, request, { target: { to: 'timestamp', timestampMs: 1_799_538_926 } });
   await api.fails(/^409 NO_OFFSET/, request, {
     target: { to: 'shift', by: '1' },
     topics: [{ topic: 'payments' }],

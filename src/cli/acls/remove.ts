@@ -1,4 +1,7 @@
-import { type AclBinding, deleteAcls } from '../../client/admin/acls.ts';
+import { BrokerError } from '../../base/broker-error.ts';
+import { type AclBinding, type AclBindingFilter, deleteAcls } from '../../client/admin/acls.ts';
+import type { Admin } from '../../client/admin/admin.ts';
+import { AclOperation } from '../../security/authorizer.ts';
 import type { ConfirmationFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
 import { pluralize } from '../../base/units.ts';
@@ -16,11 +19,17 @@ export async function removeAcls(
     const matching = await findAcls(admin, filters);
     const acls = matching.filter(({ permission }) => permission === (flags.deny === true ? 'deny' : 'allow'));
     const keptCount = matching.length - acls.length;
+    if (acls.length === 0 && keptCount > 0)
+      throw new BrokerError(
+        'NO_MATCH',
+        'only DENY ACLs match, and nothing was removed; use --deny to remove them, or --allow to ignore them',
+      );
     if (keptCount > 0)
       session.note(`Keeping ${pluralize(keptCount, 'DENY ACL')}, which only --deny removes.`);
     if (acls.length === 0) {
+      await checkAllOperations(admin, filters);
       if (json) session.out('[]');
-      else if (keptCount === 0) session.note('No matching ACLs found.');
+      else session.note('No matching ACLs found.');
       return;
     }
     // Show the matching ACLs before the confirmation prompt.
@@ -40,4 +49,18 @@ export async function removeAcls(
     if (json) session.out(JSON.stringify(removed.map(toAclOutput), null, 2));
     else session.out(`Removed ${pluralize(removed.length, 'ACL')}.`);
   });
+}
+
+/**
+ * `--operation all` selects only the ACLs that name All, so it may leave the access that it was meant to end.
+ * @throws BrokerError `NO_MATCH` if the filters match nothing only for that reason
+ */
+async function checkAllOperations(admin: Admin, filters: readonly AclBindingFilter[]): Promise<void> {
+  const widened = filters.flatMap(({ operation, ...rest }) => (operation === AclOperation.ALL ? rest : []));
+  if ((await findAcls(admin, widened)).length === 0) return;
+  throw new BrokerError(
+    'NO_MATCH',
+    'no matching ACL names the operation All, and nothing was removed; omit --operation to remove the ACLs ' +
+      'of every operation',
+  );
 }

@@ -6,6 +6,7 @@ import {
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
+  suggestClamp,
 } from '../../client/admin/groups/offset-reset.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
@@ -75,7 +76,9 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed, {
       nowMs,
       clamp,
-    }).catch(suggestClamp);
+    }).catch((error: unknown) => suggestClamp(error, '--clamp'));
+    if (type === null && !isKafkaScript)
+      session.note(`Group ${groupId} does not exist; the reset creates it.`);
     for (const entry of plan.filter(({ requested, offset }) => requested !== offset))
       session.note(
         `odradek: offset ${entry.requested} is out of range for ${partitionKeyOf(entry)} ` +
@@ -116,11 +119,6 @@ function checkSelection(flags: ResetOffsetsFlags, hasFile: boolean): void {
     throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
   if (flags.type !== undefined && !GROUP_TYPES.includes(flags.type))
     throw new UsageError(`invalid --type "${flags.type}": expected one of ${GROUP_TYPES.join(', ')}`);
-}
-
-function suggestClamp(error: unknown): never {
-  if (!(error instanceof BrokerError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error;
-  throw new BrokerError(error.code, `${error.message}; use --clamp to select the nearest offset in the log`);
 }
 
 function toOffsetTarget(target: ResetTarget, file: readonly FileOffset[], nowMs: number): OffsetTarget {

@@ -153,7 +153,10 @@ export const groupsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'unread', '-p', '1']);
       await cli.text(['produce', 'unread'], { input: '1\n2\n' });
-      await cli.text(['groups', 'reset-offsets', 'newcomer', '-t', 'unread', '--to-latest', '--execute']);
+      const created = await cli.call(
+        'groups reset-offsets newcomer -t unread --to-latest --execute'.split(' '),
+      );
+      assert.equal(created.stderr, 'Group newcomer does not exist; the reset creates it.\n');
       assert.deepEqual(await committedOffsets(cli, 'newcomer'), [2]);
       const unknown = await cli.failure([
         'groups',

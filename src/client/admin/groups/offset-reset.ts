@@ -101,6 +101,15 @@ export async function planOffsetReset(
   });
 }
 
+/** Adds the override to a refusal of `planOffsetReset`, and rethrows any other error as it is. */
+export function suggestClamp(error: unknown, override: string): never {
+  if (!(error instanceof BrokerError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error;
+  throw new BrokerError(
+    error.code,
+    `${error.message}; use ${override} to select the nearest offset in the log`,
+  );
+}
+
 /**
  * Commits exactly these offsets, unless a current offset or a log has changed since they were planned.
  * @throws StalePreviewError, ClientError, or BrokerError `OFFSET_OUT_OF_RANGE` or `RESET_UNCONFIRMED`

@@ -60,6 +60,7 @@ export const AclFilter = Acl.extend({
 export type AclFilter = z.infer<typeof AclFilter>;
 
 export const AclsQuery = AclFilter.extend({
+  principal: Acl.shape.principal.regex(/:/, 'expected a principal such as User:alice').optional(),
   effective: z
     .stringbool()
     .default(false)

@@ -6,6 +6,7 @@ import {
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
+  suggestClamp,
 } from '../../../client/admin/groups/offset-reset.ts';
 import type { OffsetResult } from '../../../client/admin/offset-results.ts';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -42,9 +43,9 @@ export async function previewReset(
   const selections = request.topics ?? topicsOf(stored).map((topic) => ({ topic }));
   const partitions = await resolvePartitions(caller, selections, { requireLeader: true });
   const options = { nowMs: caller.ports.clock.wallMs(), clamp: request.clamp };
-  const plan = await planOffsetReset(caller.admin, partitions, target, stored, options).catch(
-    throwAsConflict,
-  );
+  const plan = await planOffsetReset(caller.admin, partitions, target, stored, options)
+    .catch((error: unknown) => suggestClamp(error, '"clamp": true'))
+    .catch(throwAsConflict);
   return {
     offsets: plan.map(
       ({ topic, topicId, partition, current, requested, offset, startOffset, endOffset }) => ({

@@ -121,7 +121,13 @@ const TopicSelections = z.array(TopicSelection).min(1).max(MAX_OFFSETS);
 export const ResetTarget = z.discriminatedUnion('to', [
   z.strictObject({ to: z.literal('earliest') }),
   z.strictObject({ to: z.literal('latest') }),
-  z.strictObject({ to: z.literal('timestamp'), timestampMs: z.int().min(0) }),
+  z.strictObject({
+    to: z.literal('timestamp'),
+    timestampMs: z
+      .int()
+      .min(0)
+      .refine((ms) => ms === 0 || ms >= 1e10, 'expected milliseconds since the epoch, not seconds'),
+  }),
   z.strictObject({ to: z.literal('offset'), offset: Int64 }),
   z.strictObject({ to: z.literal('shift'), by: Int64 }),
 ]);
