@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Readable } from 'node:stream';
@@ -145,6 +147,18 @@ test("an edited value is encoded with the original's schema instead of the lates
   await fixture.write('avro', [{ value: '\0\0\0\0\x01\x02' }]);
   assert.match((await replay('record avro -p 0 -o 0 --set-value 3 --yes')).stdout, /avro +0 +1 +1\n/);
   assert.equal((await valuesIn('avro'))[1], '\0\0\0\0\x01\x06');
+});
+
+test("an import is refused if the named registry cannot tell the destination's schema", async (t) => {
+  const registry = createServer((_, response) => response.writeHead(503).end()).listen(0, '127.0.0.1');
+  t.after(() => registry.close());
+  await once(registry, 'listening');
+  const path = join(directory.path, 'plain.csv');
+  writeFileSync(path, 'value\nplain\n');
+  const url = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
+  const command = `import ${path} --to avro --dry-run --schema-registry-url ${url}`;
+  assert.match((await replay(command, 1)).stderr, /unknown whether avro needs one.*--force/);
+  await replay(`${command} --force`);
 });
 
 test('a dry run writes nothing, and a skipped dead letter makes the exit code 1', async () => {

@@ -29,10 +29,12 @@ export interface FileImport {
   /** Assumed if there is no byte order mark. Null means UTF-8. */
   readonly textEncoding: string | null;
   readonly encodings: PartEncodings;
+  /** Whether an unreachable registry means that there is none, because its address is only a default. */
+  readonly isRegistryOptional?: boolean;
 }
 
 interface ImportDestination extends Destination {
-  readonly hasValueSchema: boolean;
+  readonly hasValueSchema: boolean | RegistryError;
 }
 
 /**
@@ -43,7 +45,7 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   const codec = context.codecOf(file.to);
   const destination = {
     ...(await context.destinations.require(file.to)),
-    hasValueSchema: await hasValueSubject(codec),
+    hasValueSchema: await hasValueSubject(codec, file),
   };
   const newPass = (): FilePass => new FilePass(file, context, destination, codec);
   const validation = newPass();
@@ -174,8 +176,10 @@ class FilePass {
 
   #schemaMismatchOf(record: OutgoingRecord, { encodings }: FileRecord): string | null {
     const { topic, hasValueSchema } = this.#destination;
-    if (hasValueSchema && record.value !== null && frameOf(record, 'value') === null)
-      return `${topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`;
+    if (hasValueSchema !== false && record.value !== null && frameOf(record, 'value') === null)
+      return hasValueSchema === true
+        ? `${topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`
+        : `The value has no schema, and it is unknown whether ${topic} needs one. ${hasValueSchema.message}`;
     for (const part of PARTS)
       if (this.#file.encodings[part]?.encoding === 'schema' && !encodings?.[part] && frameOf(record, part))
         return `The ${part} is given as bytes, so it would keep a schema ID that may belong to another registry`;
@@ -183,13 +187,15 @@ class FilePass {
   }
 }
 
-/** An import does not depend on the registry unless its file does, so any failure counts as no schema. */
-async function hasValueSubject(codec: TopicCodec): Promise<boolean> {
+/** Returns the error if the registry cannot tell. */
+async function hasValueSubject(codec: TopicCodec, file: FileImport): Promise<boolean | RegistryError> {
   try {
     await codec.encoder('value', { encoding: 'schema' });
     return true;
   } catch (error) {
-    if (error instanceof RegistryError || error instanceof SchemaError) return false;
-    throw error;
+    if (error instanceof SchemaError) return false;
+    if (!(error instanceof RegistryError)) throw error;
+    const isAbsent = error.status === 404 || (error.status === 503 && file.isRegistryOptional === true);
+    return !isAbsent && error;
   }
 }
