@@ -69,6 +69,8 @@ test('cluster health reports a stopped node, its partitions and a lost quorum', 
       ['quorum_unavailable', 'broker_unreachable', 'broker_fenced', ...partitionCodes],
     ]),
   );
+  const described = await cli.call(['cluster', '--timeout', '3s']);
+  assert.match(described.stdout, /^ +2 +broker +\S+ +- +-$/m, 'the state of the dead broker is unknown');
 });
 
 test('a wrong advertised.listeners is named as the cause', async (t) => {

@@ -64,7 +64,10 @@ function nodeState(
   replica: QuorumReplica | undefined,
   quorum: QuorumDescription | null,
 ): NodeDescription['state'] {
-  if (broker !== undefined) return broker.isFenced ? 'fenced' : 'active';
-  if (replica === undefined || quorum === null || leaderTimeMs(quorum) === null) return null;
+  if (broker?.isFenced) return 'fenced';
+  // Without an active controller, a dead broker is never fenced.
+  if (quorum === null) return null;
+  if (broker !== undefined) return 'active';
+  if (replica === undefined || leaderTimeMs(quorum) === null) return null;
   return isSilent(replica, quorum) ? 'silent' : 'active';
 }
