@@ -33,10 +33,16 @@ const RELEASED_STEPS = readFixture<StepResult[]>(LAST_RELEASE.format, 'commands.
 /**
  * Intentional differences from the last release, each with its reason. The changelog has the upgrade steps.
  */
-const CHANGES: Readonly<Record<string, string>> = {};
+const CHANGES: Readonly<Record<string, string>> = {
+  [String.raw`consume to -f %o|%T|%k|%s\n/output: "0|1767225600000|a|first a\n1|1767225600000|k|v\n" is "0|1767225600000|a|first a\n2|1767225600000|k|v\n"`]:
+    "a replay's transaction marker takes an offset",
+};
 /** The options that the changelog's upgrade steps add to a released command line. */
 const ADDED_OPTIONS: Readonly<Record<string, string>> = {
   'produce t --json': '--partitioning keep',
+  // Two values have 8 bytes and a schema of another topic, so they could also be int64.
+  'consume s --from-beginning --decode --json': '--value-format schema',
+  'consume s --decode-only value': '--value-format schema',
 };
 
 test('command output is compatible with the last release, apart from intentional changes', async () => {

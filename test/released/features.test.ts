@@ -5,6 +5,7 @@ import { globSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 import {
@@ -56,6 +57,7 @@ for (const { format, commit } of FORMATS.filter((released) => released.format >=
   });
 
   test(`the evidence files of ${name} tell a lost segment from a compaction gap`, async (t) => {
+    expectErrors('log.records_missing_between_segments', 'replica.corrupt', 'replica.unrepairable');
     const { root, start } = unpack(t, format);
     const [, lost = assert.fail()] = globSync(join(root, 'node/**/compacted-0/*.log')).sort();
     for (const path of globSync(lost.replace(/log$/, '*'))) rmSync(path);

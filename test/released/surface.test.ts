@@ -10,15 +10,19 @@ import { readSurface, type Surface } from './surface.ts';
 /**
  * Intentional differences from the last release, each with its reason. The changelog has the upgrade steps.
  */
-const CHANGES: Readonly<Record<string, string>> = Object.fromEntries(
-  [
-    'answers_total: "counter"',
-    'damaged_replicas: "gauge"',
-    'damaged_replicas_total: "counter"',
-    'long_turns_total: "counter"',
-    'longest_turn_seconds: "gauge"',
-  ].map((metric) => [`/metrics/odradek_${metric} is missing`, 'it was an alias']),
-);
+const CHANGES: Readonly<Record<string, string>> = {
+  '/metrics/odradek_answers_total: "counter" is missing': 'it was an alias',
+  '/metrics/odradek_damaged_replicas: "gauge" is missing': 'it was an alias',
+  '/metrics/odradek_damaged_replicas_total: "counter" is missing': 'it was an alias',
+  '/metrics/odradek_long_turns_total: "counter" is missing': 'it was an alias',
+  '/metrics/odradek_longest_turn_seconds: "gauge" is missing': 'it was an alias',
+  '/routes/POST /group/skip/preview/fields: response.warning: string is missing': 'it became a refusal',
+  '/routes/POST /topics/{topic}/records/fields: response.warnings: array is missing': 'they became refusals',
+  '/routes/POST /topics/{topic}/records/fields: response.warnings[]: string is missing':
+    'they became refusals',
+  '/settings/group/share.isolation.level: "read_uncommitted" is "read_committed"':
+    'aborted records are not data',
+};
 
 test('the surface of the last release is preserved, apart from intentional changes', async () => {
   const released = readFixture<Surface>(LAST_RELEASE.format, 'surface.json');
