@@ -101,7 +101,9 @@ const SHARED_PROCESSES = [
     'test/cluster/{compaction-across-replicas,dynamic-configs,idle-partitions,in-sync-probe,maintenance*,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
-  ['test/gateway/{records,records-finding,records-paging,replay,replay-positions,schemas,topic-codec}.test.ts'],
+  [
+    'test/gateway/{records,records-finding,records-paging,replay,replay-positions,schemas,topic-codec}.test.ts',
+  ],
   [
     'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
   ],
