@@ -35,10 +35,6 @@ async function renderPod(values: object, chart = CHART): Promise<Pod> {
   return (statefulSet as Resource<{ template: Pod }>).spec.template;
 }
 
-function withoutCommands(resources: readonly Resource[]): unknown {
-  return JSON.parse(JSON.stringify(resources), (key, value) => (key === 'command' ? undefined : value));
-}
-
 helmTest('the archive passes lint and takes its versions and image tag from package.json', async () => {
   const { version } = manifest;
   const archive = await releaseArtifact('chart', /^odradek-chart-.*\.tgz$/);
@@ -48,25 +44,19 @@ helmTest('the archive passes lint and takes its versions and image tag from pack
   assert.equal((await renderPod({}, archive)).spec.containers[0].image, `odradek:${version}`);
 });
 
-helmTest(
-  'values of the released chart render the same resources, apart from startup and maintenance',
-  async (t) => {
-    const { path, remove } = temporaryDirectory('chart');
-    t.after(remove);
-    const released = releasedChart(path);
-    const config = { password: 'pa$$word$(POD_NAME)', sizes: [1_000_000, 2], 'min.insync.replicas': null };
-    for (const values of [
-      {},
-      { workers: null, config: { 'default.replication.factor': 5 } },
-      { tls: { secretName: 'tls' }, config, image: { tag: 20261226 }, env: [{ name: 'A', value: 'b' }] },
-      { tls: mutualTls, replicas: '1', controllers: 1, storage: { className: 'fast' }, config: null },
-    ])
-      assert.deepEqual(
-        withoutCommands(await render({ ...values, maintenanceWaitSeconds: 0 })),
-        withoutCommands(await render(values, released)),
-      );
-  },
-);
+helmTest('values of the released chart render the same resources', async (t) => {
+  const { path, remove } = temporaryDirectory('chart');
+  t.after(remove);
+  const released = releasedChart(path);
+  const config = { password: 'pa$$word$(POD_NAME)', sizes: [1_000_000, 2], 'min.insync.replicas': null };
+  for (const values of [
+    {},
+    { workers: null, config: { 'default.replication.factor': 5 } },
+    { tls: { secretName: 'tls' }, config, image: { tag: 20261226 }, env: [{ name: 'A', value: 'b' }] },
+    { tls: mutualTls, replicas: '1', controllers: 1, storage: { className: 'fast' }, config: null },
+  ])
+    assert.deepEqual(await render(values), await render(values, released));
+});
 
 helmTest('adding brokers does not change the pod template', async () => {
   const values = { sasl, racks: { enabled: true }, external: nodePort, console: { enabled: true } };
